@@ -15,9 +15,8 @@ export {
   type MemoryNetworkOptions,
 } from './network/memory-network.ts';
 export type { PathConditions } from './network/memory-path.ts';
-export type { NodeNames } from './simulation/machine-set.ts';
 export { simulatedKeys } from './simulation/simulated-keys.ts';
-export type { SimulatedNode } from './simulation/simulated-node.ts';
+export type { NodeNames, SimulatedNode } from './simulation/simulated-node.ts';
 export type {
   RestartOptions,
   SimulatedStore,

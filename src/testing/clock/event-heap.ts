@@ -1,24 +1,18 @@
-/**
- * An event at a virtual time. Of two events at the same time, the event scheduled first runs first.
- */
-export interface Due {
-  readonly atMs: number;
-  readonly order: number;
-}
+import type { ClockEvent } from './node-clock.ts';
 
 /** A binary heap. Finds the next of tens of thousands of events without visiting all events. */
-export class EventHeap<E extends Due> {
-  #events: E[] = [];
+export class EventHeap {
+  #events: ClockEvent[] = [];
 
   get size(): number {
     return this.#events.length;
   }
 
-  peek(): E | undefined {
+  peek(): ClockEvent | undefined {
     return this.#events[0];
   }
 
-  push(event: E): void {
+  push(event: ClockEvent): void {
     const events = this.#events;
     let hole = events.push(event) - 1;
     while (hole > 0) {
@@ -31,21 +25,19 @@ export class EventHeap<E extends Due> {
     events[hole] = event;
   }
 
-  pop(): E | undefined {
-    const first = this.#events[0];
+  pop(): void {
     const last = this.#events.pop();
     if (last && this.#events.length > 0) this.#sink(last);
-    return first;
   }
 
   /** Keeps only the `wanted` events, in their order. */
-  keep(wanted: (event: E) => boolean): void {
+  keep(wanted: (event: ClockEvent) => boolean): void {
     const remaining = this.#events.filter(wanted);
     // A sorted array is a heap.
     this.#events = remaining.sort((a, b) => (before(a, b) ? -1 : 1));
   }
 
-  #sink(event: E): void {
+  #sink(event: ClockEvent): void {
     const events = this.#events;
     let hole = 0;
     for (;;) {
@@ -61,6 +53,7 @@ export class EventHeap<E extends Due> {
   }
 }
 
-function before(a: Due, b: Due): boolean {
+/** Of two events at the same time, the event scheduled first runs first. */
+function before(a: ClockEvent, b: ClockEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

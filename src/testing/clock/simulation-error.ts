@@ -1,16 +1,6 @@
 import { ClusterError } from '../../errors.ts';
 
-export type SimulationReason =
-  | 'invalid_argument'
-  | 'unknown_node'
-  | 'no_process'
-  | 'busy'
-  | 'not_in_time'
-  | 'observer_failed'
-  | 'clock_stuck'
-  | 'leftovers';
-
-const HINTS: Record<SimulationReason, string> = {
+const HINTS = {
   invalid_argument: 'Correct what the message names.',
   unknown_node: 'Name one of the nodes that createSimulation was given.',
   no_process: 'The node was never started, or it was killed: start it first.',
@@ -20,6 +10,8 @@ const HINTS: Record<SimulationReason, string> = {
   clock_stuck: 'Something sets itself for this very moment again and again: look for a delay of 0.',
   leftovers: 'Clear timers and close what a service opened before its node is stopped.',
 };
+
+export type SimulationReason = keyof typeof HINTS;
 
 /** An error of a simulation, or a fault found by a simulation. */
 export class SimulationError extends ClusterError {

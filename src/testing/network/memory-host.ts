@@ -1,20 +1,48 @@
 import type { Dialled, Listener, ListenHandlers, Network, SocketAddress } from '../../ports.ts';
 import type { NodeClock } from '../clock/node-clock.ts';
-import { linkPair, type MemoryLink } from './memory-link.ts';
-import type { Path } from './memory-path.ts';
-import type { ReadPace } from './read-pace.ts';
+import { MemoryLink, systemError } from './memory-link.ts';
+import type { Path, PathEnd } from './memory-path.ts';
+import type { ReadPace } from './segment.ts';
 
-/** The services of the network for one host. */
-export interface HostNetwork {
+const FIRST_EPHEMERAL_PORT = 49_152;
+
+/** The state shared by all processes of one machine. A machine has one IP address at a time. */
+export class MemoryMachine implements PathEnd {
+  address: string;
+  readonly processes = new Set<MemoryHost>();
+  readonly listeners = new Map<number, MemoryListener>();
+  /** False until the first process. Until then, nothing can reach the address. */
+  isKnown = false;
+  isPowered = true;
+  pace: ReadPace | null = null;
+  #nextPort = FIRST_EPHEMERAL_PORT;
+
+  constructor(address: string) {
+    this.address = address;
+  }
+
+  /** The open connection ends of all processes. */
+  get links(): readonly MemoryLink[] {
+    return [...this.processes].flatMap(({ links }) => [...links]);
+  }
+
+  ephemeralPort(): number {
+    const port = this.#nextPort;
+    this.#nextPort = port === 65_535 ? FIRST_EPHEMERAL_PORT : port + 1;
+    return this.listeners.has(port) ? this.ephemeralPort() : port;
+  }
+}
+
+interface MemoryListener {
+  readonly owner: MemoryHost;
+  readonly port: number;
+  readonly handlers: ListenHandlers;
+}
+
+/** The network around a host, by IP addresses. */
+interface HostNetwork {
   path(from: string, to: string): Path;
-  /** Runs in the kernel of a remote host, which continues while a process is frozen. */
-  later(run: () => void, delayMs: number): void;
-  /** The listeners of a host; null for an unknown host. */
-  listeners(host: string): ReadonlyMap<number, MemoryListener> | null;
-  bind(listener: MemoryListener, host: string, port: number): number | null;
-  unbind(listener: MemoryListener, host: string, port: number): void;
-  ephemeralPort(host: string): number;
-  pace(host: string): ReadPace | null;
+  machine(address: string): MemoryMachine;
 }
 
 /** Linux repeats a SYN after 1 s, 2 s, 4 s and so on, and gives up after two minutes. */
@@ -23,24 +51,24 @@ const SYN_REPEATS = 6;
 
 /** One process on a simulated machine. */
 export class MemoryHost implements Network {
-  /** The current address of the machine. */
-  address: string;
+  readonly machine: MemoryMachine;
   readonly clock: NodeClock;
   readonly links = new Set<MemoryLink>();
   readonly #network: HostNetwork;
   readonly #listeners = new Set<MemoryListener>();
   #up = true;
 
-  constructor(address: string, clock: NodeClock, around: HostNetwork) {
-    this.address = address;
+  constructor(machine: MemoryMachine, clock: NodeClock, network: HostNetwork) {
+    this.machine = machine;
     this.clock = clock;
-    this.#network = around;
+    this.#network = network;
   }
 
   dial(to: SocketAddress, done: (result: Dialled) => void): () => void {
-    const target = isLoopback(to.host) ? this.address : to.host;
-    const there = this.#network.path(this.address, target);
-    const back = this.#network.path(target, this.address);
+    const { address } = this.machine;
+    const target = isLoopback(to.host) ? address : to.host;
+    const there = this.#network.path(address, target);
+    const back = this.#network.path(target, address);
     let over = false;
     let link: MemoryLink | null = null;
     const answer = (result: Dialled) => {
@@ -54,31 +82,22 @@ export class MemoryHost implements Network {
     };
     const send = (attempt: number) => {
       if (over || !this.#up) return;
-      const repeat = () => {
-        this.#network.later(
-          () => {
-            if (attempt < SYN_REPEATS) send(attempt + 1);
-            else answer(failed('unreachable', 'ETIMEDOUT', to));
-          },
-          SYN_WAIT_MS * 2 ** attempt,
-        );
-      };
+      const retry = () =>
+        attempt < SYN_REPEATS ? send(attempt + 1) : answer(failed('unreachable', 'ETIMEDOUT', to));
+      const repeat = () => there.later(retry, SYN_WAIT_MS * 2 ** attempt);
       there.carry(0, () => arrive(repeat), repeat);
     };
     const arrive = (repeat: () => void) => {
       if (over || !this.#up) return;
-      const listener = this.#network.listeners(target)?.get(to.port);
+      const listener = this.#network.machine(target).listeners.get(to.port);
       if (!listener)
         return back.carry(0, () => answer(failed('refused', 'ECONNREFUSED', to)), repeat);
       link ??= this.#establish(to, target, listener, there, back);
       const result = { ok: true, link } as const;
       back.carry(0, () => answer(result), repeat);
     };
-    if (this.#network.listeners(target)) send(0);
-    else {
-      const result = failed('unreachable', 'EHOSTUNREACH', to);
-      this.#network.later(() => answer(result), there.latencyMs());
-    }
+    if (this.#network.machine(target).isKnown) send(0);
+    else there.later(() => answer(failed('unreachable', 'EHOSTUNREACH', to)), there.latencyMs());
     return () => {
       if (over) return;
       over = true;
@@ -86,28 +105,41 @@ export class MemoryHost implements Network {
     };
   }
 
-  listen(at: SocketAddress, handlers: ListenHandlers): Listener {
-    const listener = new MemoryListener(this, handlers, this.#network);
+  listen({ host, port: wanted }: SocketAddress, handlers: ListenHandlers): Listener {
+    const { machine } = this;
+    const isOwn = host === machine.address || isWildcard(host) || isLoopback(host);
+    const mayBind = isOwn && this.#up;
+    const port = mayBind && wanted === 0 ? machine.ephemeralPort() : wanted;
+    const isBound = mayBind && !machine.listeners.has(port);
+    const listener = { owner: this, port, handlers };
     this.#listeners.add(listener);
-    listener.bind(at, at.host === this.address || isWildcard(at.host) || isLoopback(at.host));
-    return listener;
-  }
-
-  /** Removes a closed listener. */
-  forget(listener: MemoryListener): void {
-    this.#listeners.delete(listener);
+    if (isBound) machine.listeners.set(port, listener);
+    this.clock.deliver(() => {
+      if (!this.#listeners.has(listener)) return;
+      if (isBound) return handlers.listening({ host, port });
+      const code = isOwn ? 'EADDRINUSE' : 'EADDRNOTAVAIL';
+      handlers.failed(systemError(code, `listen ${code}: ${host}:${wanted}`));
+    });
+    return {
+      close: (done) => {
+        this.#stopListening(listener);
+        this.clock.deliver(done);
+      },
+    };
   }
 
   /** Ends the process. With `reset`, the kernel resets the process's connections. */
   shutDown(reset: boolean): void {
     this.#up = false;
-    for (const listener of [...this.#listeners]) listener.stop();
+    for (const listener of this.#listeners) this.#stopListening(listener);
     for (const link of this.links) link.abandon(reset);
     this.links.clear();
   }
 
-  get up(): boolean {
-    return this.#up;
+  #stopListening(listener: MemoryListener): void {
+    const { listeners } = this.machine;
+    this.#listeners.delete(listener);
+    if (listeners.get(listener.port) === listener) listeners.delete(listener.port);
   }
 
   #establish(
@@ -117,79 +149,30 @@ export class MemoryHost implements Network {
     there: Path,
     back: Path,
   ): MemoryLink {
-    const local = { host: this.address, port: this.#network.ephemeralPort(this.address) };
-    const other = listener.owner;
-    const [near, far] = linkPair(
-      {
-        local,
-        remote: to,
-        clock: this.clock,
-        pace: () => this.#network.pace(this.address),
-        onClosed: (link) => this.links.delete(link),
-      },
-      {
-        local: { host: target, port: to.port },
-        remote: local,
-        clock: other.clock,
-        pace: () => this.#network.pace(target),
-        onClosed: (link) => other.links.delete(link),
-      },
-      there,
-      back,
-    );
-    this.links.add(near);
-    other.links.add(far);
-    other.clock.deliver(() => listener.accept(far));
+    const { machine } = this;
+    const { owner } = listener;
+    const local = { host: machine.address, port: machine.ephemeralPort() };
+    const near = this.#openLink(local, to, () => machine.pace);
+    const farPace = () => this.#network.machine(target).pace;
+    const far = owner.#openLink({ host: target, port: to.port }, local, farPace);
+    near.connect(far, there, back);
+    owner.clock.deliver(() => {
+      if (!owner.#listeners.has(listener)) far.destroy();
+      else if (owner.links.has(far)) listener.handlers.link(far);
+    });
     return near;
   }
-}
 
-export class MemoryListener implements Listener {
-  readonly owner: MemoryHost;
-  readonly #handlers: ListenHandlers;
-  readonly #around: HostNetwork;
-  #port: number | null = null;
-  #open = true;
-
-  constructor(owner: MemoryHost, handlers: ListenHandlers, around: HostNetwork) {
-    this.owner = owner;
-    this.#handlers = handlers;
-    this.#around = around;
-  }
-
-  bind(at: SocketAddress, own: boolean): void {
-    const port = own && this.owner.up ? this.#around.bind(this, this.owner.address, at.port) : null;
-    this.#port = port;
-    this.owner.clock.deliver(() => {
-      if (!this.#open) return;
-      if (port !== null) return this.#handlers.listening({ host: at.host, port });
-      const code = own ? 'EADDRINUSE' : 'EADDRNOTAVAIL';
-      const where = `${at.host}:${at.port}`;
-      this.#handlers.failed(Object.assign(new Error(`listen ${code}: ${where}`), { code }));
-    });
-  }
-
-  accept(link: MemoryLink): void {
-    if (!this.#open) link.destroy();
-    else if (this.owner.links.has(link)) this.#handlers.link(link);
-  }
-
-  stop(): void {
-    this.#open = false;
-    this.owner.forget(this);
-    if (this.#port !== null) this.#around.unbind(this, this.owner.address, this.#port);
-    this.#port = null;
-  }
-
-  close(done: () => void): void {
-    this.stop();
-    this.owner.clock.deliver(done);
+  #openLink(local: SocketAddress, remote: SocketAddress, pace: MemoryLink['pace']): MemoryLink {
+    const onClosed = () => this.links.delete(link);
+    const link: MemoryLink = new MemoryLink({ local, remote, clock: this.clock, pace, onClosed });
+    this.links.add(link);
+    return link;
   }
 }
 
 function failed(failure: 'refused' | 'unreachable', code: string, to: SocketAddress): Dialled {
-  const error = Object.assign(new Error(`connect ${code} ${to.host}:${to.port}`), { code });
-  return { ok: false, failure, error };
+  return { ok: false, failure, error: systemError(code, `connect ${code} ${to.host}:${to.port}`) };
 }
 
 function isLoopback(host: string): boolean {

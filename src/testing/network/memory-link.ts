@@ -1,46 +1,25 @@
 import type { Link, LinkHandlers, SocketAddress } from '../../ports.ts';
 import type { NodeClock } from '../clock/node-clock.ts';
 import type { Path } from './memory-path.ts';
-import { Pipe, type Receiver, type Sender } from './memory-pipe.ts';
-import type { ReadPace } from './read-pace.ts';
+import { Pipe, type PipeEnd } from './memory-pipe.ts';
 
 /** With more queued bytes, `write` returns false. */
 const HIGH_WATER_BYTES = 65_536;
 
-export interface MemoryLinkInput {
-  readonly remote: SocketAddress;
-  readonly local: SocketAddress;
-  readonly clock: NodeClock;
-  /** The current read speed of the machine. */
-  readonly pace: () => ReadPace | null;
+interface MemoryLinkInput extends Pick<MemoryLink, 'remote' | 'local' | 'clock' | 'pace'> {
   /** Called when the link has ended on this side. */
-  readonly onClosed: (link: MemoryLink) => void;
-}
-
-/** Both ends of a new connection. `there` leads from the first end to the second. */
-export function linkPair(
-  near: MemoryLinkInput,
-  far: MemoryLinkInput,
-  there: Path,
-  back: Path,
-): [MemoryLink, MemoryLink] {
-  const nearLink = new MemoryLink(near);
-  const farLink = new MemoryLink(far);
-  const outward = new Pipe(there, back, nearLink, farLink);
-  const inward = new Pipe(back, there, farLink, nearLink);
-  nearLink.attachPipes(outward, inward);
-  farLink.attachPipes(inward, outward);
-  return [nearLink, farLink];
+  readonly onClosed: () => void;
 }
 
 /** One end of a connection. Behaves like a socket. */
-export class MemoryLink implements Link, Receiver, Sender {
+export class MemoryLink implements Link, PipeEnd {
   readonly remote: SocketAddress;
   readonly local: SocketAddress;
   readonly clock: NodeClock;
   readonly channelBinding = null;
-  readonly #pace: () => ReadPace | null;
-  readonly #onClosed: (link: MemoryLink) => void;
+  readonly hasUnread = false;
+  readonly pace: PipeEnd['pace'];
+  readonly #onClosed: () => void;
   #pipes: { readonly out: Pipe; readonly in: Pipe } | null = null;
   #handlers: LinkHandlers | null = null;
   #state: 'alive' | 'dead' | 'closed' = 'alive';
@@ -54,12 +33,8 @@ export class MemoryLink implements Link, Receiver, Sender {
     this.remote = remote;
     this.local = local;
     this.clock = clock;
-    this.#pace = pace;
+    this.pace = pace;
     this.#onClosed = onClosed;
-  }
-
-  get hasUnread(): boolean {
-    return false;
   }
 
   keep(): void {}
@@ -68,14 +43,18 @@ export class MemoryLink implements Link, Receiver, Sender {
     return null;
   }
 
-  attachPipes(outward: Pipe, inward: Pipe): void {
+  /** Joins both ends of a new connection. `there` leads to the other end. */
+  connect(other: MemoryLink, there: Path, back: Path): void {
+    const outward = new Pipe(there, back, this, other);
+    const inward = new Pipe(back, there, other, this);
     this.#pipes = { out: outward, in: inward };
+    other.#pipes = { out: inward, in: outward };
   }
 
   open(handlers: LinkHandlers): void {
     this.#handlers = handlers;
     if (this.#state === 'closed') this.clock.deliver(() => handlers.closed(this.#error));
-    else this.#pipes?.in.resume();
+    else this.#pipes?.in.planRead();
   }
 
   write(bytes: Uint8Array): boolean {
@@ -102,7 +81,7 @@ export class MemoryLink implements Link, Receiver, Sender {
     this.#pipes?.out.end();
     // Only a reading link sees the FIN of the remote end. A link without handlers discards the
     // data.
-    this.#pipes?.in.resume();
+    this.#pipes?.in.planRead();
   }
 
   destroy(): void {
@@ -124,19 +103,9 @@ export class MemoryLink implements Link, Receiver, Sender {
     this.#pipes?.in.stopReading();
   }
 
-  /** Data on its way over the path is now late or lost. */
-  interrupt(path: Path): void {
-    for (const pipe of [this.#pipes?.out, this.#pipes?.in]) {
-      if (pipe?.path === path) pipe.interrupt();
-    }
-  }
-
-  uses(path: Path): boolean {
-    return this.#pipes?.out.path === path || this.#pipes?.in.path === path;
-  }
-
-  get pace(): ReadPace | null {
-    return this.#pace();
+  /** The directions of this link that lead over the path. */
+  pipesOver(path: Path): readonly Pipe[] {
+    return Object.values(this.#pipes ?? {}).filter((pipe) => pipe.path === path);
   }
 
   get reading(): boolean {
@@ -155,12 +124,11 @@ export class MemoryLink implements Link, Receiver, Sender {
   }
 
   receiveReset(): void {
-    if (this.#state !== 'alive') return;
     this.#fail('ECONNRESET');
   }
 
   timedOut(): void {
-    if (this.#state === 'alive') this.#fail('ETIMEDOUT');
+    this.#fail('ETIMEDOUT');
   }
 
   flushed(ended: boolean): void {
@@ -176,8 +144,9 @@ export class MemoryLink implements Link, Receiver, Sender {
   }
 
   #fail(code: string): void {
+    if (this.#state !== 'alive') return;
     this.#pipes?.out.discard();
-    this.#close(Object.assign(new Error(`read ${code}`), { code }));
+    this.#close(systemError(code, `read ${code}`));
   }
 
   #closeWhenBothEnded(): void {
@@ -188,11 +157,16 @@ export class MemoryLink implements Link, Receiver, Sender {
     this.#state = 'dead';
     this.#error = error;
     this.#pipes?.in.stopReading();
-    this.#onClosed(this);
+    this.#onClosed();
     this.clock.deliver(() => {
       if (this.#state !== 'dead') return;
       this.#state = 'closed';
       this.#handlers?.closed(error);
     });
   }
+}
+
+/** An error as Node.js reports it for a call of the system. */
+export function systemError(code: string, message: string): Error {
+  return Object.assign(new Error(message), { code });
 }

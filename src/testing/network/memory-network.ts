@@ -1,14 +1,13 @@
-import type { Network, Random, Resolver } from '../../ports.ts';
+import { isIP } from 'node:net';
+import type { Network, Random, Resolved, Resolver } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
 import type { NodeClock } from '../clock/node-clock.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { assertValid, BYTES_PER_SECOND, CONDITIONS } from '../clock/simulation-schema.ts';
-import { type HostNetwork, MemoryHost, type MemoryListener } from './memory-host.ts';
-import type { MemoryLink } from './memory-link.ts';
-import { MemoryMachine } from './memory-machine.ts';
-import { Path, type PathConditions, type PathEnvironment } from './memory-path.ts';
-import { memoryResolver } from './memory-resolver.ts';
-import { ReadPace } from './read-pace.ts';
+import { MemoryHost, MemoryMachine } from './memory-host.ts';
+import { type MemoryLink, systemError } from './memory-link.ts';
+import { Path, type PathConditions } from './memory-path.ts';
+import { ReadPace } from './segment.ts';
 
 /** The conditions apply to every path without its own conditions. */
 export interface MemoryNetworkOptions extends PathConditions {
@@ -23,70 +22,15 @@ export interface MemoryNetworkOptions extends PathConditions {
  * for each later attempt, and a SYN after 1 s, 2 s and 4 s. So traffic returns some time after
  * the end of a cut.
  */
-export interface MemoryNetwork {
-  /**
-   * Creates a process on the machine with this IP address. Call this again for another process,
-   * or for the next process after a crash. `clock` delivers the received data, and delivers nothing
-   * while frozen.
-   */
-  host(address: string, clock?: NodeClock): Network;
-  /** Drops all packets between two machines. Open connections stay, and new connections hang. */
-  cut(a: string, b: string): void;
-  cutOneWay(from: string, to: string): void;
-  /** Ends the cuts between two machines, or all cuts without arguments. */
-  heal(a?: string, b?: string): void;
-  /** Holds the packets on one path, in the order of their sending. */
-  stall(from: string, to: string): void;
-  /** Ends a stall. The held packets continue. */
-  resume(from: string, to: string): void;
-  /**
-   * Sets the conditions of one path. Without `conditions`, restores the conditions of the network.
-   *
-   * @throws SimulationError `invalid_argument` for an unknown name, or a value outside of its range
-   */
-  setConditions(from: string, to: string, conditions?: PathConditions): void;
-  /** Resets all connections between two machines, as some firewalls do. */
-  resetLinks(a: string, b: string): void;
-  /**
-   * Limits the read speed of a machine, for all its processes together. Needs a positive number;
-   * null removes the limit.
-   */
-  slowReceiver(address: string, bytesPerSecond: number | null): void;
-  /** Removes all cuts, stalls, conditions and speed limits. */
-  restore(): void;
-  /** Ends a process created by `host`. The kernel resets the process's connections. */
-  kill(process: Network): void;
-  /** Ends all processes of a machine. The kernel resets their connections. */
-  crash(address: string): void;
-  /**
-   * Cuts the power of a machine. No connection is reset, and new connections hang. A call of `host`
-   * for the address restores the power.
-   */
-  vanish(address: string): void;
-  /**
-   * Gives a machine another address. Its processes continue, and listen there. The open connections
-   * of the machine hang, and so do new connections to the former address, until a call of `host`
-   * gives that address to another machine. Cuts and conditions stay with the addresses.
-   *
-   * @throws SimulationError `invalid_argument` for the address of a machine with processes
-   */
-  changeAddress(from: string, to: string): void;
-  /** Number of open connection ends of the machine's running processes. */
-  linkCount(address: string): number;
-  /**
-   * A resolver for the names in `hosts`. Later changes of the record take effect, like changes in
-   * DNS.
-   */
-  resolver(hosts: Readonly<Record<string, readonly string[]>>, clock?: NodeClock): Resolver;
-}
+export type MemoryNetwork = Pick<SimulatedNetwork, keyof SimulatedNetwork>;
 
 export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
   return new SimulatedNetwork(options);
 }
 
-class SimulatedNetwork implements MemoryNetwork, HostNetwork {
+class SimulatedNetwork {
   readonly #clock: TestClock;
-  readonly #environment: PathEnvironment;
+  readonly #random: Random;
   readonly #conditions: PathConditions;
   readonly #names: Path;
   readonly #machines = new Map<string, MemoryMachine>();
@@ -96,23 +40,28 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
     assertValid('the conditions', CONDITIONS, conditions);
     this.#clock = clock;
     this.#conditions = conditions;
-    this.#environment = {
-      random,
-      now: () => clock.now(),
-      later: (run, delayMs) => this.later(run, delayMs),
-    };
-    this.#names = this.path('', '');
+    this.#random = random;
+    this.#names = this.#path('', '');
   }
 
+  /**
+   * Creates a process on the machine with this IP address. Call this again for another process,
+   * or for the next process after a crash. `clock` delivers the received data, and delivers nothing
+   * while frozen.
+   */
   host(address: string, clock: NodeClock = this.#clock.node()): Network {
     const machine = this.#machine(address);
     machine.isKnown = true;
     machine.isPowered = true;
-    const process = new MemoryHost(address, clock, this);
+    const process = new MemoryHost(machine, clock, {
+      path: (from, to) => this.#path(from, to),
+      machine: (at) => this.#machine(at),
+    });
     machine.processes.add(process);
     return process;
   }
 
+  /** Drops all packets between two machines. Open connections stay, and new connections hang. */
   cut(a: string, b: string): void {
     this.cutOneWay(a, b);
     this.cutOneWay(b, a);
@@ -121,47 +70,61 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
   cutOneWay(from: string, to: string): void {
     // Connections within a machine need no network.
     if (from === to) return;
-    const path = this.path(from, to);
+    const path = this.#path(from, to);
     path.setCut(true);
     this.#interrupt(path);
   }
 
+  /** Ends the cuts between two machines, or all cuts without arguments. */
   heal(a?: string, b?: string): void {
     if (a === undefined || b === undefined) {
       for (const path of this.#paths.values()) path.setCut(false);
       return;
     }
-    this.path(a, b).setCut(false);
-    this.path(b, a).setCut(false);
+    this.#path(a, b).setCut(false);
+    this.#path(b, a).setCut(false);
   }
 
+  /** Holds the packets on one path, in the order of their sending. */
   stall(from: string, to: string): void {
-    const path = this.path(from, to);
+    const path = this.#path(from, to);
     path.setStalled(true);
     this.#interrupt(path);
   }
 
+  /** Ends a stall. The held packets continue. */
   resume(from: string, to: string): void {
-    this.path(from, to).setStalled(false);
+    this.#path(from, to).setStalled(false);
   }
 
+  /**
+   * Sets the conditions of one path. Without `conditions`, restores the conditions of the network.
+   *
+   * @throws SimulationError `invalid_argument` for an unknown name, or a value outside of its range
+   */
   setConditions(from: string, to: string, conditions: PathConditions = this.#conditions): void {
     assertValid('the conditions', CONDITIONS, conditions);
-    this.path(from, to).setConditions({ ...this.#conditions, ...conditions });
+    this.#path(from, to).setConditions({ ...this.#conditions, ...conditions });
   }
 
+  /** Resets all connections between two machines, as some firewalls do. */
   resetLinks(a: string, b: string): void {
-    const [there, back] = [this.path(a, b), this.path(b, a)];
+    const [there, back] = [this.#path(a, b), this.#path(b, a)];
     for (const link of new Set([...this.#linksOf(there), ...this.#linksOf(back)])) {
       link.clock.deliver(() => link.receiveReset());
     }
   }
 
+  /**
+   * Limits the read speed of a machine, for all its processes together. Needs a positive number;
+   * null removes the limit.
+   */
   slowReceiver(address: string, bytesPerSecond: number | null): void {
     if (bytesPerSecond !== null) assertValid('bytesPerSecond', BYTES_PER_SECOND, bytesPerSecond);
     this.#machine(address).pace = bytesPerSecond === null ? null : new ReadPace(bytesPerSecond);
   }
 
+  /** Removes all cuts, stalls, conditions and speed limits. */
   restore(): void {
     this.heal();
     for (const path of this.#paths.values()) {
@@ -171,16 +134,22 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
     for (const machine of this.#machines.values()) machine.pace = null;
   }
 
+  /** Ends a process created by `host`. The kernel resets the process's connections. */
   kill(process: Network): void {
     if (!(process instanceof MemoryHost)) return;
     process.shutDown(true);
-    this.#machine(process.address).processes.delete(process);
+    process.machine.processes.delete(process);
   }
 
+  /** Ends all processes of a machine. The kernel resets their connections. */
   crash(address: string): void {
     this.#shutDown(this.#machine(address), true);
   }
 
+  /**
+   * Cuts the power of a machine. No connection is reset, and new connections hang. A call of `host`
+   * for the address restores the power.
+   */
   vanish(address: string): void {
     const machine = this.#machine(address);
     this.#shutDown(machine, false);
@@ -192,6 +161,13 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
     }
   }
 
+  /**
+   * Gives a machine another address. Its processes continue, and listen there. The open connections
+   * of the machine hang, and so do new connections to the former address, until a call of `host`
+   * gives that address to another machine. Cuts and conditions stay with the addresses.
+   *
+   * @throws SimulationError `invalid_argument` for the address of a machine with processes
+   */
   changeAddress(from: string, to: string): void {
     if (from === to) return;
     if ((this.#machines.get(to)?.processes.size ?? 0) > 0) {
@@ -204,54 +180,43 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
     const former = this.#machine(from);
     former.isKnown = machine.isKnown;
     former.isPowered = false;
-    machine.setAddress(to);
+    machine.address = to;
     this.#machines.set(to, machine);
   }
 
+  /** Number of open connection ends of the machine's running processes. */
   linkCount(address: string): number {
-    return this.#machines.get(address)?.linkCount ?? 0;
+    return this.#machines.get(address)?.links.length ?? 0;
   }
 
+  /**
+   * A resolver for the names in `hosts`. Later changes of the record take effect, like changes in
+   * DNS.
+   */
   resolver(
     hosts: Readonly<Record<string, readonly string[]>>,
     clock: NodeClock = this.#clock.node(),
   ): Resolver {
-    return memoryResolver(hosts, clock, () => this.#names.latencyMs());
+    return {
+      resolve: (host, done) => {
+        let isWanted = true;
+        const answer = () => isWanted && done(lookUp(hosts, host));
+        clock.deliver(answer, isIP(host) ? 0 : this.#names.latencyMs());
+        return () => {
+          isWanted = false;
+        };
+      },
+    };
   }
 
-  path(from: string, to: string): Path {
+  #path(from: string, to: string): Path {
     const key = `${from}>${to}`;
     const known = this.#paths.get(key);
     if (known) return known;
-    const path = new Path(this.#machine(from), this.#machine(to), this.#environment);
+    const path = new Path(this.#machine(from), this.#machine(to), this.#clock, this.#random);
     path.setConditions(this.#conditions);
     this.#paths.set(key, path);
     return path;
-  }
-
-  later(run: () => void, delayMs: number): void {
-    this.#clock.schedule(run, delayMs, 'io', null);
-  }
-
-  listeners(host: string): ReadonlyMap<number, MemoryListener> | null {
-    const machine = this.#machines.get(host);
-    return machine?.isKnown ? machine.listeners : null;
-  }
-
-  bind(listener: MemoryListener, host: string, wanted: number): number | null {
-    return this.#machine(host).bind(listener, wanted);
-  }
-
-  unbind(listener: MemoryListener, host: string, port: number): void {
-    this.#machine(host).unbind(listener, port);
-  }
-
-  ephemeralPort(host: string): number {
-    return this.#machine(host).ephemeralPort();
-  }
-
-  pace(host: string): ReadPace | null {
-    return this.#machine(host).pace;
   }
 
   #machine(address: string): MemoryMachine {
@@ -278,14 +243,21 @@ class SimulatedNetwork implements MemoryNetwork, HostNetwork {
   }
 
   #interrupt(path: Path): void {
-    for (const link of this.#linksOf(path)) link.interrupt(path);
+    for (const pipe of this.#linksOf(path).flatMap((link) => link.pipesOver(path)))
+      pipe.interrupt();
   }
 
   /** The links over a path, on both sides. */
   #linksOf(path: Path): readonly MemoryLink[] {
-    const ends = [path.from.address, path.to.address].flatMap((address) =>
-      [...this.#machine(address).processes].flatMap(({ links }) => [...links]),
-    );
-    return ends.filter((link) => link.uses(path));
+    const ends = [path.from, path.to].flatMap(({ address }) => this.#machine(address).links);
+    return ends.filter((link) => link.pipesOver(path).length > 0);
   }
+}
+
+/** IP addresses and `localhost` need no entry. */
+function lookUp(hosts: Readonly<Record<string, readonly string[]>>, host: string): Resolved {
+  if (isIP(host)) return { ok: true, addresses: [host] };
+  const addresses = hosts[host] ?? (host === 'localhost' ? ['127.0.0.1'] : []);
+  if (addresses.length > 0) return { ok: true, addresses: [...addresses] };
+  return { ok: false, error: systemError('ENOTFOUND', `getaddrinfo ENOTFOUND ${host}`) };
 }

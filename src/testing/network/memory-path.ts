@@ -1,5 +1,6 @@
 /** One direction between two machines, with the fate of each packet. */
 import type { Random } from '../../ports.ts';
+import type { TestClock } from '../clock/clock.ts';
 
 export interface PathConditions {
   /**
@@ -33,13 +34,6 @@ export interface PathEnd {
   readonly isPowered: boolean;
 }
 
-/** The clock and the random source of the network. */
-export interface PathEnvironment {
-  readonly random: Random;
-  now(): number;
-  later(run: () => void, delayMs: number): void;
-}
-
 interface Packet {
   readonly bytes: number;
   readonly arrive: () => void;
@@ -49,9 +43,9 @@ interface Packet {
 export class Path {
   readonly from: PathEnd;
   readonly to: PathEnd;
-  readonly #environment: PathEnvironment;
+  readonly random: Random;
+  readonly #clock: TestClock;
   #conditions: PathConditions = {};
-  #latency = LATENCY_MS;
   #isFaultless = true;
   #isCut = false;
   #isStalled = false;
@@ -60,10 +54,11 @@ export class Path {
   #freeAtMs = 0;
   #waiting: Packet[] = [];
 
-  constructor(from: PathEnd, to: PathEnd, ground: PathEnvironment) {
+  constructor(from: PathEnd, to: PathEnd, clock: TestClock, random: Random) {
     this.from = from;
     this.to = to;
-    this.#environment = ground;
+    this.#clock = clock;
+    this.random = random;
   }
 
   /** False during a cut, and without power at one end. An open path may still lose packets. */
@@ -83,21 +78,18 @@ export class Path {
     return this.#isStalled;
   }
 
-  get maxLatencyMs(): number {
-    return this.#latency.max;
+  get latency(): NonNullable<PathConditions['latencyMs']> {
+    return this.#conditions.latencyMs ?? LATENCY_MS;
   }
 
   latencyMs(): number {
-    const { min, max } = this.#latency;
-    return min + this.#environment.random.float() * (max - min);
+    const { min, max } = this.latency;
+    return min + this.random.float() * (max - min);
   }
 
-  float(): number {
-    return this.#environment.random.float();
-  }
-
+  /** Runs in a kernel, which continues while a process is frozen. */
   later(run: () => void, delayMs: number): void {
-    this.#environment.later(run, delayMs);
+    this.#clock.schedule(run, delayMs, 'io', null);
   }
 
   /**
@@ -105,7 +97,7 @@ export class Path {
    */
   carry(bytes: number, arrive: () => void, lose: () => void): void {
     const { loss = 0 } = this.#conditions;
-    if (!this.isOpen || (loss > 0 && this.float() < loss)) return lose();
+    if (!this.isOpen || (loss > 0 && this.random.float() < loss)) return lose();
     const packet = { bytes, arrive, lose };
     if (this.#isStalled) this.#waiting.push(packet);
     else this.#send(packet);
@@ -119,7 +111,6 @@ export class Path {
   setConditions(conditions: PathConditions): void {
     const { loss = 0, duplicate = 0, reorder = 0, bytesPerSecond = 0 } = conditions;
     this.#conditions = conditions;
-    this.#latency = conditions.latencyMs ?? LATENCY_MS;
     this.#isFaultless = loss + duplicate + reorder + bytesPerSecond === 0;
     this.#freeAtMs = 0;
   }
@@ -143,19 +134,20 @@ export class Path {
   #send(packet: Packet): void {
     const { duplicate = 0 } = this.#conditions;
     this.#travel(packet);
-    if (duplicate > 0 && this.float() < duplicate) this.#travel({ ...packet, lose: () => {} });
+    if (duplicate > 0 && this.random.float() < duplicate)
+      this.#travel({ ...packet, lose: () => {} });
   }
 
   #travel({ bytes, arrive, lose }: Packet): void {
     const epoch = this.#epoch;
     const land = () => (epoch === this.#epoch ? arrive() : lose());
-    this.#environment.later(land, this.#queueMs(bytes) + this.latencyMs() + this.#reorderMs());
+    this.later(land, this.#queueMs(bytes) + this.latencyMs() + this.#reorderMs());
   }
 
   #queueMs(bytes: number): number {
     const { bytesPerSecond = 0 } = this.#conditions;
     if (bytesPerSecond <= 0) return 0;
-    const nowMs = this.#environment.now();
+    const nowMs = this.#clock.now();
     const sendMs = ((bytes + HEADER_BYTES) / bytesPerSecond) * 1_000;
     this.#freeAtMs = Math.max(nowMs, this.#freeAtMs) + sendMs;
     return this.#freeAtMs - nowMs;
@@ -163,7 +155,7 @@ export class Path {
 
   #reorderMs(): number {
     const { reorder = 0 } = this.#conditions;
-    if (reorder <= 0 || this.float() >= reorder) return 0;
-    return this.float() * (REORDER_MS + 2 * this.#latency.max);
+    if (reorder <= 0 || this.random.float() >= reorder) return 0;
+    return this.random.float() * (REORDER_MS + 2 * this.latency.max);
   }
 }

@@ -1,9 +1,7 @@
 import type { NodeClock } from '../clock/node-clock.ts';
 import type { Path } from './memory-path.ts';
-import type { ReadPace } from './read-pace.ts';
 import { Retransmission } from './retransmission.ts';
-import { readFrom, type Segment } from './segment.ts';
-import { SendQueue } from './send-queue.ts';
+import { type ReadPace, readFrom, type Segment } from './segment.ts';
 
 /** Buffer of both kernels for one direction. With a full buffer the writer has to wait. */
 const WINDOW_BYTES = 65_536;
@@ -13,22 +11,18 @@ const PACKET_BYTES = 1_448;
 
 const NO_BYTES = new Uint8Array(0);
 
-export interface Receiver {
+/** The sender or the receiver of a pipe. */
+export interface PipeEnd {
   readonly clock: NodeClock;
   /** False without handlers: the data stays in the kernel, and the writer has to wait. */
   readonly reading: boolean;
-  /** Null without a speed limit. */
-  readonly pace: ReadPace | null;
+  /** The current read speed of the machine; null without a limit. */
+  pace(): ReadPace | null;
   receiveData(bytes: Uint8Array): void;
   receiveFin(): void;
   receiveReset(): void;
-}
-
-export interface Sender {
-  readonly clock: NodeClock;
   /** The queue is empty. With `ended`, the FIN has been sent. */
   flushed(ended: boolean): void;
-  receiveReset(): void;
   /** The kernel gives up after a long time without an acknowledgement. */
   timedOut(): void;
 }
@@ -42,13 +36,15 @@ export interface Sender {
  */
 export class Pipe {
   readonly path: Path;
+  queuedBytes = 0;
+  flushedBytes = 0;
   readonly #back: Path;
-  readonly #from: Sender;
-  readonly #to: Receiver;
+  readonly #from: PipeEnd;
+  readonly #to: PipeEnd;
   readonly #retransmission: Retransmission;
-  readonly #queue = new SendQueue();
+  /** Data written by the process and not yet taken by the kernel. */
+  #queue: Uint8Array[] = [];
   #segments: Segment[] = [];
-  #flushedBytes = 0;
   #unackedBytes = 0;
   /** Bytes read while acknowledgements could not return. */
   #unsentAckBytes = 0;
@@ -60,28 +56,21 @@ export class Pipe {
   #hasNoReader = false;
   #scheduled = false;
 
-  constructor(path: Path, back: Path, from: Sender, to: Receiver) {
+  constructor(path: Path, back: Path, from: PipeEnd, to: PipeEnd) {
     this.path = path;
     this.#back = back;
     this.#from = from;
     this.#to = to;
     this.#retransmission = new Retransmission(path, back, {
       repeat: () => this.#retransmit(),
-      giveUp: () => this.#giveUp(),
+      giveUp: () => from.clock.deliver(() => from.timedOut()),
     });
-  }
-
-  get queuedBytes(): number {
-    return this.#queue.bytes;
-  }
-
-  get flushedBytes(): number {
-    return this.#flushedBytes;
   }
 
   write(bytes: Uint8Array): void {
     if (this.#ending || this.#over) return;
     this.#queue.push(bytes);
+    this.queuedBytes += bytes.length;
     this.#pump();
   }
 
@@ -105,7 +94,8 @@ export class Pipe {
   discard(): void {
     this.#over = true;
     this.#isReset = true;
-    this.#queue.clear();
+    this.#queue = [];
+    this.queuedBytes = 0;
     const gap = this.#segments.findIndex(({ isLost }) => isLost);
     if (gap >= 0) this.#segments.length = gap;
   }
@@ -117,11 +107,6 @@ export class Pipe {
     this.#segments = [];
     // A reset answers data under way without a reader.
     if (!this.#isReset && unread.length > 0) this.#send('data', NO_BYTES);
-  }
-
-  /** The reader accepts data from now on. */
-  resume(): void {
-    this.#schedule();
   }
 
   /** The path was cut or has stalled, so data under way did not arrive in time. */
@@ -139,12 +124,14 @@ export class Pipe {
   }
 
   #pump(): void {
-    while (this.#queue.bytes > 0) {
+    for (let chunk = this.#queue[0]; chunk; chunk = this.#queue[0]) {
       const room = WINDOW_BYTES - this.#unackedBytes;
       if (room <= 0) return;
-      const bytes = this.#queue.take(this.path.isSmooth ? room : Math.min(room, PACKET_BYTES));
-      if (!bytes) break;
-      this.#flushedBytes += bytes.length;
+      const bytes = chunk.subarray(0, this.path.isSmooth ? room : Math.min(room, PACKET_BYTES));
+      if (bytes.length === chunk.length) this.#queue.shift();
+      else this.#queue[0] = chunk.subarray(bytes.length);
+      this.queuedBytes -= bytes.length;
+      this.flushedBytes += bytes.length;
       this.#unackedBytes += bytes.length;
       this.#send('data', bytes);
     }
@@ -163,7 +150,7 @@ export class Pipe {
     const arrivalMs = this.#to.clock.now() + this.path.latencyMs();
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, arrivalMs);
     segment.atMs = this.#lastArrivalMs;
-    this.#schedule();
+    this.planRead();
   }
 
   #transmit(segment: Segment): void {
@@ -183,7 +170,7 @@ export class Pipe {
     const gap = this.#segments.find(({ atMs }) => atMs === Number.POSITIVE_INFINITY);
     const isInOrder = !gap || this.#segments.indexOf(gap) > this.#segments.indexOf(segment);
     this.#retransmission.acknowledged(isInOrder);
-    this.#schedule();
+    this.planRead();
   }
 
   #packetLost(segment: Segment): void {
@@ -202,21 +189,18 @@ export class Pipe {
     for (const segment of this.#segments.filter(({ isLost }) => isLost)) this.#transmit(segment);
   }
 
-  #giveUp(): void {
-    this.#from.clock.deliver(() => this.#from.timedOut());
-  }
-
   /** A kernel resets connections unknown to it. */
   #resetUnknown(segment: Segment): void {
     const reset = () => this.#from.clock.deliver(() => this.#from.receiveReset());
     this.#back.carry(0, reset, () => this.#packetLost(segment));
   }
 
-  #schedule(): void {
+  /** Plans the read of the next segment. Call this when the reader begins to accept data. */
+  planRead(): void {
     const [next] = this.#segments;
     if (!next || this.#scheduled || next.atMs === Number.POSITIVE_INFINITY) return;
     this.#scheduled = true;
-    const atMs = Math.max(next.atMs, this.#to.pace?.freeAtMs ?? 0);
+    const atMs = Math.max(next.atMs, this.#to.pace()?.freeAtMs ?? 0);
     this.#to.clock.deliver(() => this.#read(), atMs - this.#to.clock.now());
   }
 
@@ -224,14 +208,14 @@ export class Pipe {
     this.#scheduled = false;
     const [next] = this.#segments;
     if (!next || !this.#to.reading) return;
-    const { pace } = this.#to;
+    const pace = this.#to.pace();
     const nowMs = this.#to.clock.now();
-    if (Math.max(next.atMs, pace?.freeAtMs ?? 0) > nowMs) return this.#schedule();
+    if (Math.max(next.atMs, pace?.freeAtMs ?? 0) > nowMs) return this.planRead();
     const isData = next.kind === 'data';
-    const bytes = isData ? readFrom(this.#segments, next, nowMs, pace, this.path) : null;
+    const bytes = isData ? readFrom(this.#segments, next, nowMs, pace, this.path.random) : null;
     if (!bytes) this.#segments = [];
     // Must come first, since the reader may write, end or destroy the link.
-    this.#schedule();
+    this.planRead();
     if (bytes) {
       this.#acknowledge(bytes.length);
       this.#to.receiveData(bytes);
@@ -247,6 +231,6 @@ export class Pipe {
     }
     this.#unackedBytes -= length;
     // The queue belongs to the writer's process, which may be frozen.
-    if (this.#queue.bytes > 0) this.#from.clock.deliver(() => this.#pump());
+    if (this.queuedBytes > 0) this.#from.clock.deliver(() => this.#pump());
   }
 }

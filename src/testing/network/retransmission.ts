@@ -42,7 +42,7 @@ export class Retransmission {
   arm(): void {
     if (this.#isArmed) return;
     this.#isArmed = true;
-    const firstMs = MIN_WAIT_MS + this.#path.maxLatencyMs + this.#back.maxLatencyMs;
+    const firstMs = MIN_WAIT_MS + this.#path.latency.max + this.#back.latency.max;
     const waitMs = Math.min(MAX_WAIT_MS, firstMs * 2 ** this.#attempts);
     this.#path.later(() => this.#expired(), waitMs);
   }

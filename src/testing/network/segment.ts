@@ -1,6 +1,5 @@
 /** Pieces of a stream under way, and the reads of a process. */
 import type { Random } from '../../ports.ts';
-import type { ReadPace } from './read-pace.ts';
 
 export interface Segment {
   readonly kind: 'data' | 'fin' | 'reset';
@@ -13,7 +12,24 @@ export interface Segment {
   isLost: boolean;
 }
 
-type Chance = Pick<Random, 'float'>;
+/** The read speed of one machine, shared by all its connections. */
+export class ReadPace {
+  readonly #bytesPerSecond: number;
+  /** The time of the next possible read. */
+  freeAtMs = 0;
+
+  constructor(bytesPerSecond: number) {
+    this.#bytesPerSecond = bytesPerSecond;
+  }
+
+  /** Number of bytes to read now, out of `available`. Full reads happen ten times a second. */
+  take(nowMs: number, available: number): number {
+    const most = Math.max(1, Math.floor(this.#bytesPerSecond / 10));
+    const taken = Math.min(available, most);
+    this.freeAtMs = nowMs + (taken / this.#bytesPerSecond) * 1_000;
+    return taken;
+  }
+}
 
 /** Chances of splitting received data, and of joining received data with the next segment. */
 const SPLIT_CHANCE = 0.1;
@@ -25,10 +41,10 @@ export function readFrom(
   first: Segment,
   nowMs: number,
   pace: ReadPace | null,
-  chance: Chance,
+  random: Random,
 ): Uint8Array {
   const { bytes } = first;
-  const most = pace ? pace.take(nowMs, bytes.length) : split(bytes.length, chance);
+  const most = pace ? pace.take(nowMs, bytes.length) : split(bytes.length, random);
   if (most < bytes.length) {
     first.bytes = bytes.subarray(most);
     return bytes.subarray(0, most);
@@ -39,11 +55,11 @@ export function readFrom(
     if (segment?.kind !== 'data' || segment.atMs > nowMs) break;
     joined.push(segment.bytes);
     segments.shift();
-  } while (!pace && chance.float() < JOIN_CHANCE);
+  } while (!pace && random.float() < JOIN_CHANCE);
   return joined.length === 1 ? bytes : new Uint8Array(Buffer.concat(joined));
 }
 
-function split(length: number, chance: Chance): number {
-  if (length <= 1 || chance.float() >= SPLIT_CHANCE) return length;
-  return 1 + Math.floor(chance.float() * (length - 1));
+function split(length: number, random: Random): number {
+  if (length <= 1 || random.float() >= SPLIT_CHANCE) return length;
+  return 1 + Math.floor(random.float() * (length - 1));
 }

@@ -1,59 +1,50 @@
 import { preview } from '../../errors.ts';
-import type { SimulationError, SimulationReason } from '../clock/simulation-error.ts';
 import type { SimulatedMachine } from './simulated-machine.ts';
-import type { SimulatedConfig } from './simulation-options.ts';
-
-/** The name of one node, or a list of names. */
-export type NodeNames = string | readonly string[];
+import type { NodeNames } from './simulated-node.ts';
+import type { SimulationRecord } from './simulation-record.ts';
 
 /** The machines of a simulation, by name. */
 export class MachineSet {
-  readonly #machines: ReadonlyMap<string, SimulatedMachine>;
-  readonly #error: (reason: SimulationReason, detail: string) => SimulationError;
+  readonly all: readonly SimulatedMachine[];
+  readonly names: readonly string[];
+  readonly #byName: ReadonlyMap<string, SimulatedMachine>;
+  readonly #record: SimulationRecord;
   #lastDisagreeing: SimulatedMachine | null = null;
 
-  constructor(
-    machines: readonly SimulatedMachine[],
-    error: (reason: SimulationReason, detail: string) => SimulationError,
-  ) {
-    this.#error = error;
-    this.#machines = new Map(machines.map((machine) => [machine.name, machine]));
-  }
-
-  get names(): readonly string[] {
-    return [...this.#machines.keys()];
-  }
-
-  get configs(): readonly SimulatedConfig[] {
-    return [...this.#machines.values()].map(({ config }) => config);
+  constructor(all: readonly SimulatedMachine[], record: SimulationRecord) {
+    this.all = all;
+    this.names = all.map(({ name }) => name);
+    this.#byName = new Map(all.map((machine) => [machine.name, machine]));
+    this.#record = record;
   }
 
   get(name: string): SimulatedMachine {
-    const machine = this.#machines.get(name);
+    const machine = this.#byName.get(name);
     if (machine) return machine;
     const known = this.names.join(', ');
-    throw this.#error('unknown_node', `there is no node ${name}, only ${known}`);
+    throw this.#record.error('unknown_node', `there is no node ${name}, only ${known}`);
   }
 
   /** The names of all nodes at the addresses of the named nodes. These nodes share machines. */
   atSameAddresses(names: NodeNames): readonly string[] {
     const addresses = new Set(this.select(names).map(({ address }) => address));
-    const all = [...this.#machines.values()].filter(({ address }) => addresses.has(address));
-    return all.map(({ name }) => name);
+    return this.all.filter(({ address }) => addresses.has(address)).map(({ name }) => name);
   }
 
   select(names: NodeNames): readonly SimulatedMachine[] {
     if (typeof names !== 'string' && !Array.isArray(names)) {
       const given = preview(names);
-      throw this.#error('invalid_argument', `expected the name of a node or a list, got ${given}`);
+      throw this.#record.error(
+        'invalid_argument',
+        `expected the name of a node or a list, got ${given}`,
+      );
     }
     return (typeof names === 'string' ? [names] : names).map((name) => this.get(name));
   }
 
   /** The machines with a process that is not frozen. */
   awake(): readonly SimulatedMachine[] {
-    const machines = [...this.#machines.values()];
-    return machines.filter(({ status, isFrozen }) => status !== 'off' && !isFrozen);
+    return this.all.filter(({ status, isFrozen }) => status !== 'off' && !isFrozen);
   }
 
   /** All pairs of addresses between the nodes `some` and the nodes `others`. */
@@ -83,7 +74,7 @@ export class MachineSet {
   }
 
   leftovers(): readonly string[] {
-    return [...this.#machines.values()].flatMap(({ name, status, timerCount, linkCount }) => {
+    return this.all.flatMap(({ name, status, timerCount, linkCount }) => {
       if (status !== 'stopped' && status !== 'off') return [`${name} is ${status}`];
       if (timerCount + linkCount === 0) return [];
       return [`${name} leaves ${timerCount} timers and ${linkCount} links`];
@@ -93,16 +84,16 @@ export class MachineSet {
   /** If no node is expected, agreement means nothing. */
   assertAnyExpected(among: NodeNames | undefined): void {
     if (this.#expected(among).length > 0) return;
-    const all = [...this.#machines.values()].map(
+    const all = this.all.map(
       ({ name, isFrozen, status }) => `${name} is ${isFrozen ? 'frozen' : status}`,
     );
-    throw this.#error('no_process', `no node to wait for is running: ${all.join(', ')}`);
+    throw this.#record.error('no_process', `no node to wait for is running: ${all.join(', ')}`);
   }
 
   /** The nodes expected to connect with each other. */
   #expected(among: NodeNames | undefined): readonly SimulatedMachine[] {
     if (among !== undefined) return this.select(among);
-    return [...this.#machines.values()].filter(({ isExpected }) => isExpected);
+    return this.all.filter(({ isExpected }) => isExpected);
   }
 }
 
@@ -117,11 +108,9 @@ function disagreementOf(node: SimulatedMachine, all: readonly SimulatedMachine[]
   for (const other of all) {
     if (other !== node && !connected.delete(other.id)) missing.push(other.name);
   }
-  const words = [
-    ...(missing.length > 0 ? [`does not see ${missing.join(' and ')}`] : []),
-    ...(connected.size > 0
-      ? [`still sees ${[...connected].map((id) => id.slice(0, id.indexOf('@'))).join(' and ')}`]
-      : []),
-  ];
+  const extra = [...connected].map((id) => id.slice(0, id.indexOf('@')));
+  const words: string[] = [];
+  if (missing.length > 0) words.push(`does not see ${missing.join(' and ')}`);
+  if (extra.length > 0) words.push(`still sees ${extra.join(' and ')}`);
   return words.length === 0 ? null : `${name} ${words.join(' and ')}`;
 }

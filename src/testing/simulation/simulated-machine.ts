@@ -8,13 +8,14 @@ import { NodeId } from '../../membership/node-id.ts';
 import type { Network } from '../../ports.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
+import type { TestClock } from '../clock/clock.ts';
 import type { NodeClock } from '../clock/node-clock.ts';
 import type { SeededRandom } from '../clock/random.ts';
-import type { SimulationError, SimulationReason } from '../clock/simulation-error.ts';
 import type { MemoryNetwork } from '../network/memory-network.ts';
 import { simulatedKeys } from './simulated-keys.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { SimulatedConfig, StartOptions } from './simulation-options.ts';
+import type { SimulationRecord } from './simulation-record.ts';
 
 /** The services of the simulation for a machine. */
 export interface MachineHost {
@@ -22,9 +23,8 @@ export interface MachineHost {
   readonly network: MemoryNetwork;
   /** Resolves all host names, including the names of nodes. */
   readonly hosts: Readonly<Record<string, readonly string[]>>;
-  clock(wallOffsetMs: number, name: string): NodeClock;
-  note(who: string, what: string): void;
-  error(reason: SimulationReason, detail: string): SimulationError;
+  readonly clock: TestClock;
+  readonly record: SimulationRecord;
   /** The dependencies replaced by the option `ports` of the simulation. */
   replacements(machine: SimulatedMachine, defaults: ClusterPorts): Partial<ClusterPorts>;
   /** Called for a new process, before its node starts. */
@@ -53,35 +53,31 @@ export interface MachineSetup {
 export class SimulatedMachine implements SimulatedNode {
   readonly name: string;
   readonly number: number;
+  address: string;
+  lives = 0;
+  startError: unknown = null;
+  /** The node was told to stop, and first has to thaw, or to hand over its entities. */
+  isLeaving = false;
   readonly #setup: MachineSetup;
   readonly #host: MachineHost;
-  #address: string;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;
   #life: Life | null = null;
-  #lives = 0;
   #wallOffsetMs = 0;
-  #startError: unknown = null;
   /** Number of starts and stops. A late failure of an earlier start must not set `startError`. */
   #attempt = 0;
-  /** The node was told to stop, and first has to thaw, or to hand over its entities. */
-  #isLeaving = false;
   /** A start waiting for the node's stop, or for a thaw. */
   #pendingStart: StartOptions | null = null;
   #config: SimulatedConfig;
 
-  constructor(setup: MachineSetup, room: MachineHost) {
+  constructor(setup: MachineSetup, host: MachineHost) {
     this.name = setup.name;
     this.number = setup.number;
     this.#setup = setup;
     this.#config = setup.config;
-    this.#address = setup.address;
+    this.address = setup.address;
     this.#startAddress = setup.address;
-    this.#host = room;
-  }
-
-  get address(): string {
-    return this.#address;
+    this.#host = host;
   }
 
   /** The configuration of the last start, or of a waiting start. */
@@ -103,37 +99,25 @@ export class SimulatedMachine implements SimulatedNode {
     return this.#life?.clock.frozen ?? false;
   }
 
-  get isLeaving(): boolean {
-    return this.#isLeaving;
-  }
-
   /**
    * True if the node runs or starts, or if its start has failed. Then the other nodes wait for a
    * connection with this node.
    */
   get isExpected(): boolean {
     if (this.isFrozen) return false;
-    return this.#pendingStart !== null || this.#startError !== null || this.#isUp;
-  }
-
-  get lives(): number {
-    return this.#lives;
+    return this.#pendingStart !== null || this.startError !== null || this.#isUp;
   }
 
   get cluster(): LocalCluster {
-    return this.#presentLife().cluster ?? this.#throwNoProcess();
+    return this.#life?.cluster ?? this.#throwNoProcess();
   }
 
   get clock(): NodeClock {
-    return this.#presentLife().clock;
+    return this.#life?.clock ?? this.#throwNoProcess();
   }
 
   get random(): SeededRandom {
-    return this.#presentLife().random;
-  }
-
-  get startError(): unknown {
-    return this.#startError;
+    return this.#life?.random ?? this.#throwNoProcess();
   }
 
   get timerCount(): number {
@@ -141,12 +125,12 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   get linkCount(): number {
-    return this.#host.network.linkCount(this.#address);
+    return this.#host.network.linkCount(this.address);
   }
 
   /** The node's configuration after a start with these options. */
   configFor(options: StartOptions): ClusterConfig {
-    const address = options.address ?? this.#address;
+    const { address = this.address } = options;
     const { seeds, config } = this.#setup;
     return { ...config, ...options.config, nodeName: this.name, host: address, seeds };
   }
@@ -159,28 +143,22 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   start(options: StartOptions): void {
-    if (this.#isUp) {
-      this.#pendingStart = null;
-      return;
-    }
-    if (this.isFrozen || this.#isLeaving || this.status === 'stopping') {
-      this.#pendingStart = options;
-      return;
-    }
     this.#pendingStart = null;
-    this.#startNode(options);
+    if (this.#isUp) return;
+    if (this.isFrozen || this.isLeaving || this.status === 'stopping') this.#pendingStart = options;
+    else this.#startNode(options);
   }
 
   stop(): void {
     this.#pendingStart = null;
-    this.#startError = null;
+    this.startError = null;
     this.#attempt += 1;
     const life = this.#life;
     if (!life) return;
     // Like a signal, which a frozen process handles after the thaw.
     if (!life.clock.frozen) this.#stopNode(life);
-    else if (!this.#isLeaving) {
-      this.#isLeaving = true;
+    else if (!this.isLeaving) {
+      this.isLeaving = true;
       life.clock.deliver(() => this.#stopAfterThaw(life));
     }
   }
@@ -189,13 +167,13 @@ export class SimulatedMachine implements SimulatedNode {
     const life = this.#life;
     if (!life) return;
     this.#pendingStart = null;
-    this.#isLeaving = false;
+    this.isLeaving = false;
     this.#wallOffsetMs = life.clock.wallOffsetMs;
     life.clock.stop();
     this.#life = null;
-    this.#startError = null;
+    this.startError = null;
     if (power) this.#host.network.kill(life.network);
-    else this.#host.network.vanish(this.#address);
+    else this.#host.network.vanish(this.address);
     this.#host.connectivityChanged();
   }
 
@@ -216,43 +194,34 @@ export class SimulatedMachine implements SimulatedNode {
     else this.#wallOffsetMs += byMs;
   }
 
-  /** The network has given the machine another address. */
-  addressChanged(address: string): void {
-    this.#address = address;
-  }
-
-  #presentLife(): Life {
-    return this.#life ?? this.#throwNoProcess();
-  }
-
   #throwNoProcess(): never {
-    throw this.#host.error('no_process', `${this.name} has no process: it is off`);
+    throw this.#host.record.error('no_process', `${this.name} has no process: it is off`);
   }
 
   #startNode(options: StartOptions): void {
-    const moves = options.address !== undefined && options.address !== this.#address;
+    const moves = options.address !== undefined && options.address !== this.address;
     // A process cannot change its network, so a new address needs a new process.
     if (moves) this.kill(true);
-    this.#address = options.address ?? this.#address;
-    this.#startAddress = this.#address;
+    this.address = options.address ?? this.address;
+    this.#startAddress = this.address;
     const config = this.configFor(options);
     this.#config = config;
     const life = this.#life ?? this.#createLife(options);
     const { wallOffsetMs = life.clock.wallOffsetMs } = options;
     life.clock.jumpWall(wallOffsetMs - life.clock.wallOffsetMs);
-    this.#startError = null;
+    this.startError = null;
     this.#attempt += 1;
     const attempt = this.#attempt;
     this.cluster.start(config).catch((error: unknown) => {
-      if (this.#life === life && this.#attempt === attempt) this.#startError = error;
+      if (this.#life === life && this.#attempt === attempt) this.startError = error;
     });
   }
 
   #createLife(options: StartOptions): Life {
-    this.#lives += 1;
-    const clock = this.#host.clock(options.wallOffsetMs ?? this.#wallOffsetMs, this.name);
-    const source = this.#host.random.fork(`${this.name}, life ${this.#lives}`);
-    const network = this.#host.network.host(this.#address, clock);
+    this.lives += 1;
+    const clock = this.#host.clock.node(options.wallOffsetMs ?? this.#wallOffsetMs, this.name);
+    const source = this.#host.random.fork(`${this.name}, life ${this.lives}`);
+    const network = this.#host.network.host(this.address, clock);
     const life: Life = { cluster: null, clock, random: source.fork('user'), network };
     this.#life = life;
     try {
@@ -270,7 +239,7 @@ export class SimulatedMachine implements SimulatedNode {
     const cluster = new LocalCluster({ ...defaults, ...this.#host.replacements(this, defaults) });
     life.cluster = cluster;
     cluster.onStatusChange((status) => {
-      this.#isLeaving = false;
+      this.isLeaving = false;
       this.#host.connectivityChanged();
       if (status === 'stopped' && this.#pendingStart)
         life.clock.deliver(() => this.#startIfPending());
@@ -280,7 +249,7 @@ export class SimulatedMachine implements SimulatedNode {
 
   #stopNode({ cluster }: Life): void {
     void cluster?.stop();
-    this.#isLeaving = this.status === 'running';
+    this.isLeaving = this.status === 'running';
   }
 
   #stopAfterThaw(life: Life): void {
@@ -292,7 +261,7 @@ export class SimulatedMachine implements SimulatedNode {
 
   /** True for a running or starting node without a pending stop. */
   get #isUp(): boolean {
-    return !this.#isLeaving && (this.status === 'starting' || this.status === 'running');
+    return !this.isLeaving && (this.status === 'starting' || this.status === 'running');
   }
 
   #startIfPending(): void {
@@ -310,7 +279,7 @@ export class SimulatedMachine implements SimulatedNode {
       counters: createCounters(),
       faults: noFaults,
       advertise: ({ advertiseHost, host }, done) => done(advertiseHost ?? host),
-      warn: (message, code) => this.#host.note(this.name, `warning ${code} ${message}`),
+      warn: (message, code) => this.#host.record.note(this.name, `warning ${code} ${message}`),
       allowPortZero: true,
     };
   }

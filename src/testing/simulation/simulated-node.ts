@@ -4,6 +4,9 @@ import type { ClusterStatus } from '../../membership/node-info.ts';
 import type { NodeClock } from '../clock/node-clock.ts';
 import type { SeededRandom } from '../clock/random.ts';
 
+/** The name of one node, or a list of names. */
+export type NodeNames = string | readonly string[];
+
 /** A simulated machine with its current process and node. */
 export interface SimulatedNode {
   readonly name: string;

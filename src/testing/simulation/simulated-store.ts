@@ -8,7 +8,7 @@ import type { TestClock } from '../clock/clock.ts';
 import { NodeClock } from '../clock/node-clock.ts';
 import type { SeededRandom } from '../clock/random.ts';
 import { RESTART, STORE_CONDITIONS } from '../clock/simulation-schema.ts';
-import type { NodeNames } from './machine-set.ts';
+import type { NodeNames } from './simulated-node.ts';
 import type { SimulationRecord } from './simulation-record.ts';
 
 /** Between nodes and the store. */

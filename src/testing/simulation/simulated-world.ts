@@ -17,9 +17,9 @@ import {
 } from '../clock/simulation-schema.ts';
 import { createMemoryNetwork, type MemoryNetwork } from '../network/memory-network.ts';
 import type { PathConditions } from '../network/memory-path.ts';
-import { MachineSet, type NodeNames } from './machine-set.ts';
+import { MachineSet } from './machine-set.ts';
 import { type MachineHost, SimulatedMachine } from './simulated-machine.ts';
-import type { SimulatedNode } from './simulated-node.ts';
+import type { NodeNames, SimulatedNode } from './simulated-node.ts';
 import { SimulatedStore } from './simulated-store.ts';
 import type { SimulationOptions, StartOptions } from './simulation-options.ts';
 import { machineSetups } from './simulation-plan.ts';
@@ -67,13 +67,12 @@ export class SimulatedWorld {
     this.record = new SimulationRecord(this.clock, this.seed, maxTraceLines);
     const own = setups.map(({ name, address }) => [name, [address]] as const);
     this.#hosts = { ...Object.fromEntries(own), ...options.hosts };
-    const room: MachineHost = {
+    const host: MachineHost = {
       random,
       network: this.network,
       hosts: this.#hosts,
-      clock: (wallOffsetMs, name) => this.clock.node(wallOffsetMs, name),
-      note: (who, what) => this.record.note(who, what),
-      error: (reason, detail) => this.record.error(reason, detail),
+      clock: this.clock,
+      record: this.record,
       replacements: (machine, defaults) =>
         this.#guard(`ports of ${machine.name}`, () => options.ports?.(machine, defaults) ?? {}),
       processCreated: (machine) => this.#onProcessCreated(machine, options.onLife),
@@ -81,9 +80,9 @@ export class SimulatedWorld {
         this.hasMoved = true;
       },
     };
-    const machines = setups.map((setup) => new SimulatedMachine(setup, room));
+    const machines = setups.map((setup) => new SimulatedMachine(setup, host));
     this.nodes = machines;
-    this.machines = new MachineSet(machines, room.error);
+    this.machines = new MachineSet(machines, this.record);
     const environment = {
       ...{ clock: this.clock, random: random.fork('store'), record: this.record },
       namesOf: (names: NodeNames = this.machines.names) =>
@@ -126,9 +125,7 @@ export class SimulatedWorld {
     const own = address === undefined ? options : { ...options, address };
     const machines = this.machines.select(names);
     for (const machine of machines) this.record.refuse(machine.startProblem(own));
-    for (const machine of machines) {
-      parseConfig(machine.configFor(own), { allowPortZero: false });
-    }
+    for (const machine of machines) parseConfig(machine.configFor(own), { allowPortZero: false });
     for (const machine of machines) {
       this.record.note(machine.name, `start ${JSON.stringify({ address })}`);
       this.#guard(`a callback of ${machine.name}`, () => machine.start(own));
@@ -178,9 +175,7 @@ export class SimulatedWorld {
   cut(some: NodeNames, others: NodeNames, options: CutOptions = {}): void {
     const paths = this.#directions(some, others, options);
     this.record.note('network', `cut ${some} ${others} ${JSON.stringify(options)}`);
-    for (const [from, to] of paths) {
-      this.network.cutOneWay(from, to);
-    }
+    for (const [from, to] of paths) this.network.cutOneWay(from, to);
   }
 
   /**
@@ -211,7 +206,7 @@ export class SimulatedWorld {
     this.record.note(name, `changeAddress ${to}`);
     this.network.changeAddress(from, to);
     for (const machine of machines) {
-      machine.addressChanged(to);
+      machine.address = to;
       this.#hosts[machine.name] = [to];
     }
     this.#settle();
@@ -255,9 +250,7 @@ export class SimulatedWorld {
     const paths = this.#directions(some, others, options);
     const text = JSON.stringify([conditions, options]);
     this.record.note('network', `degrade ${some} ${others} ${text}`);
-    for (const [from, to] of paths) {
-      this.network.setConditions(from, to, conditions);
-    }
+    for (const [from, to] of paths) this.network.setConditions(from, to, conditions);
   }
 
   /**
@@ -288,11 +281,7 @@ export class SimulatedWorld {
     this.store.restore();
   }
 
-  #directions(
-    some: NodeNames,
-    others: NodeNames,
-    options: CutOptions = {},
-  ): readonly (readonly [string, string])[] {
+  #directions(some: NodeNames, others: NodeNames, options: CutOptions = {}) {
     this.record.check('the options', ONE_WAY, options);
     const { oneWay = false } = options;
     const there = this.machines.pairs(some, others);

@@ -1,6 +1,7 @@
 /** Turns options into machines with names, addresses and seeds. */
 import { parseConfig } from '../../api/config/config.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
+import { formatAddress } from '../../membership/address.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { assertValid, OPTIONS } from '../clock/simulation-schema.ts';
 import type { MachineSetup } from './simulated-machine.ts';
@@ -68,11 +69,8 @@ function numbered(count: number): readonly SimulatedNodeOptions[] {
   return Array.from({ length: count }, (_, at) => ({ name: `n${at + 1}` }));
 }
 
-function endpointText(
-  address: string,
-  { port = CLUSTER_DEFAULTS.PORT }: MachineSetup['config'],
-): string {
-  return `${address.includes(':') ? `[${address}]` : address}:${port}`;
+function endpointText(host: string, { port = CLUSTER_DEFAULTS.PORT }: SimulatedConfig): string {
+  return formatAddress({ host, port });
 }
 
 /** The longest time until reachable nodes are connected. */

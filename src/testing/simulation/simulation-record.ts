@@ -1,18 +1,24 @@
+import { createHash } from 'node:crypto';
 import type { LocalCluster } from '../../api/cluster.ts';
 import { catchingSubscribers } from '../../api/reports/subscriber-errors.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { TestClock } from '../clock/clock.ts';
 import { SimulationError, type SimulationReason } from '../clock/simulation-error.ts';
 import { problemOf, type Rules } from '../clock/simulation-schema.ts';
-import { Trace } from './trace.ts';
 
 const ERROR_TRACE_LINES = 20;
+/** Characters that are hashed at once. A call for each line would cost more than the hash. */
+const HASHED_AT_ONCE = 65_536;
 
 /** The trace of a simulation, its fingerprint, and the first failure. */
 export class SimulationRecord {
-  readonly trace: Trace;
   readonly #clock: TestClock;
   readonly #seed: number;
+  readonly #maxLines: number;
+  #lines: string[] = [];
+  /** Includes the dropped lines. */
+  readonly #hash = createHash('sha256');
+  #unhashed = '';
   #failure: SimulationError | null = null;
   /** Errors whose message already has the seed and the trace. */
   readonly #withTrace = new WeakSet<Error>();
@@ -22,11 +28,23 @@ export class SimulationRecord {
   constructor(clock: TestClock, seed: number, maxLines: number) {
     this.#clock = clock;
     this.#seed = seed;
-    this.trace = new Trace(maxLines);
+    this.#maxLines = maxLines;
   }
 
   note(who: string, what: string): void {
-    this.trace.add(this.#clock.now(), who, what);
+    const line = `${this.#clock.now()} ${who} ${what}`;
+    this.#unhashed += `${line}\n`;
+    if (this.#unhashed.length > HASHED_AT_ONCE) {
+      this.#hash.update(this.#unhashed);
+      this.#unhashed = '';
+    }
+    this.#lines.push(line);
+    if (this.#lines.length > 2 * this.#maxLines) this.#lines = this.tail();
+  }
+
+  /** The latest lines of the trace. */
+  tail(count = this.#maxLines): string[] {
+    return this.#lines.slice(-Math.min(count, this.#maxLines));
   }
 
   /** Counts every event of the clock, including events without a line in the trace. */
@@ -37,7 +55,8 @@ export class SimulationRecord {
   }
 
   get hash(): string {
-    return this.trace.hash(`${this.#events} ${this.#fingerprint} ${this.#clock.now()}`);
+    const events = `${this.#events} ${this.#fingerprint} ${this.#clock.now()}`;
+    return this.#hash.copy().update(this.#unhashed).update(events).digest('hex');
   }
 
   watch(name: string, cluster: LocalCluster): void {
@@ -56,7 +75,7 @@ export class SimulationRecord {
   /** An error with the seed and the end of the trace, as needed to repeat the run. */
   error(reason: SimulationReason, detail: string, cause?: unknown): SimulationError {
     const where = `at ${this.#clock.now()} ms, seed ${this.#seed}`;
-    const lines = this.trace.tail(ERROR_TRACE_LINES);
+    const lines = this.tail(ERROR_TRACE_LINES);
     const story = lines.length === 0 ? '' : `; the trace ends:\n${lines.join('\n')}`;
     const error = new SimulationError(reason, `${detail} (${where})${story}`, { cause });
     this.#withTrace.add(error);
@@ -84,7 +103,7 @@ export class SimulationRecord {
   }
 
   #noteEvent(name: string, event: ClusterEvent): void {
-    this.note(name, JSON.stringify('error' in event ? withoutError(event) : event));
+    this.note(name, JSON.stringify({ ...event, error: undefined }));
     if (event.type !== 'observer.failed') return;
     this.#keepFailure(`a callback of ${name} (${event.observer})`, event.error);
   }
@@ -100,9 +119,4 @@ export class SimulationRecord {
     }
     return this.#withTrace.has(error) ? error : this.error(error.reason, error.message, error);
   }
-}
-
-function withoutError(event: ClusterEvent & { readonly error?: unknown }): object {
-  const { error: _, ...rest } = event;
-  return rest;
 }

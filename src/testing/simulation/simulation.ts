@@ -1,10 +1,10 @@
 /** A whole cluster on a virtual clock and a simulated network. The same seed gives the same run. */
 
+import { systemClock } from '../../system/clock.ts';
 import { CALLBACK, CONVERGENCE, SPAN, WAIT } from '../clock/simulation-schema.ts';
 import { SimulatedWorld } from './simulated-world.ts';
-import type { SimulationOptions } from './simulation-options.ts';
+import type { SimulatedConfig, SimulationOptions } from './simulation-options.ts';
 import { convergenceLimitMs, shutdownLimitMs } from './simulation-plan.ts';
-import { SimulationTime } from './simulation-time.ts';
 
 /**
  * Creates a simulated cluster. No node runs before `start`.
@@ -40,12 +40,7 @@ export interface ConvergenceOptions extends WaitOptions {
 
 /** A simulated cluster, created by `createSimulation`. */
 export class Simulation extends SimulatedWorld {
-  readonly #time: SimulationTime;
-
-  constructor(options: SimulationOptions) {
-    super(options);
-    this.#time = new SimulationTime(this.clock, this.record);
-  }
+  #isMoving = false;
 
   // ---- time -----------------------------------------------------------------------------------
 
@@ -57,12 +52,22 @@ export class Simulation extends SimulatedWorld {
    * also `clock_stuck`, `invalid_argument` and `busy`
    */
   async advance(byMs: number): Promise<void> {
-    await this.#time.pass(byMs, () => false);
+    await this.#pass(byMs, () => false);
   }
 
   /** Like `advance`, but synchronous and faster. No promise settles meanwhile. */
   run(byMs: number): void {
-    this.#time.run(byMs);
+    const endMs = this.#beginMoving(byMs);
+    try {
+      this.#guardEvents(() => {
+        do this.record.throwFailure();
+        while (this.clock.runNext(endMs));
+        this.clock.advanceTo(endMs);
+      });
+      this.record.throwFailure();
+    } finally {
+      this.#isMoving = false;
+    }
   }
 
   /**
@@ -96,9 +101,9 @@ export class Simulation extends SimulatedWorld {
   async until(condition: () => boolean, options: WaitOptions = {}): Promise<void> {
     this.record.check('the condition', CALLBACK, condition);
     this.record.check('the options', WAIT, options);
-    const { withinMs = this.#convergenceLimitMs() } = options;
+    const { withinMs = this.#longest(convergenceLimitMs) } = options;
     const holds = () => this.record.guard(() => 'the condition (until)', condition);
-    if (await this.#time.pass(withinMs, holds)) return;
+    if (await this.#pass(withinMs, holds)) return;
     throw this.record.error('not_in_time', `after ${withinMs} ms the condition does not hold`);
   }
 
@@ -117,8 +122,8 @@ export class Simulation extends SimulatedWorld {
     };
     promise.then(settled, settled);
     this.record.check('the options', WAIT, options);
-    const { withinMs = this.#convergenceLimitMs() } = options;
-    if (await this.#time.pass(withinMs, () => isSettled)) return promise;
+    const { withinMs = this.#longest(convergenceLimitMs) } = options;
+    if (await this.#pass(withinMs, () => isSettled)) return promise;
     throw this.record.error('not_in_time', `after ${withinMs} ms the promise is still pending`);
   }
 
@@ -130,7 +135,7 @@ export class Simulation extends SimulatedWorld {
    */
   async waitForConvergence(options: ConvergenceOptions = {}): Promise<void> {
     this.record.check('the options', CONVERGENCE, options);
-    const { withinMs = this.#convergenceLimitMs(), among } = options;
+    const { withinMs = this.#longest(convergenceLimitMs), among } = options;
     this.machines.assertAnyExpected(among);
     this.hasMoved = true;
     const isConverged = () => {
@@ -138,7 +143,7 @@ export class Simulation extends SimulatedWorld {
       this.hasMoved = false;
       return this.machines.agree(among);
     };
-    const isDone = await this.#time.pass(withinMs, isConverged);
+    const isDone = await this.#pass(withinMs, isConverged);
     this.machines.assertAnyExpected(among);
     if (isDone) return;
     const who = this.disagreement(among);
@@ -159,7 +164,7 @@ export class Simulation extends SimulatedWorld {
 
   /** The latest lines about calls and events of the simulation, up to `maxTraceLines`. */
   get trace(): readonly string[] {
-    return this.record.trace.tail(Number.POSITIVE_INFINITY);
+    return this.record.tail();
   }
 
   /**
@@ -185,17 +190,51 @@ export class Simulation extends SimulatedWorld {
     this.restore();
     this.thaw();
     this.stop();
-    await this.advance(this.#shutdownLimitMs());
+    await this.advance(this.#longest(shutdownLimitMs));
     const left = this.leftovers();
     if (left.length > 0) throw this.record.error('leftovers', left.join('; '));
   }
 
   /** Computed at every call, because a start may change the configuration. */
-  #convergenceLimitMs(): number {
-    return Math.max(...this.machines.configs.map(convergenceLimitMs));
+  #longest(limitMs: (config: SimulatedConfig) => number): number {
+    return Math.max(...this.machines.all.map(({ config }) => limitMs(config)));
   }
 
-  #shutdownLimitMs(): number {
-    return Math.max(...this.machines.configs.map(shutdownLimitMs));
+  /**
+   * Lets time pass up to and including `byMs` from now, and stops at the first failure. Resolves to
+   * true as soon as the condition holds. Promises settle between events.
+   */
+  async #pass(byMs: number, condition: () => boolean): Promise<boolean> {
+    const endMs = this.#beginMoving(byMs);
+    try {
+      do {
+        // All promises settle that can without more time. What has waited for the end of a turn may
+        // settle further promises.
+        do await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
+        while (this.#guardEvents(() => this.clock.settle()));
+        this.record.throwFailure();
+        if (condition()) return true;
+      } while (this.#guardEvents(() => this.clock.runNext(endMs)));
+      this.#guardEvents(() => this.clock.advanceTo(endMs));
+      this.record.throwFailure();
+      return condition();
+    } finally {
+      this.#isMoving = false;
+    }
+  }
+
+  /** Returns the time at the end of the move. */
+  #beginMoving(byMs: number): number {
+    this.record.check('the time to pass', SPAN, byMs);
+    if (this.#isMoving) throw this.record.error('busy', 'time is being moved already');
+    this.#isMoving = true;
+    return this.clock.now() + byMs;
+  }
+
+  #guardEvents<T>(run: () => T): T {
+    return this.record.guard(() => {
+      const name = this.clock.latest?.name ?? '';
+      return name === '' ? 'a callback' : `a callback of ${name}`;
+    }, run);
   }
 }

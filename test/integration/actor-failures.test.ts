@@ -33,7 +33,7 @@ test('what is being started on a node fails with that node', async () => {
   const here = await startEnd('starter', { seeds: [child.id] });
   await here.node.journal.waitForUp(child.id, 5_000);
   const on = NodeId.parse(child.id);
-  const starting = here.node.cluster.actors.spawn('server', { on, input: { afterMs: 60_000 } });
+  const starting = here.node.cluster.actors.spawn('server', { on, input: { isHeld: true } });
   const failed = expect(starting).rejects.toMatchObject({ reason: 'node_down', retryable: true });
   const lives = await here.node.cluster.actors.spawn('lives', { on });
   // It has begun.

@@ -86,9 +86,11 @@ test.each([
   const { actors, there } = both();
   const lives = await actors.spawn<never>('lives', { on: there });
   const { begun, ended } = (await lives.ask({} as never)) as { begun: number; ended: number };
-  const started = actors.spawn('server', { on: there, input: { afterMs: 400 }, ...options() });
+  const started = actors.spawn('server', { on: there, input: { isHeld: true }, ...options() });
   await expect(started).rejects.toMatchObject({ reason });
-  await expect.poll(() => lives.ask({} as never)).toEqual({ begun: begun + 1, ended: ended + 1 });
+  await expect
+    .poll(() => lives.ask('go on' as never))
+    .toEqual({ begun: begun + 1, ended: ended + 1 });
 });
 
 test('what a schema refuses there does not reach the actor, and what it makes of a message does', async () => {

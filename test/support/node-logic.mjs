@@ -1,5 +1,4 @@
 // Actors of every kind, for tests with actors in another process.
-import { setTimeout as wait } from 'node:timers/promises';
 import { from, map } from 'rxjs';
 import {
   assign,
@@ -90,12 +89,12 @@ const logics = {
 };
 
 /** Has the callbacks of a noex server, and counts the ends of its actors. */
-function serverOf(lives) {
+function serverOf(lives, held) {
   return {
     async init(input) {
       if (input?.fails) throw new RangeError(input.fails);
       lives.begun += 1;
-      if (input?.afterMs) await wait(input.afterMs);
+      if (input?.isHeld) await new Promise((resolve) => held.push(resolve));
       return { said: [] };
     },
     handleCall: (message, state) => [[message, ...state.said], state],
@@ -122,8 +121,13 @@ const shouting = {
 export function registerLogic({ behaviors }) {
   for (const [name, logic] of Object.entries(logics)) behaviors.register(name, logic);
   const lives = { begun: 0, ended: 0 };
-  behaviors.register('server', serverOf(lives));
-  behaviors.register('lives', () => lives);
+  /** Starts of servers, which wait until `lives` gets 'go on'. */
+  const held = [];
+  behaviors.register('server', serverOf(lives, held));
+  behaviors.register('lives', (message) => {
+    if (message === 'go on') for (const goOn of held.splice(0)) goOn();
+    return lives;
+  });
   behaviors.register('phoenix', counter, { restart: { when: 'onError', minDelayMs: 1 } });
   behaviors.register('reborn', counter, {
     restart: { when: 'always', minDelayMs: 150, maxRestarts: 1 },

@@ -45,7 +45,8 @@ test('`close` ends although the code of the entity never rests', async () => {
     };
     again();
   });
-  const store = () => new Promise<void>((resolve) => void setTimeout(resolve, 2));
+  // The code sends an event during each write.
+  const store = () => tick().then(tick);
   const { execution } = openShop(machine, new MemoryStore(), { store });
   await execution.close(new Error('moved'));
 });

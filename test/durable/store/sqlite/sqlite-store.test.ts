@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open as openFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import {
   afterAll,
@@ -190,8 +191,11 @@ describeSqlite('the store in a file of SQLite', () => {
       const written = session.write(newRecord(LIFE, 'a')).then(() => steps.push('written'));
       await expect.poll(() => datasync.mock.calls.length).toBe(1);
       const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
+      const looked = vi.spyOn(WalFile.prototype, 'look');
       const read = reader.read(request).then(({ tag }) => steps.push(`read ${tag !== null}`));
-      await new Promise((resolve) => setTimeout(resolve, 5));
+      // An answer that does not wait for the disk comes in the turn of the transaction.
+      await expect.poll(() => looked.mock.calls.length).toBe(1);
+      await setImmediate();
       steps.push('on the disk');
       finish();
       await Promise.all([written, read]);

@@ -1,58 +1,14 @@
 /** The commands of the program. */
-import type { AskOptions } from '../actors/association/association.ts';
-import type { LocalCluster } from '../api/cluster.ts';
-import type { GuestConfig } from '../api/guest.ts';
-import type { ClusterError } from '../errors.ts';
-import type { Environment, ListFilter, PageArguments } from './arguments.ts';
+import type { Command, Examination } from './call.ts';
 import { doctor } from './doctor.ts';
 import { drain } from './drain.ts';
 import { durationText } from './durations.ts';
 import { NotFoundError } from './failures.ts';
 import { ls } from './ls.ts';
 import { page } from './page.ts';
-import type { Printer } from './printer.ts';
 import { show } from './show.ts';
 import { findEntity, findTarget } from './targets.ts';
 import { watch } from './watch.ts';
-
-export interface Call {
-  readonly guest: LocalCluster;
-  readonly target: string;
-  readonly event: unknown;
-  /** Empty for all kinds. */
-  readonly kind: string;
-  readonly filter: ListFilter;
-  readonly options: AskOptions;
-  readonly printer: Printer;
-  readonly page: PageArguments;
-  /** The name of the cluster, or its seeds. */
-  readonly cluster: string;
-  /** Tells what does not keep the command from going on. */
-  warn(error: ClusterError): void;
-  readonly env: Environment;
-}
-
-interface Usage {
-  /** The arguments after the name of the command. */
-  readonly takes: readonly (
-    | ('TARGET' | 'EVENT' | 'ENTITY' | 'KIND' | 'NODE')
-    | ('WHAT' | 'KEY|NODE')
-  )[];
-  /** How many of these may be left out. Default: none. */
-  readonly optional?: number | undefined;
-  /** The default of `--timeout`. */
-  readonly seconds?: string | undefined;
-}
-
-export interface Command extends Usage {
-  run(call: Call): Promise<void>;
-}
-
-/** Joins the cluster itself, since that may be what fails. */
-export interface Examination extends Usage {
-  /** Resolves to the exit code. */
-  examine(call: Pick<Call, 'options' | 'printer'> & { config: GuestConfig }): Promise<number>;
-}
 
 const members: Command = {
   takes: [],

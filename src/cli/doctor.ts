@@ -10,7 +10,7 @@ import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemResolver } from '../system/resolver.ts';
-import type { Examination } from './commands.ts';
+import type { Examination } from './call.ts';
 import { type Compared, differences } from './differences.ts';
 import { connectFinding, type Finding, finding, troubleFinding } from './findings.ts';
 import { askNode } from './nodes.ts';

@@ -2,7 +2,7 @@ import { timeLimitMs } from '../actors/association/deadlines.ts';
 import { doneWithin } from '../actors/association/planned.ts';
 import { ClusterError } from '../errors.ts';
 import { systemClock } from '../system/clock.ts';
-import type { Command } from './commands.ts';
+import type { Command } from './call.ts';
 import { askNode, findNode } from './nodes.ts';
 
 class NotLeftError extends ClusterError {

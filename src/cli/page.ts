@@ -2,7 +2,7 @@
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
-import type { Command } from './commands.ts';
+import type { Command } from './call.ts';
 import { openBrowser } from './page/open-browser.ts';
 import { servePage } from './page/serve.ts';
 import type { Source } from './page/source.ts';

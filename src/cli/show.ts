@@ -6,7 +6,7 @@ import { NotKnownError } from '../api/inventory/not-known.ts';
 import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
-import type { Call, Command } from './commands.ts';
+import type { Call, Command } from './call.ts';
 import { durationText } from './durations.ts';
 import { NotFoundError } from './failures.ts';
 import { lookForNode } from './nodes.ts';

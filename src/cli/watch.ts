@@ -8,7 +8,7 @@ import { positionText } from '../inventory/machine-record.ts';
 import type { PastStep } from '../inventory/view.ts';
 import { NodeId } from '../membership/node-id.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
-import type { Call, Command } from './commands.ts';
+import type { Call, Command } from './call.ts';
 import { findViews } from './show.ts';
 import { findTarget } from './targets.ts';
 

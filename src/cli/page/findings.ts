@@ -1,7 +1,7 @@
 /** What needs a look, in sentences that lead to the place. */
 
 import { isStored } from '../../inventory/machine-id.ts';
-import { type Mesh, pair } from './mesh.ts';
+import { lastOf, type Mesh, pair } from './mesh.ts';
 import type { Place } from './place.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { type ClusterCounts, type ClusterNews, type MachineTotal, PAGE } from './source.ts';
@@ -24,7 +24,6 @@ const isMost = (count: number, others: number) => count >= Math.max(1, others / 
 
 export const isOwn = (machine: string): boolean => machine.startsWith('node:');
 export const titleOf = (machine: string): string => machine.slice(machine.indexOf(':') + 1);
-const lastOf = (id: string) => id.slice(id.lastIndexOf('.') + 1);
 
 /** States of the node's own charts in which no instance should stay. */
 const TROUBLE = ['peer.connected.suspect', 'peer.disconnected.waiting', 'seed.waiting'];

@@ -24,7 +24,7 @@ export type {
   NatsSubscription,
 } from './carriers/nats/connection.ts';
 export { type NatsTransportOptions, natsTransport } from './carriers/nats.ts';
-export { Client, type ClientOption, type ClientOptions } from './client/client.ts';
+export { Client, type ClientOptions } from './client/client.ts';
 export {
   type Message,
   type MessageRoute,
@@ -34,7 +34,12 @@ export {
   on,
   type TypedSchema,
 } from './client/message.ts';
-export { type ScopedClient, type TypedRequest, typedRequest } from './client/scoped-client.ts';
+export {
+  type ClientOption,
+  type ScopedClient,
+  type TypedRequest,
+  typedRequest,
+} from './client/scoped-client.ts';
 export type { Bytes } from './envelope/bytes.ts';
 export * from './envelope/envelope.ts';
 export { type Headers, KEY_HEADER } from './envelope/headers.ts';

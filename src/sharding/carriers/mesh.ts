@@ -1,6 +1,6 @@
 /** Keyed requests over the existing sessions between the nodes of a cluster. */
 import { type ActorInternals, ActorsOwner } from '../../actors/actor-owners.ts';
-import type { Serving } from '../../actors/actors.ts';
+import type { Actors, Serving } from '../../actors/actors.ts';
 import { isActorName } from '../../actors/names/entry.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
 import {
@@ -63,21 +63,24 @@ export function meshTransport(
   if (!isActorName(name)) {
     throw new InvalidShardingOptionError('name must be a string of 1 to 255 bytes', name);
   }
-  return new MeshTransport(new MeshCarrier(inside, name), { clock: inside.clock, ...others });
+  return new MeshTransport(inside, name, { clock: inside.clock, ...others });
 }
 
 /** A transport that knows the connected nodes, as a `Node` with the option `numShards` needs. */
 export class MeshTransport extends CarriedTransport implements LiveTransport {
   readonly #carrier: MeshCarrier;
+  readonly #actors: Actors;
   readonly #handOver = (): Promise<void> => {
     this.#carrier.leaveServices();
     return this.giveBack();
   };
 
-  constructor(carrier: MeshCarrier, options: TransportOptions) {
+  constructor(inside: ActorInternals, name: string, options: TransportOptions) {
+    const carrier = new MeshCarrier(inside, name);
     super(carrier, options);
     this.#carrier = carrier;
-    carrier.beforeDraining.add(this.#handOver);
+    this.#actors = inside.actors;
+    this.#actors.beforeDraining.add(this.#handOver);
   }
 
   get nodeId(): string {
@@ -85,7 +88,19 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
   }
 
   addServer(server: ShardServer): () => void {
-    return this.#carrier.addServer(server);
+    const { serving } = this.#actors;
+    const service = this.#carrier.name;
+    const served: Serving = {
+      get obstacle(): Serving['obstacle'] {
+        if (server.status === 'running') return null;
+        return { reason: 'shards', detail: `the server of the shards is ${server.status}` };
+      },
+      get shards() {
+        return [[{ service }, server.shards.length]] as const;
+      },
+    };
+    serving.add(served);
+    return () => void serving.delete(served);
   }
 
   /**
@@ -93,7 +108,7 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
    * node finish.
    */
   override close(options: CloseOptions = {}): Promise<void> {
-    this.#carrier.beforeDraining.delete(this.#handOver);
+    this.#actors.beforeDraining.delete(this.#handOver);
     this.#carrier.leaveServices();
     return super.close(options);
   }
@@ -108,8 +123,8 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
 }
 
 class MeshCarrier implements Carrier {
+  readonly name: string;
   readonly #inside: ActorInternals;
-  readonly #name: string;
   #answered: OnAnswer = () => {};
   #lost: OnLost = () => {};
   /** The endpoint in the current life of the node; null until the first use. */
@@ -118,16 +133,11 @@ class MeshCarrier implements Carrier {
 
   constructor(inside: ActorInternals, name: string) {
     this.#inside = inside;
-    this.#name = name;
+    this.name = name;
   }
 
   get inspect(): Inspect | null {
     return this.#inside.actors.inspect;
-  }
-
-  /** See `Actors`. */
-  get beforeDraining(): Set<() => Promise<void>> {
-    return this.#inside.actors.beforeDraining;
   }
 
   get probe(): Probe | null {
@@ -158,22 +168,6 @@ class MeshCarrier implements Carrier {
     this.#endpoint?.services.over();
   }
 
-  addServer(server: ShardServer): () => void {
-    const { serving } = this.#inside.actors;
-    const service = this.#name;
-    const served: Serving = {
-      get obstacle(): Serving['obstacle'] {
-        if (server.status === 'running') return null;
-        return { reason: 'shards', detail: `the server of the shards is ${server.status}` };
-      },
-      get shards() {
-        return [[{ service }, server.shards.length]] as const;
-      },
-    };
-    serving.add(served);
-    return () => void serving.delete(served);
-  }
-
   send(frame: RequestFrame): ShardingError | null {
     const endpoint = this.#currentEndpoint();
     return endpoint instanceof MeshEndpoint ? endpoint.outgoing.send(frame) : endpoint;
@@ -202,7 +196,7 @@ class MeshCarrier implements Carrier {
     const { actors, clock } = this.#inside;
     const { node } = actors.openLife ?? {};
     if (node === undefined) return clusterDown('no');
-    this.#endpoint = new MeshEndpoint(this.#name, node, this.#answered, () => {
+    this.#endpoint = new MeshEndpoint(this.name, node, this.#answered, () => {
       this.#endpoint = null;
       // By then, each pending request has its own error.
       clock.endOfTurn(() => this.#lost(writeFailure(clusterDown('maybe'))));

@@ -7,7 +7,7 @@ import {
   type TransportOptions,
 } from '../transport/carried-transport.ts';
 import { checkOptionNames } from '../transport/options.ts';
-import { markAsyncSendErrors } from '../transport/send-errors.ts';
+import { markRejection } from '../transport/send-errors.ts';
 import { NatsCarrier } from './nats/carrier.ts';
 import { connectToNats, type NatsConnection, type NatsServerOptions } from './nats/connection.ts';
 import { checkPrefix } from './nats/subjects.ts';
@@ -37,7 +37,7 @@ const OPTIONS = [...SERVER_OPTIONS, 'prefix', 'inboxPrefix', 'connection'];
  * @throws InvalidShardingOptionError, MissingPackageError, TransportDownError, TransportClosedError
  */
 export function natsTransport(options: NatsTransportOptions = {}): Promise<CarriedTransport> {
-  return markAsyncSendErrors(() => connected(options));
+  return markRejection(connected(options));
 }
 
 async function connected(options: NatsTransportOptions): Promise<CarriedTransport> {

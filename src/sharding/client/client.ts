@@ -11,13 +11,7 @@ import { checkPart, checkShardCount, KeyShards } from '../shards/hash.ts';
 import { checkOptionNames, timeOption } from '../transport/options.ts';
 import { markSendErrors } from '../transport/send-errors.ts';
 import type { ClientTransport, NotifyFailure, RequestOptions } from '../transport/transport.ts';
-import { ScopedClient } from './scoped-client.ts';
-
-/**
- * `withHeader`, `withTtl`, or an object of `RequestOptions`. Later options override earlier
- * options.
- */
-export type ClientOption = EnvelopeOption | RequestOptions;
+import { type ClientOption, ScopedClient } from './scoped-client.ts';
 
 const REQUEST_OPTIONS = ['timeoutMs', 'signal', 'within'];
 
@@ -40,13 +34,6 @@ export interface ClientOptions {
    */
   readonly timeoutMs?: number | undefined;
   readonly clock?: Clock | undefined;
-}
-
-/** The target of a `ScopedClient`, and the options of all its messages. */
-export interface Scope {
-  readonly shard: number;
-  readonly key?: string | undefined;
-  readonly options: readonly ClientOption[];
 }
 
 /** Sends messages to shards, and to the shards of keys. */
@@ -197,7 +184,9 @@ export class Client {
     key: string | undefined,
     options: readonly ClientOption[],
   ): Envelope {
-    const { type, data, headers: given, ttlMs, createdAtMs } = applyOptions(message, options);
+    let init = message;
+    for (const option of options) if (typeof option === 'function') init = option(init);
+    const { type, data, headers: given, ttlMs, createdAtMs } = init;
     const headers = key === undefined ? given : headersWithKey(given, key);
     // An option may change everything except the target.
     const { shard } = message;
@@ -236,27 +225,13 @@ function checkClientOptions(options: readonly ClientOption[]): void {
   }
 }
 
-function applyOptions(init: EnvelopeInit, options: readonly ClientOption[]): EnvelopeInit {
-  let result = init;
-  for (const option of options) if (typeof option === 'function') result = option(result);
-  return result;
-}
-
-function requestOptions(options: readonly ClientOption[]): RequestOptions {
-  let merged: RequestOptions = {};
-  for (const option of options)
-    if (typeof option === 'object') merged = mergeOptions(merged, option);
-  return merged;
-}
-
 /** An undefined option keeps the earlier value. */
-function mergeOptions(
-  earlier: RequestOptions,
-  {
-    timeoutMs = earlier.timeoutMs,
-    signal = earlier.signal,
-    within = earlier.within,
-  }: RequestOptions,
-): RequestOptions {
-  return { timeoutMs, signal, within };
+function requestOptions(options: readonly ClientOption[]): RequestOptions {
+  let all: RequestOptions = {};
+  for (const option of options) {
+    if (typeof option === 'function') continue;
+    const { timeoutMs = all.timeoutMs, signal = all.signal, within = all.within } = option;
+    all = { timeoutMs, signal, within };
+  }
+  return all;
 }

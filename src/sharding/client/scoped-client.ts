@@ -1,12 +1,31 @@
 import { InvalidPayloadError } from '../../errors/handlers.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { thrownText } from '../../errors/short-text.ts';
-import type { EnvelopeOption } from '../envelope/envelope.ts';
+import type { EnvelopeInit, EnvelopeOption } from '../envelope/envelope.ts';
 import { readPayload, writePayload } from '../envelope/json-payload.ts';
 import { NODE_INFO_TYPE, readNodeInfo, type ShardNodeInfo } from '../node/node-info.ts';
 import { markSendErrors } from '../transport/send-errors.ts';
-import type { Client, ClientOption, Scope } from './client.ts';
+import type { RequestOptions } from '../transport/transport.ts';
 import { checkMessage, isMessage, type Message, messageTypeOf } from './message.ts';
+
+/**
+ * `withHeader`, `withTtl`, or an object of `RequestOptions`. Later options override earlier
+ * options.
+ */
+export type ClientOption = EnvelopeOption | RequestOptions;
+
+/** The target of a `ScopedClient`, and the options of all its messages. */
+interface Scope {
+  readonly shard: number;
+  readonly key?: string | undefined;
+  readonly options: readonly ClientOption[];
+}
+
+/** The `Client`, as its scoped clients see it. */
+interface Sender {
+  send(init: EnvelopeInit, key: Scope['key'], options: Scope['options']): Promise<Uint8Array>;
+  tell(init: EnvelopeInit, key: Scope['key'], options: Scope['options']): void;
+}
 
 /** The input is optional when its type includes undefined. */
 type InputAnd<Sent, Option> = undefined extends Sent
@@ -18,21 +37,17 @@ type NoMessage<TPayload> = TPayload extends { readonly writeInput: unknown } ? n
 
 /** A reusable client for a single key or shard, made by `Client.key` or `Client.shard`. */
 export class ScopedClient {
-  readonly #client: Client;
-  readonly #scope: Scope;
-
-  constructor(client: Client, scope: Scope) {
-    this.#client = client;
-    this.#scope = scope;
-  }
-
-  get shard(): number {
-    return this.#scope.shard;
-  }
-
+  readonly shard: number;
   /** The key of this client; undefined for a client of a shard. */
-  get key(): string | undefined {
-    return this.#scope.key;
+  readonly key: string | undefined;
+  readonly #client: Sender;
+  readonly #options: readonly ClientOption[];
+
+  constructor(client: Sender, { shard, key, options }: Scope) {
+    this.shard = shard;
+    this.key = key;
+    this.#client = client;
+    this.#options = options;
   }
 
   /**
@@ -86,7 +101,7 @@ export class ScopedClient {
   }
 
   #with(options: readonly unknown[]): readonly ClientOption[] {
-    return [...this.#scope.options, ...(options as ClientOption[])];
+    return [...this.#options, ...(options as ClientOption[])];
   }
 }
 

@@ -12,6 +12,19 @@ export function toBytes(bytes: Bytes | undefined): Uint8Array {
   return typeof bytes === 'string' ? Buffer.from(bytes) : bytes;
 }
 
+export function utf8Text(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
+}
+
+/** Reads untrusted JSON. Undefined for an invalid text. */
+export function jsonIn(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
 /**
  * True when the buffer was transferred to another thread. A detached array has length 0, and
  * copying throws.

@@ -6,7 +6,6 @@ import type { Delivered } from '../../errors/actors.ts';
 import * as handlers from '../../errors/handlers.ts';
 import * as sharding from '../../errors/sharding.ts';
 import { isError, shortened, thrownText } from '../../errors/short-text.ts';
-import type { Cause } from '../../errors.ts';
 
 type ShardingError = sharding.ShardingError;
 
@@ -33,43 +32,23 @@ export type WireCause =
 
 const MAX_CAUSES = 4;
 
-/** What a reader gets. The options of an error take its `cause`. */
-class WireFields implements Cause {
-  readonly delivered: Delivered;
-  readonly cause: Error | undefined;
-  /** The names of all fields that a reader has read. */
-  readonly namesRead = new Set<string>();
-  readonly #fields: unknown;
-
-  constructor(fields: unknown, delivered: Delivered, cause: Error | undefined) {
-    this.#fields = fields;
-    this.delivered = delivered;
-    this.cause = cause;
-  }
-
-  text(name: string): string {
-    const value = this.#read(name);
+/** What a reader gets. `read` returns a field. The options of an error take the `cause`. */
+function wireFields(read: (name: string) => unknown, delivered: Delivered, cause?: Error) {
+  const text = (name: string): string => {
+    const value = read(name);
     return typeof value === 'string' ? value : '';
-  }
-
-  number(name: string): number {
-    const value = this.#read(name);
+  };
+  const number = (name: string): number => {
+    const value = read(name);
     return typeof value === 'number' ? value : 0;
-  }
-
-  oneOf<T extends string>(name: string, first: T, ...others: readonly T[]): T {
-    const text = this.text(name);
-    return others.find((value) => value === text) ?? first;
-  }
-
-  #read(name: string): unknown {
-    this.namesRead.add(name);
-    return Reflect.get(Object(this.#fields), name);
-  }
+  };
+  const oneOf = <T extends string>(name: string, first: T, ...others: readonly T[]): T =>
+    others.find((value) => value === text(name)) ?? first;
+  return { text, number, oneOf, delivered, cause };
 }
 
 /** Creates the error from the fields of a received failure. */
-type Reader = (fields: WireFields) => ShardingError;
+type Reader = (fields: ReturnType<typeof wireFields>) => ShardingError;
 
 /** One reader for each error class. The fields that a reader reads are the fields that travel. */
 const READERS: readonly Reader[] = [
@@ -121,19 +100,14 @@ const READERS: readonly Reader[] = [
   (f) => new sharding.SubscribeError(f.number('shard'), f),
 ];
 
-interface FailureCodec {
-  readonly fields: ReadonlySet<string>;
-  readonly read: Reader;
-}
-
 /**
  * The readers by error code. Each reader creates one error without fields here, to find its code
  * and the names of its fields.
  */
-const FAILURES: ReadonlyMap<unknown, FailureCodec> = new Map(
+const FAILURES = new Map<unknown, { readonly fields: ReadonlySet<string>; readonly read: Reader }>(
   READERS.map((read) => {
-    const blank = new WireFields({}, 'maybe', undefined);
-    return [read(blank).code, { fields: blank.namesRead, read }];
+    const fields = new Set<string>();
+    return [read(wireFields((name) => fields.add(name), 'maybe')).code, { fields, read }];
   }),
 );
 
@@ -185,7 +159,8 @@ export function readFailure(wire: unknown, depth = 0): ShardingError {
   const reached = delivered === 'no' || delivered === 'yes' ? delivered : 'maybe';
   const codec = FAILURES.get(code);
   if (!codec) return new sharding.UnknownFailureError(textIn(code, 'none'), text, reached);
-  const error = codec.read(new WireFields(fields, reached, readCause(cause, depth)));
+  const field = (name: string): unknown => Reflect.get(Object(fields), name);
+  const error = codec.read(wireFields(field, reached, readCause(cause, depth)));
   // The constructor lacks values that did not travel, so the text comes from the sender.
   error.message = text;
   return error;

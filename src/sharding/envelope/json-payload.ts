@@ -5,6 +5,7 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { check, type StandardSchema } from '../../actors/running/standard-schema.ts';
 import { InvalidPayloadError } from '../../errors/handlers.ts';
 import { join, stepTo } from '../../wire/payload/payload-fault.ts';
+import { utf8Text } from './bytes.ts';
 
 /** The message type, the side of the exchange and the schema of a payload. */
 export interface PayloadSide {
@@ -58,7 +59,7 @@ function textOf(value: unknown): string | undefined {
 function parseJson(data: Uint8Array, side: PayloadSide): unknown {
   if (data.length === 0) return undefined;
   try {
-    return JSON.parse(Buffer.from(data.buffer, data.byteOffset, data.byteLength).toString());
+    return JSON.parse(utf8Text(data));
   } catch (error) {
     throw invalid(side, 'the data is not valid JSON', error);
   }

@@ -1,8 +1,7 @@
 import type { AnyActor, AnyActorLogic } from 'xstate';
-import type { Handler } from '../../actors/refs/behavior.ts';
-import { hasMethods, type Server, sortBehavior } from '../../actors/refs/behavior.ts';
+import { type Handler, hasMethods, type Server, sortBehavior } from '../../actors/refs/behavior.ts';
 import { checked } from '../../actors/running/checked.ts';
-import { type Inspect, type Launch, launchOf } from '../../actors/running/launch.ts';
+import { type Launch, launchOf } from '../../actors/running/launch.ts';
 import { LogicActor } from '../../actors/running/logic-actor.ts';
 import { isSchema, type StandardSchema } from '../../actors/running/standard-schema.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
@@ -21,7 +20,7 @@ import {
   type KeyHandlerOptions,
   warnOfKeyFailure,
 } from './key-options.ts';
-import { HandlerLease } from './key-slot.ts';
+import type { HandlerLease } from './key-slot.ts';
 
 /** The behavior of a key's actor: XState logic, a running actor, a server, or a function. */
 export type KeyBehavior = AnyActorLogic | AnyActor | Server | Handler;
@@ -75,19 +74,19 @@ export function actorHandler(
   const tell = safeListener<KeyFailure>('onError', onError);
   const actorClock = chartClock(clock);
   return keyHandler(
-    async (key, lease) => {
-      const ownLease = lease instanceof HandlerLease ? lease : null;
+    async (key, given) => {
+      const lease = given as HandlerLease;
       const behavior = await behaviorOf(key);
       const launch = launchFor(behavior, {
         ...{ input: input(key), id: undefined, chartClock: actorClock },
         ...{ maxMailbox: LIMITS.maxMailbox, introduce: () => {} },
-        inspect: ownLease?.inspect ?? null,
+        inspect: lease.inspect,
       });
       const actor = new KeyActor({
         ...{ key, clock, leave: lease.leave, failed: (error) => tell({ key, error }) },
         toEvent: isFunctionOrServer(behavior) ? toEvent : copies(toEvent),
       });
-      if (ownLease) ownLease.isWaiting = () => actor.isWaiting;
+      lease.isWaiting = () => actor.isWaiting;
       return actor.start(checked(launch, schema));
     },
     { ...rest, clock, onError, idleMs },
@@ -111,7 +110,11 @@ function isFunctionOrServer(behavior: unknown): boolean {
 function launchFor(behavior: unknown, options: Parameters<typeof launchOf>[1]): Launch {
   if (isActor(behavior)) {
     return (owner, ready) => {
-      if (options.inspect) show(behavior, options.inspect);
+      if (options.inspect) {
+        // The actor was created without the inspector.
+        options.inspect({ type: '@xstate.actor', rootId: behavior.sessionId, actorRef: behavior });
+        behavior.system.inspect(options.inspect);
+      }
       const actor = new LogicActor(behavior, owner);
       if (actor.start()) ready(actor);
     };
@@ -120,12 +123,6 @@ function launchFor(behavior: unknown, options: Parameters<typeof launchOf>[1]): 
   if (sorted) return launchOf(sorted, options);
   const rule = 'behaviorOf must return logic, an actor, a server or a function';
   throw new InvalidShardingOptionError(rule, behavior);
-}
-
-/** The actor was created without the inspector. */
-function show(actor: AnyActor, inspect: Inspect): void {
-  inspect({ type: '@xstate.actor', rootId: actor.sessionId, actorRef: actor });
-  actor.system.inspect(inspect);
 }
 
 function isActor(value: unknown): value is AnyActor {

@@ -20,12 +20,13 @@ export class KeySlot {
   readonly key: string;
   /** The subscription that has brought the last message. */
   subscription: ShardSubscription | null = null;
+  /** The time of the last message, or of work without a message. */
+  lastUsedAt = 0;
   readonly #lease: HandlerLease;
   readonly #created: Promise<KeyHandling>;
   #handling: KeyHandling | null = null;
   #calls = 0;
   #isClaimed = false;
-  #lastUsedAt = 0;
   /** Work after a call of `leave`; null until then. */
   #remainingWork: Promise<unknown> | null = null;
   #onIdle: (() => void) | null = null;
@@ -57,16 +58,6 @@ export class KeySlot {
     return this.subscription?.isEnded === true;
   }
 
-  /** The time of the last message or work; `Infinity` while the handler is busy. */
-  get idleSince(): number {
-    return this.isBusy ? Number.POSITIVE_INFINITY : this.#lastUsedAt;
-  }
-
-  /** The handler has worked without a message. */
-  worked(now: number): void {
-    this.#lastUsedAt = now;
-  }
-
   /** The handler has called `leave` of its `KeyLease`. */
   endedItself(rest: PromiseLike<unknown>): void {
     this.#remainingWork = Promise.resolve(rest);
@@ -80,7 +71,7 @@ export class KeySlot {
 
   callEnded(now: number): void {
     this.#calls -= 1;
-    this.#lastUsedAt = now;
+    this.lastUsedAt = now;
     if (this.#calls === 0) this.#onIdle?.();
   }
 
@@ -130,15 +121,9 @@ export interface KeyLease {
 }
 
 /** The lease with the parts for the actors of this package. */
-export class HandlerLease implements KeyLease {
-  readonly leave: KeyLease['leave'];
+export interface HandlerLease extends KeyLease {
   /** The inspector of the cluster that has brought the first message; null without one. */
   readonly inspect: Inspect | null;
   /** True while the handler waits for a timer or a promise, without a message. */
-  isWaiting: () => boolean = () => false;
-
-  constructor(leave: KeyLease['leave'], inspect: Inspect | null) {
-    this.leave = leave;
-    this.inspect = inspect;
-  }
+  isWaiting: () => boolean;
 }

@@ -1,10 +1,5 @@
 import { unlessAborted } from '../../actors/association/on-abort.ts';
-import {
-  doneWithin,
-  oncePerTurn,
-  type Pause,
-  pauseBefore,
-} from '../../actors/association/planned.ts';
+import { doneWithin, oncePerTurn, pauseBefore } from '../../actors/association/planned.ts';
 import { ActorEndedError, HandlerClosedError, KeyRequiredError } from '../../errors/handlers.ts';
 import { ShardOverloadedError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
@@ -19,7 +14,7 @@ import { safeListener, timeOption } from '../transport/options.ts';
 import { handlerFailure } from '../transport/send-errors.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
-import { KeyCache } from './key-cache.ts';
+import { type KeyCache, keyCache, nextToEnd } from './key-cache.ts';
 import {
   type CreateForKey,
   type KeyFailure,
@@ -27,7 +22,7 @@ import {
   keyOf,
   warnOfKeyFailure,
 } from './key-options.ts';
-import { HandlerLease, type KeyHandling, type KeyLease, KeySlot } from './key-slot.ts';
+import { type HandlerLease, type KeyHandling, KeySlot } from './key-slot.ts';
 import { PerKey } from './per-key.ts';
 
 /** How often handlers are checked within `idleMs`. */
@@ -42,7 +37,7 @@ export class KeyTable {
   readonly #clock: Clock;
   /** `Infinity`: never. */
   readonly #idleMs: number;
-  readonly #idleCheck: Pause;
+  readonly #idleCheck: ReturnType<typeof pauseBefore>;
   readonly #slots: KeyCache;
   /** The queues of serial keys; null without the option `serial`. */
   readonly #queues: PerKey | null;
@@ -71,17 +66,14 @@ export class KeyTable {
     this.#onError = safeListener('onError', onError);
     this.#warns = onError === warnOfKeyFailure;
     this.#clock = clock;
-    const turns = {
-      maxWaiting: LIMITS.maxMailbox,
-      emptied: (key: string) => this.#retireEvicted(key),
-    };
-    this.#queues = options.serial ? new PerKey(turns) : null;
+    const emptied = (key: string) => this.#retireEvicted(key);
+    this.#queues = options.serial ? new PerKey({ maxWaiting: LIMITS.maxMailbox, emptied }) : null;
     const isEndless = idleMs === Number.POSITIVE_INFINITY;
     this.#idleMs = isEndless ? idleMs : timeOption({ idleMs }, 'idleMs', { idleMs });
     const checkMs = this.#idleMs / CHECKS_PER_IDLE_TIME;
     this.#idleCheck = pauseBefore(() => this.#retireIdle(), clock, checkMs);
     this.#planSweep = oncePerTurn(clock, () => this.#retireMoved());
-    this.#slots = new KeyCache(options);
+    this.#slots = keyCache(options);
   }
 
   get size(): number {
@@ -179,11 +171,12 @@ export class KeyTable {
   /** @throws HandlerClosedError */
   #open(key: string, shard: number, subscription: ShardSubscription | null): KeySlot {
     if (this.#isClosed) throw new HandlerClosedError();
-    const lease = new HandlerLease((rest = Promise.resolve()) => {
+    const leave = (rest: PromiseLike<unknown> = Promise.resolve()) => {
       slot.endedItself(rest);
       // An ending handler already delays its successor.
       if (this.#remove(slot)) this.#delayCreation(key, rest);
-    }, subscription?.inspect ?? null);
+    };
+    const lease = { leave, inspect: subscription?.inspect ?? null, isWaiting: () => false };
     const slot: KeySlot = new KeySlot(
       key,
       lease,
@@ -200,7 +193,9 @@ export class KeyTable {
   }
 
   #add(slot: KeySlot): void {
-    const removed = this.#slots.add(slot);
+    const removed = nextToEnd(this.#slots);
+    if (removed) this.#slots.delete(removed.key);
+    this.#slots.set(slot.key, slot);
     if (removed === undefined) return;
     if (removed.isWaiting) this.#tellOfRoom(removed);
     if (this.#isInUse(removed)) this.#evicted.set(removed.key, removed);
@@ -212,12 +207,12 @@ export class KeyTable {
     if (this.#hasWarnedOfRoom && this.#warns) return;
     this.#hasWarnedOfRoom = true;
     const cause = new Error(
-      `it had a pending delay or promise, as all ${this.#slots.max} others: raise \`cacheSize\``,
+      `it had a pending delay or promise, as all ${this.#slots.size} others: raise \`cacheSize\``,
     );
     this.#onError({ key, error: new ActorEndedError('stopped', 'yes', { cause }) });
   }
 
-  async #createHandling(key: string, lease: KeyLease): Promise<KeyHandling> {
+  async #createHandling(key: string, lease: HandlerLease): Promise<KeyHandling> {
     // The slot must be stored before any code of the user runs.
     await this.#closing.get(key);
     const created = await this.#create(key, lease);
@@ -265,10 +260,8 @@ export class KeyTable {
 
   #end(slot: KeySlot): void {
     // The message of another key may be what ends the handler.
-    this.#delayCreation(
-      slot.key,
-      runWithoutContext(() => slot.end(this.#clock)),
-    );
+    const ended = runWithoutContext(() => slot.end(this.#clock));
+    this.#delayCreation(slot.key, ended);
   }
 
   /** Creates no new handler for the key until `rest` has settled. */
@@ -290,9 +283,9 @@ export class KeyTable {
 
   #retireIdle(): void {
     const now = this.#clock.now();
-    for (const slot of this.#slots.values()) {
-      if (slot.idleSince > now - this.#idleMs || this.#isInUse(slot)) continue;
-      if (slot.isWaiting) slot.worked(now);
+    for (const slot of [...this.#slots.values()]) {
+      if (slot.lastUsedAt > now - this.#idleMs || this.#isInUse(slot)) continue;
+      if (slot.isWaiting) slot.lastUsedAt = now;
       else this.#retire(slot);
     }
     this.#planIdleCheck();

@@ -9,12 +9,12 @@ export interface ShardAssignment {
   begin(): Promise<void>;
   /** Ends all subscriptions. Never rejects. */
   end(): Promise<void>;
-  /** Calls `changed` after each change of the shards, until the returned function is called. */
-  watch(changed: () => void): () => void;
 }
 
 export interface ShardAssignmentHost {
   readonly handle: ServerHandler;
+  /** Called after each change of the shards. */
+  changed(): void;
   /**
    * The subscriptions have ended without a call of `end`. With an error, only some have ended, and
    * the node must end the rest.
@@ -65,6 +65,5 @@ export function givenShards(
     if (result?.status !== 'rejected') return;
     throw new SubscribeError(shards[failed] ?? 0, { cause: result.reason });
   };
-  // The list never changes.
-  return { shards, begin, end, watch: () => () => {} };
+  return { shards, begin, end };
 }

@@ -1,4 +1,3 @@
-import { Listeners } from '../../actors/association/listeners.ts';
 import type { OwnershipTable } from '../shards/ownership.ts';
 import type { LiveTransport, Part } from '../transport/transport.ts';
 import type { ShardAssignment, ShardAssignmentHost } from './given-shards.ts';
@@ -17,7 +16,6 @@ export function liveShards(
 ): ShardAssignment {
   const scheme = shardScheme(table.numShards, table.seed);
   const handle = scheme.checked(host.handle);
-  const changes = new Listeners<undefined>();
   // One controller for each subscription, to end the subscription even before its confirmation.
   const subscriptions = new Map<number, AbortController>();
   let part: Part | null = null;
@@ -32,7 +30,7 @@ export function liveShards(
     const stranger = part?.stranger();
     if (stranger === undefined || hasWarned) return;
     hasWarned = true;
-    const { code, message } = scheme.differsFrom(stranger.nodeId, stranger.service);
+    const { code, message } = scheme.differsFrom(stranger);
     process.emitWarning(message, { code: `CHARTMESH_${code}` });
   }
 
@@ -63,7 +61,7 @@ export function liveShards(
       return transport.subscribeShard(shard, handle, { signal: subscription.signal });
     });
     shards = owned;
-    changes.notify(undefined);
+    host.changed();
     await Promise.all(subscribed);
   }
 
@@ -84,7 +82,7 @@ export function liveShards(
       if (stranger) {
         // The newcomer gives way, since the existing nodes may already have clients.
         joined.leave();
-        throw scheme.differsFrom(stranger.nodeId, stranger.service);
+        throw scheme.differsFrom(stranger);
       }
       part = joined;
       // In the same turn, so the remaining nodes learn of this node together with its shards.
@@ -96,6 +94,5 @@ export function liveShards(
       part = null;
       await subscribeTo([]);
     },
-    watch: (changed) => changes.add(changed),
   };
 }

@@ -1,5 +1,6 @@
 /** The answer of a node to a request for its id and shards. No handler of the user is involved. */
 import { InvalidPayloadError } from '../../errors/handlers.ts';
+import { jsonIn, utf8Text } from '../envelope/bytes.ts';
 
 export const NODE_INFO_TYPE = 'clstr.node.info';
 
@@ -15,19 +16,11 @@ export function writeNodeInfo({ nodeId, shards }: ShardNodeInfo): Uint8Array {
 
 /** @throws InvalidPayloadError */
 export function readNodeInfo(data: Uint8Array): ShardNodeInfo {
-  const { node_id: nodeId, shards } = parsed(data);
+  const { node_id: nodeId, shards }: Record<string, unknown> = Object(jsonIn(utf8Text(data)));
   const isShard = (value: unknown): value is number => Number.isInteger(value);
   if (typeof nodeId === 'string' && Array.isArray(shards) && shards.every(isShard)) {
     return { nodeId, shards };
   }
   const problem = 'the answer has no valid node id or shards';
   throw new InvalidPayloadError('output', NODE_INFO_TYPE, problem);
-}
-
-function parsed(data: Uint8Array): { readonly node_id?: unknown; readonly shards?: unknown } {
-  try {
-    return Object(JSON.parse(Buffer.from(data).toString()));
-  } catch {
-    return {};
-  }
 }

@@ -1,10 +1,14 @@
-/** The options of a node and their rules. */
+/** The options of a node and their rules, and the shards that follow from them. */
 import { InvalidShardError, InvalidShardingOptionError } from '../../errors/sharding.ts';
 import type { Clock, Logger, Random } from '../../ports.ts';
+import { systemRandom } from '../../system/random.ts';
 import { checkPart, checkShard, checkShardCount } from '../shards/hash.ts';
+import { OwnershipTable } from '../shards/ownership.ts';
 import { checkOptionNames } from '../transport/options.ts';
 import type { LiveTransport, ServerHandler, ServerTransport } from '../transport/transport.ts';
-import { type ShardScheme, shardScheme } from './shard-scheme.ts';
+import { givenShards, type ShardAssignment, type ShardAssignmentHost } from './given-shards.ts';
+import { liveShards } from './live-shards.ts';
+import { shardScheme } from './shard-scheme.ts';
 
 const OPTIONS = [
   ...['nodeId', 'transport', 'shards', 'numShards', 'seed', 'handler', 'drainTimeoutMs'],
@@ -63,59 +67,57 @@ export function checkNodeOptions(options: NodeOptions): void {
   }
 }
 
-export function nodeIdOf(nodeId: string | undefined, random: Random): string {
-  if (nodeId === undefined) {
-    const letters = Buffer.from(random.bytes(6)).toString('base64url');
-    return `node-${letters.slice(0, 6)}`;
-  }
-  checkPart('node id', nodeId);
-  if (nodeId !== '') return nodeId;
-  throw new InvalidShardingOptionError('nodeId must not be empty');
+/** The id of a node, and its shards. */
+type Role = readonly [nodeId: string, assignment: ShardAssignment];
+
+/**
+ * @throws InvalidShardingOptionError, InvalidShardCountError, InvalidShardError,
+ * UnhashableTextError, TransportDownError
+ */
+export function roleOf(options: NodeOptions, host: ShardAssignmentHost): Role {
+  return hasGivenShards(options) ? givenRole(options, host) : liveRole(options, host);
 }
 
-export function hasGivenShards(options: NodeOptions): options is GivenShardsOptions {
+function hasGivenShards(options: NodeOptions): options is GivenShardsOptions {
   return options.shards !== undefined || options.numShards === undefined;
 }
 
-/**
- * The scheme to check keys with; null without `numShards`.
- *
- * @throws InvalidShardingOptionError, InvalidShardCountError, InvalidShardError,
- * UnhashableTextError
- */
-export function schemeOf({ shards, numShards, seed }: GivenShardsOptions): ShardScheme | null {
-  if (numShards === undefined) {
-    if (seed === undefined) return null;
+function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role {
+  const { transport, shards: given, numShards, seed, random = systemRandom } = options;
+  const letters = () => Buffer.from(random.bytes(6)).toString('base64url').slice(0, 6);
+  const { nodeId = `node-${letters()}` } = options;
+  checkPart('node id', nodeId);
+  if (nodeId === '') throw new InvalidShardingOptionError('nodeId must not be empty');
+  if (given === undefined) throw missing('shards or numShards', given);
+  if (!Array.isArray(given)) throw missing('shards', given);
+  for (const shard of given) checkShard(shard);
+  const shards = [...new Set(given)].sort((a, b) => a - b);
+  let { handle } = host;
+  if (numShards !== undefined) {
+    checkShardCount(numShards);
+    checkPart('seed', seed ?? '');
+    const beyond = given.find((shard) => shard >= numShards);
+    if (beyond !== undefined) throw new InvalidShardError(beyond, numShards);
+    handle = shardScheme(numShards, seed ?? '').checked(handle);
+  } else if (seed !== undefined) {
     throw new InvalidShardingOptionError('seed needs numShards, as in the clients');
   }
-  checkShardCount(numShards);
-  checkPart('seed', seed ?? '');
-  const beyond = shards.find((shard) => shard >= numShards);
-  if (beyond !== undefined) throw new InvalidShardError(beyond, numShards);
-  return shardScheme(numShards, seed ?? '');
+  return [nodeId, givenShards(shards, transport, { ...host, handle })];
 }
 
-/** @throws InvalidShardingOptionError, TransportDownError */
-export function liveNodeId({ transport, numShards, nodeId }: LiveShardsOptions): string {
+function liveRole(options: LiveShardsOptions, host: ShardAssignmentHost): Role {
+  const { transport, numShards, seed, nodeId } = options;
   if (typeof transport.takePart !== 'function') {
     const text =
       'numShards without shards needs a meshTransport; list the shards for other transports';
     throw new InvalidShardingOptionError(text);
   }
   if (nodeId !== undefined) {
-    throw new InvalidShardingOptionError(
-      'nodeId needs shards, since a node with numShards has the id of its cluster node',
-    );
+    const text = 'nodeId needs shards, since a node with numShards has the id of its cluster node';
+    throw new InvalidShardingOptionError(text);
   }
   if (numShards === 0) throw new InvalidShardingOptionError('numShards must be 1 or more');
-  return transport.nodeId;
-}
-
-export function shardsOf(shards: readonly number[]): readonly number[] {
-  if (shards === undefined) throw missing('shards or numShards', shards);
-  if (!Array.isArray(shards)) throw missing('shards', shards);
-  for (const shard of shards) checkShard(shard);
-  return [...new Set(shards)].sort((a, b) => a - b);
+  return [transport.nodeId, liveShards(transport, new OwnershipTable(numShards, seed), host)];
 }
 
 function missing(option: string, value: unknown): InvalidShardingOptionError {

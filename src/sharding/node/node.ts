@@ -13,24 +13,13 @@ import { isError, thrownText } from '../../errors/short-text.ts';
 import { SHARDING } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
-import { systemRandom } from '../../system/random.ts';
 import { isThenable } from '../../wire/payload/realm.ts';
 import type { Envelope } from '../envelope/envelope.ts';
-import { OwnershipTable } from '../shards/ownership.ts';
 import { checkOptionNames, checkSignal, safeListener, timeOption } from '../transport/options.ts';
 import type { HandlerContext, ServerHandler, ServerTransport } from '../transport/transport.ts';
-import { givenShards, type ShardAssignment } from './given-shards.ts';
-import { liveShards } from './live-shards.ts';
+import type { ShardAssignment } from './given-shards.ts';
 import { NODE_INFO_TYPE, type ShardNodeInfo, writeNodeInfo } from './node-info.ts';
-import {
-  checkNodeOptions,
-  hasGivenShards,
-  liveNodeId,
-  type NodeOptions,
-  nodeIdOf,
-  schemeOf,
-  shardsOf,
-} from './node-options.ts';
+import { checkNodeOptions, type NodeOptions, roleOf } from './node-options.ts';
 
 /** A failed handler of this node. The requester receives the error with the answer. */
 export interface HandlerFailure {
@@ -73,21 +62,14 @@ export class Node {
   /** @throws InvalidShardingOptionError, InvalidShardError, UnhashableTextError */
   constructor(options: NodeOptions) {
     checkNodeOptions(options);
-    const { transport, handler, logger, clock = systemClock, random = systemRandom } = options;
+    const { transport, handler, logger, clock = systemClock } = options;
     const ended = (error: SubscribeError | null = null) => {
       this.#lossError ??= error;
       this.#stopping.abort();
     };
-    if (hasGivenShards(options)) {
-      this.nodeId = nodeIdOf(options.nodeId, random);
-      const shards = shardsOf(options.shards);
-      const handle = schemeOf(options)?.checked(this.#handle) ?? this.#handle;
-      this.#assignment = givenShards(shards, transport, { handle, ended });
-    } else {
-      this.nodeId = liveNodeId(options);
-      const table = new OwnershipTable(options.numShards, options.seed);
-      this.#assignment = liveShards(options.transport, table, { handle: this.#handle, ended });
-    }
+    const changes = new Listeners<undefined>();
+    const changed = () => changes.notify(undefined);
+    [this.nodeId, this.#assignment] = roleOf(options, { handle: this.#handle, changed, ended });
     this.#transport = transport;
     this.#handler = handler;
     this.#log = safeListener('logger', (fields) =>
@@ -98,7 +80,7 @@ export class Node {
     this.#drainTimeoutMs = timeOption(options, 'drainTimeoutMs', defaults, 0);
     this.shards$ = currentAndChanges(
       () => this.shards,
-      (changed) => this.#assignment.watch(changed),
+      (listener) => changes.add(listener),
     );
     this.failures$ = eventsOf((listener) => this.#failures.add(listener));
     this.started = new Promise((resolve, reject) => {

@@ -5,12 +5,10 @@ import { ShardsDifferError } from '../../errors/sharding.ts';
 import { safePreview } from '../../errors/short-text.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
 import { KeyShards } from '../shards/hash.ts';
-import type { ServerHandler } from '../transport/transport.ts';
+import type { ServerHandler, Stranger } from '../transport/transport.ts';
 
 /** The name of the hash function. A new function needs a new name. */
 const HASH = 'blake2b-64';
-
-export type ShardScheme = ReturnType<typeof shardScheme>;
 
 export function shardScheme(numShards: number, seed: string) {
   const keyShards = new KeyShards(numShards, seed);
@@ -33,7 +31,7 @@ export function shardScheme(numShards: number, seed: string) {
           `a message to shard ${shard} has a key of shard ${expected} of ${numShards}`,
         );
       },
-    differsFrom: (nodeId: string, other: string): ShardsDifferError => {
+    differsFrom: ({ nodeId, service: other }: Stranger): ShardsDifferError => {
       const [theirs, own] = [described(other), described(service)];
       return new ShardsDifferError(`${safePreview(nodeId)} has ${theirs}, and this node ${own}`);
     },

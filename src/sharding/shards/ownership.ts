@@ -21,8 +21,8 @@ export function ownerOfShard(
   checkList(nodeIds);
   for (const id of nodeIds) checkPart('node id', id);
   const sorted = [...new Set(nodeIds)].sort(byBytes);
-  const scorers = sorted.map((id) => ({ id, scorer: new Scorer(id, seed) }));
-  return ownerAmong(scorers, ({ scorer }) => scorer.score(shard))?.id;
+  const scorers = sorted.map((id) => new Scorer(id, seed));
+  return ownerAmong(scorers, shard)?.id;
 }
 
 /**
@@ -49,10 +49,7 @@ function checkList(nodeIds: unknown): void {
   throw new InvalidShardingOptionError('nodeIds must be an array', nodeIds);
 }
 
-interface Member {
-  readonly id: string;
-  readonly scores: Scores;
-}
+type Member = Pick<Scorer, 'id' | 'score'>;
 
 /**
  * The owners of all shards, updated as nodes join and leave. `join` computes the hashes of the new
@@ -86,11 +83,11 @@ export class OwnershipTable {
   join(nodeId: string): readonly number[] {
     checkPart('node id', nodeId);
     if (this.#members.some(({ id }) => id === nodeId)) return [];
-    const member = { id: nodeId, scores: scoresOf(nodeId, this.numShards, this.seed) };
+    const member = scoredOnce(new Scorer(nodeId, this.seed), this.numShards);
     this.#members = [...this.#members, member].sort((a, b) => byBytes(a.id, b.id));
     return this.#reassign((owner, shard) => {
       const rivals = this.#members.filter((each) => each === owner || each === member);
-      return ownerAmong(rivals, ({ scores }) => scoreAt(scores, shard));
+      return ownerAmong(rivals, shard);
     });
   }
 
@@ -98,9 +95,7 @@ export class OwnershipTable {
   leave(nodeId: string): readonly number[] {
     this.#members = this.#members.filter(({ id }) => id !== nodeId);
     return this.#reassign((owner, shard) =>
-      owner?.id === nodeId
-        ? ownerAmong(this.#members, ({ scores }) => scoreAt(scores, shard))
-        : owner,
+      owner?.id === nodeId ? ownerAmong(this.#members, shard) : owner,
     );
   }
 
@@ -133,24 +128,17 @@ export class OwnershipTable {
  * The first candidate with the highest score. The empty id sorts first and loses against every
  * other id.
  */
-function ownerAmong<T extends { readonly id: string }>(
-  candidates: readonly T[],
-  scoreOf: (candidate: T) => Hash64,
-): T | undefined {
-  let owner: T | undefined;
+function ownerAmong(candidates: readonly Member[], shard: number): Member | undefined {
+  let owner: Member | undefined;
   let best: Hash64 = { high: 0, low: 0 };
   for (const candidate of candidates) {
-    const score = scoreOf(candidate);
+    const score = candidate.score(shard);
     const isHigher = score.high === best.high ? score.low > best.low : score.high > best.high;
     if (owner !== undefined && owner.id !== '' && !isHigher) continue;
     owner = candidate;
     best = score;
   }
   return owner;
-}
-
-function scoreAt({ high, low }: Scores, shard: number): Hash64 {
-  return { high: high[shard] ?? 0, low: low[shard] ?? 0 };
 }
 
 /**
@@ -164,31 +152,27 @@ function byBytes(a: string, b: string): number {
 /** Digits of the highest shard. */
 const MAX_DIGITS = 10;
 
-/** The scores of one node for all shards, as two halves of 32 bits. */
-interface Scores {
-  readonly high: Uint32Array;
-  readonly low: Uint32Array;
-}
-
-function scoresOf(nodeId: string, numShards: number, seed: string): Scores {
-  const scores = { high: new Uint32Array(numShards), low: new Uint32Array(numShards) };
-  const scorer = new Scorer(nodeId, seed);
+/** Computes the scores of one node for all shards, and keeps them as two halves of 32 bits. */
+function scoredOnce(scorer: Scorer, numShards: number): Member {
+  const [highs, lows] = [new Uint32Array(numShards), new Uint32Array(numShards)];
   for (let shard = 0; shard < numShards; shard += 1) {
     const { high, low } = scorer.score(shard);
-    scores.high[shard] = high;
-    scores.low[shard] = low;
+    highs[shard] = high;
+    lows[shard] = low;
   }
-  return scores;
+  return { id: scorer.id, score: (shard) => ({ high: highs[shard] ?? 0, low: lows[shard] ?? 0 }) };
 }
 
 /** Hashes `[seed NUL] "shard:" decimal NUL nodeId`. Each score rewrites only the decimal. */
 export class Scorer {
+  readonly id: string;
   readonly #bytes: Buffer;
   readonly #head: number;
   readonly #tail: Buffer;
 
   constructor(nodeId: string, seed: string) {
     const head = Buffer.from(seededText(seed, 'shard:'));
+    this.id = nodeId;
     this.#head = head.length;
     this.#tail = Buffer.from(`\0${nodeId}`);
     this.#bytes = Buffer.alloc(head.length + MAX_DIGITS + this.#tail.length);

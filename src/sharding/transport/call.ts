@@ -1,3 +1,4 @@
+import type { Deadlines } from '../../actors/association/deadlines.ts';
 import { HandlerTimeoutError } from '../../errors/handlers.ts';
 import {
   EnvelopeExpiredError,
@@ -6,21 +7,36 @@ import {
   type ShardingError,
 } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits.ts';
-import type { Work } from '../../ports.ts';
+import type { Clock, Work } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { isThenable } from '../../wire/payload/realm.ts';
 import { answerBytes } from '../envelope/bytes.ts';
 import type { Envelope } from '../envelope/envelope.ts';
-import { type Answer, failed, type RequestFrame } from './carrier.ts';
-import type { Responder } from './responder.ts';
+import { failed, type Reply, type RequestFrame } from './carrier.ts';
 import { handlerFailure } from './send-errors.ts';
 import type { ShardSubscription } from './shard-subscription.ts';
-import type { Worker } from './slots.ts';
-import type { HandlerContext, ServerHandler } from './transport.ts';
+import type { Slots, Worker } from './slots.ts';
+import type { HandlerContext, RequestOutcome, ServerHandler } from './transport.ts';
 
 const NO_KEYS: readonly string[] = [];
 /** Longer chains of requests between serial keys end with their time limit. */
 const MAX_WAITING_KEYS = 32;
+
+export type ReportOutcome = (outcome: RequestOutcome) => void;
+
+/** The responder, as its calls see it. */
+export interface CallHost {
+  readonly clock: Clock;
+  readonly slots: Slots<Call>;
+  /** Wakes a call with `expire` at its deadline. */
+  readonly deadlines: Deadlines;
+  readonly handlerTimeoutMs: number;
+  readonly report: ReportOutcome | null;
+  /** The call has left the queue before its handler started. */
+  removed(call: Call): void;
+  /** The handler has returned, or its promise has settled. */
+  ended(call: Call): void;
+}
 
 /**
  * One request and the handler that answers. A call waits, works and ends. The answer may leave
@@ -37,11 +53,13 @@ export class Call implements Worker, HandlerContext {
   readonly subscription: ShardSubscription | null;
   /** Of a request that belongs to a trace. */
   work: Work | null = null;
+  /** True once the handler has returned, or its promise has settled. */
+  isFinished = false;
   readonly #envelope: Envelope;
   readonly #frame: RequestFrame;
   readonly #handler: ServerHandler;
-  readonly #reply: (answer: Answer) => void;
-  readonly #host: Responder;
+  readonly #reply: Reply;
+  readonly #host: CallHost;
   readonly #receivedAt: number;
   /** When the requester stops waiting, or the TTL of the message is over. */
   readonly #expiresAt: number;
@@ -52,7 +70,6 @@ export class Call implements Worker, HandlerContext {
   /** True until the handler has returned. Until then only a key's turn can delay the handler. */
   #isBeginning = true;
   #isAnswered = false;
-  #isFinished = false;
   /** Requests made by the handler, without an answer yet. */
   #openRequests = 0;
   /** The handler waits for the turn of its key and has no slot. */
@@ -65,8 +82,8 @@ export class Call implements Worker, HandlerContext {
     frame: RequestFrame,
     envelope: Envelope,
     handler: ServerHandler,
-    reply: (answer: Answer) => void,
-    host: Responder,
+    reply: Reply,
+    host: CallHost,
     subscription: ShardSubscription | null,
   ) {
     this.subscription = subscription;
@@ -89,11 +106,6 @@ export class Call implements Worker, HandlerContext {
     return this.#abortedBy === null ? this.#deadline : Number.POSITIVE_INFINITY;
   }
 
-  /** True once the handler has returned, or its promise has settled. */
-  get isFinished(): boolean {
-    return this.#isFinished;
-  }
-
   get bytes(): number {
     return this.#envelope.data.length;
   }
@@ -102,8 +114,8 @@ export class Call implements Worker, HandlerContext {
     return this.shard === shard && this.#handler === handler;
   }
 
-  isRunBy(host: Responder): boolean {
-    return this.#host === host && !this.#isFinished;
+  isRunBy(host: CallHost): boolean {
+    return this.#host === host && !this.isFinished;
   }
 
   /**
@@ -137,12 +149,12 @@ export class Call implements Worker, HandlerContext {
 
   /** Lends the slot to another call until a request made by the handler has settled. */
   lendSlotDuring<T>(request: Promise<T>): Promise<T> {
-    if (this.#isFinished || this.#isParked) return request;
+    if (this.isFinished || this.#isParked) return request;
     this.#openRequests += 1;
     if (this.#openRequests === 1) this.#host.slots.lend(this);
     return request.finally(() => {
       this.#openRequests -= 1;
-      if (this.#openRequests === 0 && !this.#isFinished) this.#host.slots.takeBack(this);
+      if (this.#openRequests === 0 && !this.isFinished) this.#host.slots.takeBack(this);
     });
   }
 
@@ -152,7 +164,7 @@ export class Call implements Worker, HandlerContext {
    * once the handler may continue.
    */
   parkUntilTurn<T>(take: (comeBack: () => Promise<void>) => Promise<T>): Promise<T> {
-    if (this.#isFinished || this.#isParked || this.#openRequests > 0 || !this.#isBeginning) {
+    if (this.isFinished || this.#isParked || this.#openRequests > 0 || !this.#isBeginning) {
       return this.#lendUntilTurn(take);
     }
     this.#isParked = true;
@@ -195,7 +207,7 @@ export class Call implements Worker, HandlerContext {
     this.#isParked = false;
     this.#host.slots.unpark(this);
     this.#resumeHandler?.();
-    if (this.#isFinished) return;
+    if (this.isFinished) return;
     this.#setDeadline(this.#host.clock.now());
     this.#host.deadlines.expect(this.deadline);
   }
@@ -242,11 +254,7 @@ export class Call implements Worker, HandlerContext {
   /** Called when the deadline has passed. */
   expire(): void {
     const { shard } = this;
-    if (!this.#isWorking) {
-      this.#host.removed(this);
-      return this.fail(new EnvelopeExpiredError(shard));
-    }
-    if (this.#isParked) return this.abandon(new EnvelopeExpiredError(shard));
+    if (!this.#isWorking || this.#isParked) return this.abandon(new EnvelopeExpiredError(shard));
     const error = new HandlerTimeoutError(shard, this.#timeLimitMs);
     this.#abort(error);
     if (this.#timeLimitMs === this.#host.handlerTimeoutMs || this.isNotify) return this.fail(error);
@@ -264,8 +272,7 @@ export class Call implements Worker, HandlerContext {
     const hasBegun = this.#isWorking && !this.#isParked;
     const error = new RequestCancelledError(this.shard, hasBegun ? 'yes' : 'no');
     this.#settle(error);
-    if (this.#isWorking) this.#abort(error);
-    else this.#host.removed(this);
+    this.abandon(error);
   }
 
   /** Ends the call with this error, even if the handler continues. */
@@ -320,7 +327,7 @@ export class Call implements Worker, HandlerContext {
   }
 
   #finish(): void {
-    this.#isFinished = true;
+    this.isFinished = true;
     if (this.#openRequests > 0) this.#host.slots.takeBack(this);
     this.#unpark();
     this.#host.ended(this);

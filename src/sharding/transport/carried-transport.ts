@@ -10,12 +10,12 @@ import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { Envelope, type EnvelopeInit } from '../envelope/envelope.ts';
 import { checkShard } from '../shards/hash.ts';
-import { Call } from './call.ts';
+import { Call, type ReportOutcome } from './call.ts';
 import type { Carrier } from './carrier.ts';
 import { checkOptionNames, checkSignal, limitOption, safeListener, timeOption } from './options.ts';
 import { Requester } from './requester.ts';
-import { type ReportOutcome, Responder } from './responder.ts';
-import { markAsyncSendErrors, markSendErrors } from './send-errors.ts';
+import { Responder } from './responder.ts';
+import { markRejection, markSendErrors } from './send-errors.ts';
 import { ShardSubscription } from './shard-subscription.ts';
 import { followed, withTrace } from './traces.ts';
 import type {
@@ -100,8 +100,7 @@ export class CarriedTransport implements Transport {
       (exchange, answer) => this.#requester.answered(exchange, answer),
       (failure, shard) => {
         this.#requester.carrierLost(failure, shard);
-        if (shard !== undefined) return;
-        this.#responder.stopTimerWhenIdle();
+        if (shard === undefined) this.#responder.stopTimerWhenIdle();
       },
     );
   }
@@ -125,10 +124,17 @@ export class CarriedTransport implements Transport {
     const own = this.#responder.isRunning(within) ? within : undefined;
     const { pending } = this.#requester;
     const request = this.#requester.request(envelope, options, own);
-    if (this.#report) reportAsked(envelope, request, () => this.#clock.now(), this.#report);
+    if (this.#report) this.#reportAsked(envelope, request, this.#report);
     // A request refused at once is not pending, so the handler keeps its slot.
     const isWaitedFor = this.#requester.pending > pending;
     return isWaitedFor && within instanceof Call ? within.lendSlotDuring(request) : request;
+  }
+
+  #reportAsked({ shard, type }: Envelope, asked: Promise<unknown>, tell: ReportOutcome): void {
+    const at = this.#clock.now();
+    const settled = (error?: ShardingError) =>
+      tell({ side: 'asked', shard, type, isNotify: false, tookMs: this.#clock.now() - at, error });
+    void asked.then(() => settled(), settled);
   }
 
   notify(given: Envelope | EnvelopeInit): void {
@@ -157,7 +163,7 @@ export class CarriedTransport implements Transport {
     handler: ServerHandler,
     options: SubscribeOptions = {},
   ): Promise<Subscription> {
-    return markAsyncSendErrors(() => this.#subscribe(shard, handler, options));
+    return markRejection(this.#subscribe(shard, handler, options));
   }
 
   async #subscribe(
@@ -182,10 +188,7 @@ export class CarriedTransport implements Transport {
     try {
       await subscription.begin(
         this.#carrier.subscribe(shard, {
-          deliver: (frame, reply) =>
-            subscription.isEnded
-              ? this.#responder.refuseUnsubscribed(frame, reply)
-              : this.#responder.handle(frame, handler, reply, subscription),
+          deliver: (frame, reply) => this.#responder.handle(frame, handler, reply, subscription),
           onEnd: (cause) => subscription.end(cause),
           ended: subscription.ended,
         }),
@@ -243,17 +246,4 @@ export class CarriedTransport implements Transport {
     await ends;
     await this.#carrier.close();
   }
-}
-
-/** Reports the outcome of a request sent by this transport. */
-function reportAsked(
-  { shard, type }: Envelope,
-  asked: Promise<unknown>,
-  now: () => number,
-  tell: ReportOutcome,
-): void {
-  const askedAt = now();
-  const settled = (error?: ShardingError) =>
-    tell({ side: 'asked', shard, type, isNotify: false, tookMs: now() - askedAt, error });
-  void asked.then(() => settled(), settled);
 }

@@ -68,11 +68,13 @@ export type OnAnswer = (exchange: number, answer: Answer) => void;
 /** Called when no pending request, or none of the given shard, will get an answer any more. */
 export type OnLost = (failure: WireFailure, shard?: number) => void;
 
+export type Reply = (answer: Answer) => void;
+
 /**
  * Handles a request. `reply` is called at most once, and for a notify only with a failure. Returns
  * a function to cancel the request, or null when the request has its answer.
  */
-export type Deliver = (frame: RequestFrame, reply: (answer: Answer) => void) => (() => void) | null;
+export type Deliver = (frame: RequestFrame, reply: Reply) => (() => void) | null;
 
 export interface ShardSubscriber {
   readonly deliver: Deliver;

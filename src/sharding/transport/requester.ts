@@ -60,11 +60,7 @@ export class Requester {
   }
 
   /** `ownContext` belongs to the handler making the request, if this transport runs the handler. */
-  request(
-    envelope: Envelope,
-    options: RequestOptions,
-    ownContext: Call | undefined,
-  ): Promise<Uint8Array> {
+  request(envelope: Envelope, options: RequestOptions, ownContext?: Call): Promise<Uint8Array> {
     return new Promise((resolve, reject: (error: Error) => void) => {
       try {
         checkSignal(options.signal);

@@ -8,25 +8,20 @@ import {
 } from '../../errors/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { Envelope } from '../envelope/envelope.ts';
-import { Call } from './call.ts';
-import { type Answer, failed, isExpired, type RequestFrame } from './carrier.ts';
+import { Call, type CallHost, type ReportOutcome } from './call.ts';
+import { failed, isExpired, type Reply, type RequestFrame } from './carrier.ts';
 import type { ShardSubscription } from './shard-subscription.ts';
 import { type SlotLimits, Slots } from './slots.ts';
-import type { HandlerContext, RequestOutcome, ServerHandler } from './transport.ts';
+import type { HandlerContext, ServerHandler } from './transport.ts';
 
 export interface ResponderLimits extends SlotLimits {
   readonly handlerTimeoutMs: number;
 }
 
-type Reply = (answer: Answer) => void;
-
-export type ReportOutcome = (outcome: RequestOutcome) => void;
-
 /** The receiving half of a transport, with its handlers and the requests waiting for a handler. */
-export class Responder {
+export class Responder implements CallHost {
   readonly clock: Clock;
   readonly slots: Slots<Call>;
-  /** Wakes a call with `expire` at its deadline. */
   readonly deadlines: Deadlines;
   readonly handlerTimeoutMs: number;
   readonly report: ReportOutcome | null;
@@ -61,21 +56,25 @@ export class Responder {
     reply: Reply,
     subscription: ShardSubscription | null = null,
   ): (() => void) | null {
-    const envelope = this.#envelope(frame);
+    const { shard, type, data, headers, ttlMs, extras } = frame;
+    if (subscription?.isEnded) return this.#refuse(frame, new NoShardSubscriberError(shard), reply);
+    const createdAtMs = extras?.createdAtMs || (ttlMs > 0 ? this.clock.wallNow() : 0);
+    const init = { shard, type, data, headers, ttlMs, createdAtMs };
+    const envelope = new Envelope(init, this.clock, ttlMs);
     try {
       // The sender may run another release, or no chartmesh at all.
       envelope.validate();
     } catch (error) {
       if (!(error instanceof ShardingError)) throw error;
-      return this.refuse(frame, error, reply);
+      return this.#refuse(frame, error, reply);
     }
     // The time limit may have ended on the way.
-    if (isExpired(frame.ttlMs) || isExpired(frame.timeoutMs)) {
-      return this.refuse(frame, new EnvelopeExpiredError(frame.shard), reply);
+    if (isExpired(ttlMs) || isExpired(frame.timeoutMs)) {
+      return this.#refuse(frame, new EnvelopeExpiredError(shard), reply);
     }
     const call = new Call(frame, envelope, handler, reply, this, subscription);
     if (!this.slots.admit(call)) {
-      return this.refuse(frame, new ShardOverloadedError(frame.shard, 'handlers'), reply);
+      return this.#refuse(frame, new ShardOverloadedError(shard, 'handlers'), reply);
     }
     if (call.isFinished) return null;
     this.#calls.add(call);
@@ -83,12 +82,7 @@ export class Responder {
     return () => call.cancel();
   }
 
-  /** Refuses a request for a shard without a subscriber. */
-  refuseUnsubscribed(frame: RequestFrame, reply: Reply): null {
-    return this.refuse(frame, new NoShardSubscriberError(frame.shard), reply);
-  }
-
-  refuse(frame: RequestFrame, error: ShardingError, reply: Reply): null {
+  #refuse(frame: RequestFrame, error: ShardingError, reply: Reply): null {
     const { exchange, shard, type } = frame;
     this.report?.({ side: 'handled', shard, type, isNotify: exchange === 0, tookMs: 0, error });
     reply(failed(frame, error));
@@ -105,13 +99,11 @@ export class Responder {
     }
   }
 
-  /** The call has left the queue before its handler started. */
   removed(call: Call): void {
     this.slots.removeWaiting(call);
     this.#calls.delete(call);
   }
 
-  /** The handler has returned, or its promise has settled. */
   ended(call: Call): void {
     this.#calls.delete(call);
     this.slots.release(call);
@@ -155,13 +147,6 @@ export class Responder {
   /** Calls without a slot: in the queue, or parked until the turn of their key. */
   #notStarted(): readonly Call[] {
     return [...this.slots.waiting, ...this.slots.parked];
-  }
-
-  #envelope(frame: RequestFrame): Envelope {
-    const { shard, type, data, headers, ttlMs, extras } = frame;
-    const receivedAtMs = ttlMs > 0 ? this.clock.wallNow() : 0;
-    const createdAtMs = extras?.createdAtMs || receivedAtMs;
-    return new Envelope({ shard, type, data, headers, ttlMs, createdAtMs }, this.clock, ttlMs);
   }
 
   #expire(now: number): number {

@@ -24,13 +24,10 @@ export function markSendErrors<T>(send: () => T): T {
   }
 }
 
-/** Marks every rejection of `send`. */
-export async function markAsyncSendErrors<T>(send: () => Promise<T>): Promise<T> {
-  try {
-    return await send();
-  } catch (error) {
+export function markRejection<T>(sent: Promise<T>): Promise<T> {
+  return sent.catch((error: unknown) => {
     throw marked(error);
-  }
+  });
 }
 
 function marked(thrown: unknown): unknown {

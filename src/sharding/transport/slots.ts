@@ -42,7 +42,8 @@ export class Slots<T extends Worker> {
   readonly #resuming = new Set<T>();
   /** Bytes of all waiting and parked workers. */
   #waitingBytes = 0;
-  #working = 0;
+  /** Started workers, with or without a slot at the moment. */
+  working = 0;
   /** Slots lent by workers that wait for their own requests. */
   #lent = 0;
   #isStarting = false;
@@ -51,11 +52,6 @@ export class Slots<T extends Worker> {
     this.#limits = limits;
     this.#later = later;
     this.#shardSlots = new ShardSlots(limits.maxConcurrentPerShard);
-  }
-
-  /** Started workers, with or without a slot at the moment. */
-  get working(): number {
-    return this.#working;
   }
 
   /** Returns false when the queue is full. */
@@ -69,7 +65,7 @@ export class Slots<T extends Worker> {
     if (!isSpare && !this.#canWait(bytes)) return false;
     if (isNext) {
       this.#shardSlots.take(shard);
-      this.#working += 1;
+      this.working += 1;
       worker.start(false);
       return true;
     }
@@ -92,7 +88,7 @@ export class Slots<T extends Worker> {
 
   /** Called when work has ended. The slot goes to the next worker. */
   release(worker: T): void {
-    this.#working -= 1;
+    this.working -= 1;
     this.#releaseShardSlot(worker);
     this.startWaiting();
   }
@@ -180,13 +176,13 @@ export class Slots<T extends Worker> {
       this.#ready.delete(next);
       this.waiting.delete(next);
       this.#waitingBytes -= next.bytes;
-      this.#working += 1;
+      this.working += 1;
       next.start(true);
     }
   }
 
   get #freeSlots(): number {
-    return this.#limits.maxConcurrentHandlers - this.#working + this.#lent;
+    return this.#limits.maxConcurrentHandlers - this.working + this.#lent;
   }
 
   #canWait(bytes: number): boolean {

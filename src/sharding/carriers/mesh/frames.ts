@@ -24,8 +24,8 @@ type Target = Pick<Endpoint, 'association' | 'number'>;
 type Failed = Extract<Answer, { readonly failure: WireFailure }>;
 
 /** Positions of the last or only piece of data, and of the number of bytes sent ahead in pieces. */
-const REQUEST = { data: 5, ahead: 6, key: 9, headers: 10 } as const;
-const ANSWER = { data: 2, ahead: 3 } as const;
+export const REQUEST = { data: 5, ahead: 6, key: 9, headers: 10 } as const;
+export const ANSWER = { data: 2, ahead: 3 } as const;
 
 /**
  * `from` is the number of the endpoint waiting for the answer. Older releases cannot read extras,
@@ -76,17 +76,6 @@ export function readRequest(wire: Wire, data: Uint8Array): RequestFrame | null {
   return { exchange, shard, type, data, headers, ttlMs, timeoutMs, extras };
 }
 
-/**
- * The last or only piece of a message's data, and the number of bytes sent ahead. Null without
- * valid data.
- */
-export function dataOf(wire: Wire): { readonly ahead: number; readonly last: Uint8Array } | null {
-  const places = wire[0] === KIND.request ? REQUEST : ANSWER;
-  const last = wire[places.data];
-  const ahead = wire[places.ahead];
-  return last instanceof Uint8Array && typeof ahead === 'number' ? { ahead, last } : null;
-}
-
 export function writeFailed(exchange: number, { failure, about }: Failed): Wire {
   return about
     ? [KIND.failure, exchange, failure, about.shard, about.type]
@@ -101,7 +90,7 @@ export function readFailed(wire: Wire): Answer {
 }
 
 /** Refuses fractions, because exchange numbers serve as array indexes. */
-function isCount(value: unknown): value is number {
+export function isCount(value: unknown): value is number {
   return isTime(value) && Number.isSafeInteger(value);
 }
 

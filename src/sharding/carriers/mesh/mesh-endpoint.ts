@@ -8,7 +8,7 @@ import type {
 import { SHARDING } from '../../../limits.ts';
 import { Pieces } from '../../../wire/framing/pieces.ts';
 import type { OnAnswer, ShardSubscriber } from '../../transport/carrier.ts';
-import { dataOf, KIND, readFailed, readRequest, type Wire } from './frames.ts';
+import { ANSWER, KIND, REQUEST, readFailed, readRequest, type Wire } from './frames.ts';
 import { IncomingRequests } from './incoming-requests.ts';
 import { readNotice, writeNotice } from './notice.ts';
 import { OutgoingRequests } from './outgoing-requests.ts';
@@ -43,7 +43,7 @@ export class MeshEndpoint implements EndpointHandler {
     this.#incoming = new IncomingRequests(maxBytes);
     this.services = new ServiceDirectory(node.loopback.nodeId, clock, () => void this.#announce());
     this.#endpoint = node.endpoints.open(this, node.loopback);
-    this.outgoing.open(this.#endpoint.number);
+    this.outgoing.from = this.#endpoint.number;
     this.#othersKnown = node.endpoints.whenHeard().then(() => this.outgoing.endpointsKnown());
   }
 
@@ -80,12 +80,12 @@ export class MeshEndpoint implements EndpointHandler {
     if (typeof number !== 'number') return;
     switch (kind) {
       case KIND.request: {
-        const data = this.#dataOf(wire, association);
+        const data = this.#dataOf(wire[REQUEST.ahead], wire[REQUEST.data], association);
         const frame = data && readRequest(wire, data);
         return frame ? this.#incoming.take(frame, number, association) : undefined;
       }
       case KIND.answer: {
-        const data = this.#dataOf(wire, association);
+        const data = this.#dataOf(wire[ANSWER.ahead], wire[ANSWER.data], association);
         return data ? this.outgoing.answered(number, { data }, association) : undefined;
       }
       case KIND.failure:
@@ -100,8 +100,7 @@ export class MeshEndpoint implements EndpointHandler {
 
   announced(endpoint: Endpoint): void {
     const { shards, services, extras } = readNotice(endpoint.notice);
-    if (extras) this.outgoing.readsExtras(endpoint);
-    this.outgoing.taken(endpoint, new Set(shards));
+    this.outgoing.taken(endpoint, new Set(shards), extras);
     this.services.set(endpoint, services);
   }
 
@@ -145,10 +144,10 @@ export class MeshEndpoint implements EndpointHandler {
     return this.#announced;
   }
 
-  #dataOf(wire: Wire, association: Association): Uint8Array | null {
-    const data = dataOf(wire);
-    if (data === null) return null;
-    return data.ahead === 0 ? data.last : this.#piecesOf(association).end(data.ahead, data.last);
+  /** Joins the last or only piece with the bytes sent ahead. Null without valid data. */
+  #dataOf(ahead: unknown, last: unknown, association: Association): Uint8Array | null {
+    if (!(last instanceof Uint8Array) || typeof ahead !== 'number') return null;
+    return ahead === 0 ? last : this.#piecesOf(association).end(ahead, last);
   }
 
   #piecesOf(association: Association): Pieces {

@@ -3,7 +3,9 @@
  * entry of the directory for each shard would cost every node some hundred bytes.
  */
 import { SHARDING } from '../../../limits.ts';
+import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import { MAX_SHARDS } from '../../shards/hash.ts';
+import { isCount } from './frames.ts';
 
 export interface Notice {
   /** Ascending. */
@@ -12,8 +14,6 @@ export interface Notice {
   /** The endpoint reads the extras of requests. Missing in older releases. */
   readonly extras?: boolean | undefined;
 }
-
-const NOTHING: Notice = { shards: [], services: [] };
 
 /** Writes the shards as runs: the length of a gap, the length of a run, and so on. */
 export function writeNotice({ shards, services, extras }: Notice): Uint8Array {
@@ -29,19 +29,12 @@ export function writeNotice({ shards, services, extras }: Notice): Uint8Array {
 
 /** Reads an announcement from untrusted bytes. Skips everything unknown or invalid. */
 export function readNotice(bytes: Uint8Array): Notice {
-  try {
-    const sent: { readonly [K in 'runs' | 'services' | 'extras']?: unknown } = Object(
-      JSON.parse(Buffer.from(bytes).toString()),
-    );
-    const { runs, services, extras } = sent;
-    return {
-      shards: readRuns(Array.isArray(runs) ? runs : []),
-      services: Array.isArray(services) ? services.filter((name) => typeof name === 'string') : [],
-      extras: extras === true || undefined,
-    };
-  } catch {
-    return NOTHING;
-  }
+  const { runs, services, extras }: Record<string, unknown> = Object(jsonIn(utf8Text(bytes)));
+  return {
+    shards: readRuns(Array.isArray(runs) ? runs : []),
+    services: Array.isArray(services) ? services.filter((name) => typeof name === 'string') : [],
+    extras: extras === true || undefined,
+  };
 }
 
 function readRuns(runs: readonly unknown[]): readonly number[] {
@@ -55,8 +48,4 @@ function readRuns(runs: readonly unknown[]): readonly number[] {
     for (const end = next + length; next < end; next += 1) shards.push(next);
   }
   return shards;
-}
-
-function isCount(value: unknown): value is number {
-  return Number.isSafeInteger(value) && typeof value === 'number' && value >= 0;
 }

@@ -29,6 +29,8 @@ const NO_EXCHANGE = -1;
 
 /** Sends the requests of a transport to the endpoints of their shards. */
 export class OutgoingRequests {
+  /** The number of this transport's endpoint, to which answers are sent. */
+  from = 0;
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #answered: OnAnswer;
@@ -36,8 +38,6 @@ export class OutgoingRequests {
   /** The route of each request. Only the node on this route may answer. */
   readonly #sent = new AskTable<Route>();
   readonly #extrasReaders = new WeakSet<Endpoint>();
-  /** The number of this transport's endpoint, to which answers are sent. */
-  #from = 0;
   /**
    * Requests to shards without a known owner. Null once the first nodes have announced their
    * shards.
@@ -51,21 +51,12 @@ export class OutgoingRequests {
     this.#early = new EarlyRequests(clock);
   }
 
-  /** `from` is the number of this transport's endpoint, to which answers are sent. */
-  open(from: number): void {
-    this.#from = from;
-  }
-
-  /** Requests to this endpoint may have extras. */
-  readsExtras(endpoint: Endpoint): void {
-    this.#extrasReaders.add(endpoint);
-  }
-
   /**
    * Stores the shards of an endpoint. Held requests to these shards leave now, ahead of later
-   * requests.
+   * requests. `readsExtras`: requests to the endpoint may have extras.
    */
-  taken(endpoint: Endpoint, shards: ReadonlySet<number>): void {
+  taken(endpoint: Endpoint, shards: ReadonlySet<number>, readsExtras = false): void {
+    if (readsExtras) this.#extrasReaders.add(endpoint);
     this.#routes.set(endpoint, shards);
     const early = this.#early?.take(({ shard }) => this.#routes.to(shard) !== undefined);
     for (const frame of early ?? []) this.#sendEarly(frame);
@@ -78,7 +69,7 @@ export class OutgoingRequests {
     const withExtras = frame.extras !== undefined && this.#extrasReaders.has(route.endpoint);
     try {
       const write = (ahead: number, last: Uint8Array) =>
-        writeRequest(frame, this.#from, ahead, last, withExtras);
+        writeRequest(frame, this.from, ahead, last, withExtras);
       // The time limit covers the loss of a request; the loss of a notify needs a dead letter.
       sendData(route.endpoint, data, this.#maxBytes, write, exchange === 0);
     } catch (error) {
@@ -96,7 +87,7 @@ export class OutgoingRequests {
 
   cancel(exchange: number): void {
     const endpoint = this.#sent.take(exchange)?.endpoint;
-    if (endpoint) tell(endpoint, [KIND.cancel, this.#from, exchange]);
+    if (endpoint) tell(endpoint, [KIND.cancel, this.from, exchange]);
     else this.#early?.take((frame) => frame.exchange === exchange);
   }
 

@@ -17,14 +17,7 @@ import type {
 } from '../../transport/carrier.ts';
 import type { NatsConnection, NatsMessage } from './connection.ts';
 import { ExpiringMap } from './expiring-map.ts';
-import {
-  type ExtrasHeader,
-  extrasHeader,
-  KIND,
-  readAnswer,
-  readTake,
-  writeRequest,
-} from './frame.ts';
+import { extrasHeader, KIND, readAnswer, readTake, writeRequest } from './frame.ts';
 import { type NatsInbox, NatsLink, natsInbox } from './link.ts';
 import { Parts, partsOf } from './parts.ts';
 import { NatsResponder } from './responder.ts';
@@ -88,8 +81,7 @@ export class NatsCarrier implements Carrier {
         this.#responder.over();
         this.#down();
       },
-      refused: (subject, cause) => this.#responder.refused(subject, cause),
-      refusedSome: (cause) => this.#responder.refusedSome(cause),
+      refused: (cause, subject) => this.#responder.refused(cause, subject),
       dropped: (subject, cause) => this.#dropped(subject, cause),
     });
     const arrived = (name: string, message: NatsMessage) => this.#arrived(name, message);
@@ -121,10 +113,21 @@ export class NatsCarrier implements Carrier {
     if (this.link.isFull) return new ShardOverloadedError(shard, 'carrier');
     const bytes = writeRequest(frame);
     const header = extras && this.link.takesHeaders ? extrasHeader(extras) : undefined;
-    if (bytes.length + (header?.length ?? 0) > this.link.maxPayloadBytes) {
-      return this.#offer(frame, bytes, header);
+    const subject = this.subjects.ofShard(shard);
+    if (bytes.length + (header?.length ?? 0) <= this.link.maxPayloadBytes) {
+      const isSent = this.link.publish(subject, bytes, this.inbox.prefix + nameOf(frame), header);
+      return isSent ? null : this.#unreachable();
     }
-    return this.#publish(shard, nameOf(frame), bytes, header);
+    // A larger request waits until a subscriber accepts the offer and names a subject for parts.
+    this.#lastOffer += 1;
+    const name = nameOf(frame, this.#lastOffer);
+    if (!this.#offers.put(name, bytes.length, bytes))
+      return new ShardOverloadedError(shard, 'carrier');
+    const offer = Buffer.alloc(5, KIND.offer);
+    offer.writeUInt32LE(bytes.length, 1);
+    if (this.link.publish(subject, offer, this.inbox.prefix + name, header)) return null;
+    this.#offers.take(name);
+    return this.#unreachable();
   }
 
   cancel(exchange: number, shard: number): void {
@@ -149,39 +152,6 @@ export class NatsCarrier implements Carrier {
     await this.link.confirmed();
     this.link.stop();
     if (this.#isOwn) await this.link.connection.close();
-  }
-
-  #publish(
-    shard: number,
-    name: string,
-    bytes: Uint8Array,
-    header: ExtrasHeader | undefined,
-  ): ShardingError | null {
-    const reply = this.inbox.prefix + name;
-    const isSent = this.link.publish(this.subjects.ofShard(shard), bytes, reply, header);
-    return isSent ? null : this.#unreachable();
-  }
-
-  /**
-   * Keeps a request too large for one message, until a subscriber accepts the offer and names a
-   * subject for the parts.
-   */
-  #offer(
-    frame: RequestFrame,
-    bytes: Buffer,
-    header: ExtrasHeader | undefined,
-  ): ShardingError | null {
-    const { shard } = frame;
-    this.#lastOffer += 1;
-    const name = nameOf(frame, this.#lastOffer);
-    if (!this.#offers.put(name, bytes.length, bytes)) {
-      return new ShardOverloadedError(shard, 'carrier');
-    }
-    const offer = Buffer.alloc(5, KIND.offer);
-    offer.writeUInt32LE(bytes.length, 1);
-    const refusal = this.#publish(shard, name, offer, header);
-    if (refusal) this.#offers.take(name);
-    return refusal;
   }
 
   /** Handles a message in the inbox. */

@@ -3,6 +3,7 @@
  * alternative, since they hold single lines of text without leading and trailing spaces.
  */
 
+import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import type { WireFailure } from '../../envelope/failure.ts';
 import type { Headers } from '../../envelope/headers.ts';
 import {
@@ -83,13 +84,9 @@ export function writeAnswer(answer: Answer): Buffer {
 export function readAnswer(bytes: Uint8Array): Answer | null {
   if (bytes[0] === KIND.data) return { data: new Uint8Array(bytes.subarray(1)) };
   if (bytes[0] !== KIND.failure) return null;
-  try {
-    // `readFailure` checks the fields later.
-    const failure: WireFailure = JSON.parse(textOf(bytes.subarray(1)));
-    return { failure };
-  } catch {
-    return null;
-  }
+  // `readFailure` checks the fields later.
+  const failure = jsonIn(utf8Text(bytes.subarray(1))) as WireFailure | undefined;
+  return failure === undefined ? null : { failure };
 }
 
 export function writeTake(subject: string): Buffer {
@@ -97,17 +94,13 @@ export function writeTake(subject: string): Buffer {
 }
 
 export function readTake(bytes: Uint8Array): string {
-  return textOf(bytes.subarray(1));
+  return utf8Text(bytes.subarray(1));
 }
 
 function writeText(buffer: Buffer, text: string, at: number): number {
   const length = buffer.write(text, at + 2);
   buffer.writeUInt16LE(length, at);
   return at + 2 + length;
-}
-
-function textOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 function isTime(ms: number): boolean {
@@ -181,10 +174,5 @@ export function extrasHeader(extras: FrameExtras): ExtrasHeader {
 
 export function extrasOf({ headers }: NatsMessage): FrameExtras | undefined {
   const json = headers?.get?.(HEADER);
-  if (!json) return undefined;
-  try {
-    return readExtras(JSON.parse(json));
-  } catch {
-    return undefined;
-  }
+  return json ? readExtras(jsonIn(json)) : undefined;
 }

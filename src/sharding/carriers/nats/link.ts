@@ -27,11 +27,10 @@ export interface LinkWatcher {
   over(): void;
   /**
    * The server has ended a subscription. The NATS client reports no error when several
-   * subscriptions share a subject.
+   * subscriptions share a subject. No subject: the server has refused some subscriptions after a
+   * reconnect, and names none.
    */
-  refused(subject: string, cause: Error): void;
-  /** The server has refused some subscriptions after a reconnect, and names none. */
-  refusedSome(cause: Error): void;
+  refused(cause: Error, subject?: string): void;
   /** The server has dropped a message to this subject. */
   dropped(subject: string, cause: Error): void;
 }
@@ -42,12 +41,12 @@ export interface LinkWatcher {
  */
 export class NatsLink {
   readonly connection: NatsConnection;
+  isOver = false;
   readonly #clock: Clock;
   readonly #watcher: LinkWatcher;
   readonly #stopped: Promise<false>;
   #stop: () => void = () => {};
   #isConnected: boolean;
-  #isOver = false;
   /** The last error about too many subscriptions, which names no subject. */
   #excess: Error | null = null;
   /** The server has not confirmed the subscriptions of a reconnect yet. */
@@ -73,10 +72,6 @@ export class NatsLink {
    */
   get isUp(): boolean {
     return this.#isConnected && this.connection.info !== undefined;
-  }
-
-  get isOver(): boolean {
-    return this.#isOver;
   }
 
   /** True when too many bytes wait for the server. */
@@ -125,12 +120,8 @@ export class NatsLink {
    * Resolves to false when the connection has ended for good.
    */
   async seen(): Promise<boolean> {
-    while (!this.#isOver && !this.connection.isClosed()) {
-      const seen = this.connection.flush().then(
-        () => true,
-        () => false,
-      );
-      if (await Promise.race([seen, this.#stopped])) return true;
+    while (!this.isOver && !this.connection.isClosed()) {
+      if (await this.#beforeStop(this.connection.flush())) return true;
     }
     return false;
   }
@@ -146,7 +137,7 @@ export class NatsLink {
 
   /** Ends all waiting calls. */
   stop(): void {
-    this.#isOver = true;
+    this.isOver = true;
     this.#stop();
   }
 
@@ -155,17 +146,22 @@ export class NatsLink {
    * reached.
    */
   async limited(event: Promise<unknown>): Promise<boolean> {
+    const ended = this.#beforeStop(event);
+    return (await doneWithin(CONFIRM_LIMIT_MS, ended, this.#clock)) && (await ended);
+  }
+
+  /** Resolves to true after the event, and to false when it fails or the link ends first. */
+  #beforeStop(event: Promise<unknown>): Promise<boolean> {
     const happened = event.then(
       () => true,
       () => false,
     );
-    const ended = Promise.race([happened, this.#stopped]);
-    return (await doneWithin(CONFIRM_LIMIT_MS, ended, this.#clock)) && (await ended);
+    return Promise.race([happened, this.#stopped]);
   }
 
   async #watch(): Promise<void> {
     for await (const { type, error } of this.connection.status()) {
-      if (this.#isOver) return;
+      if (this.isOver) return;
       if (type === 'disconnect') this.#disconnected();
       else if (type === 'reconnect') this.#reconnected();
       else if (error) this.#failed(error);
@@ -174,11 +170,11 @@ export class NatsLink {
 
   #failed(error: Error): void {
     if (hasSubject(error)) {
-      if (error.operation === 'subscription') this.#watcher.refused(error.subject, error);
+      if (error.operation === 'subscription') this.#watcher.refused(error, error.subject);
       else this.#watcher.dropped(error.subject, error);
     } else if (TOO_MANY.test(error.message)) {
       this.#excess = error;
-      if (this.#isRenewing) this.#watcher.refusedSome(error);
+      if (this.#isRenewing) this.#watcher.refused(error);
     }
   }
 
@@ -198,10 +194,9 @@ export class NatsLink {
   }
 
   #end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.isOver) return;
     this.#isConnected = false;
-    this.#stop();
+    this.stop();
     this.#watcher.over();
   }
 

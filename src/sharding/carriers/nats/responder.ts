@@ -6,15 +6,16 @@ import {
   SubscribeError,
   TransportClosedError,
 } from '../../../errors/sharding.ts';
+import type { Clock } from '../../../ports.ts';
 import { runWithoutContext } from '../../../system/no-context.ts';
+import { utf8Text } from '../../envelope/bytes.ts';
 import { writeFailure } from '../../envelope/failure.ts';
-import type { Answer, FrameExtras, ShardSubscriber } from '../../transport/carrier.ts';
-import type { NatsCarrier } from './carrier.ts';
+import type { Answer, RequestFrame, ShardSubscriber } from '../../transport/carrier.ts';
 import type { NatsMessage, NatsSubscription } from './connection.ts';
 import { extrasOf, KIND, readRequest, writeAnswer, writeTake } from './frame.ts';
-import type { NatsLink } from './link.ts';
-import { partsOf } from './parts.ts';
-import { nameOfParts, OWNERS } from './subjects.ts';
+import type { NatsInbox, NatsLink } from './link.ts';
+import { type Parts, partsOf } from './parts.ts';
+import { nameOfParts, OWNERS, type ShardSubjects } from './subjects.ts';
 
 /** Limits for answers made while disconnected. */
 const MAX_UNSENT_BYTES = 16_777_216;
@@ -30,14 +31,18 @@ interface Work {
   readonly cancel: () => void;
 }
 
-interface Unsent {
-  readonly reply: string;
-  readonly bytes: Uint8Array;
+/** What both halves of the carrier share. */
+interface SharedParts {
+  readonly link: NatsLink;
+  readonly subjects: ShardSubjects;
+  readonly inbox: NatsInbox;
+  readonly parts: Parts;
+  readonly clock: Clock;
 }
 
 /** The receiving half of the carrier, with the subscribers and their running requests. */
 export class NatsResponder {
-  readonly #carrier: NatsCarrier;
+  readonly #carrier: SharedParts;
   readonly #link: NatsLink;
   /** The subscribers, with the subjects of their shards. */
   readonly #subscribers = new Map<ShardSubscriber, string>();
@@ -50,30 +55,39 @@ export class NatsResponder {
   readonly #endingCancels = new Map<NatsSubscription, Set<string>>();
   /** Number of running requests at which the next sweep starts. */
   #sweepAt = MIN_SWEEP;
-  #unsent: Unsent[] = [];
+  #unsent: { readonly reply: string; readonly bytes: Uint8Array }[] = [];
   #unsentBytes = 0;
   #hasWarned = false;
 
-  constructor(carrier: NatsCarrier) {
+  constructor(carrier: SharedParts) {
     this.#carrier = carrier;
     this.#link = carrier.link;
   }
 
   /** @throws SubscribeError, TransportClosedError */
   async subscribe(shard: number, subscriber: ShardSubscriber): Promise<() => Promise<void>> {
-    if (this.#link.connection.isClosed()) throw new TransportClosedError();
+    const { connection } = this.#link;
+    const { subjects } = this.#carrier;
+    if (connection.isClosed()) throw new TransportClosedError();
     let fault: Error | null = null;
     const refused = (error: Error) => {
       fault = error;
       if (this.#subscribers.delete(subscriber)) subscriber.onEnd(error);
     };
-    const [requests, cancels] = this.#subscriptions(shard, subscriber, refused);
+    const requests = connection.subscribe(subjects.ofShard(shard), {
+      queue: OWNERS,
+      callback: (error, message) =>
+        error ? refused(error) : this.#arrived(shard, subscriber, message),
+    });
+    const cancels = connection.subscribe(subjects.ofCancels(shard), {
+      callback: (error, { data }) => (error ? refused(error) : this.#cancelled(utf8Text(data))),
+    });
     const seen = this.#link.seen();
     fault = (await this.#link.excessUntil(seen)) ?? fault;
     // The connection may have ended for good since its confirmation.
     const isSeen = (await seen) && !this.#link.isOver;
     if (isSeen && fault === null) {
-      this.#subscribers.set(subscriber, this.#carrier.subjects.ofShard(shard));
+      this.#subscribers.set(subscriber, subjects.ofShard(shard));
       return () => {
         this.#subscribers.delete(subscriber);
         this.#endCancels(shard, cancels);
@@ -85,17 +99,11 @@ export class NatsResponder {
     throw isSeen ? new SubscribeError(shard, { cause: fault }) : new TransportClosedError();
   }
 
-  refused(subject: string, cause: Error): void {
+  /** Ends the subscriptions of a subject. Without a subject all end, as any may be refused. */
+  refused(cause?: Error, subject?: string): void {
     for (const [subscriber, own] of [...this.#subscribers]) {
-      if (own === subject && this.#subscribers.delete(subscriber)) subscriber.onEnd(cause);
+      if (own === (subject ?? own) && this.#subscribers.delete(subscriber)) subscriber.onEnd(cause);
     }
-  }
-
-  /** Ends all subscriptions, as any of them may be refused. */
-  refusedSome(cause?: Error): void {
-    const subscribers = [...this.#subscribers.keys()];
-    this.#subscribers.clear();
-    for (const { onEnd } of subscribers) onEnd(cause);
   }
 
   /** The server has dropped an answer. Its requester reaches its time limit. */
@@ -119,32 +127,13 @@ export class NatsResponder {
   over(): void {
     this.#forgetUnsent();
     this.stop();
-    this.refusedSome();
+    this.refused();
   }
 
   stop(): void {
     this.#requests.clear();
     for (const cancels of this.#endingCancels.keys()) this.#end(cancels);
     this.#endingCancels.clear();
-  }
-
-  #subscriptions(
-    shard: number,
-    subscriber: ShardSubscriber,
-    refused: (error: Error) => void,
-  ): readonly [requests: NatsSubscription, cancels: NatsSubscription] {
-    const { connection } = this.#link;
-    const { subjects } = this.#carrier;
-    const requests = connection.subscribe(subjects.ofShard(shard), {
-      queue: OWNERS,
-      callback: (error, message) =>
-        error ? refused(error) : this.#arrived(shard, subscriber, message),
-    });
-    const cancels = connection.subscribe(subjects.ofCancels(shard), {
-      callback: (error, { data }) =>
-        error ? refused(error) : this.#cancelled(Buffer.from(data).toString()),
-    });
-    return [requests, cancels];
   }
 
   /**
@@ -186,7 +175,7 @@ export class NatsResponder {
   #arrived(shard: number, subscriber: ShardSubscriber, message: NatsMessage): void {
     const { data, reply = '' } = message;
     const deliver = (bytes: Uint8Array, waitedMs: number) =>
-      this.#deliver(shard, subscriber, reply, bytes, waitedMs, extrasOf(message));
+      this.#deliver(subscriber, message, readRequest(shard, bytes, waitedMs));
     if (data[0] === KIND.offer) return this.#accept(shard, reply, data, deliver);
     // The connection belongs to the context of the caller that opened it.
     runWithoutContext(() => deliver(data, 0));
@@ -218,31 +207,20 @@ export class NatsResponder {
     else this.#refuse(reply, new ShardOverloadedError(shard, 'carrier'));
   }
 
-  #deliver(
-    shard: number,
-    subscriber: ShardSubscriber,
-    reply: string,
-    bytes: Uint8Array,
-    waitedMs: number,
-    extras: FrameExtras | undefined,
-  ): void {
-    const read = readRequest(shard, bytes, waitedMs);
+  #deliver(subscriber: ShardSubscriber, message: NatsMessage, read: RequestFrame | null): void {
+    const { reply = '' } = message;
     if (read === null)
       return this.#refuse(reply, new InvalidEnvelopeError('the message is no request'));
-    const frame = { ...read, extras };
+    const frame = { ...read, extras: extrasOf(message) };
     let isAnswered = false;
     const cancel = subscriber.deliver(frame, (answer) => {
       isAnswered = true;
       this.#forget(reply);
       this.#answer(reply, answer);
     });
-    const isOpen = cancel !== null && !isAnswered && frame.exchange !== 0;
-    if (!isOpen) return;
-    this.#requests.set(reply, {
-      shard,
-      cancel,
-      until: this.#carrier.clock.now() + frame.timeoutMs,
-    });
+    if (cancel === null || isAnswered || frame.exchange === 0) return;
+    const until = this.#carrier.clock.now() + frame.timeoutMs;
+    this.#requests.set(reply, { shard: frame.shard, cancel, until });
     if (this.#requests.size >= this.#sweepAt) this.#sweep();
   }
 

@@ -6,14 +6,10 @@ import type { Clock } from '../ports.ts';
 import type { DeadLetter } from './dead-letter.ts';
 import type { ClusterEvent } from './events.ts';
 
+type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
+
 /** A failed handshake, and the peer as far as it is known. */
-export interface Refusal {
-  readonly reason: ConnectReason;
-  readonly address: string;
-  readonly nodeId: string | null;
-  readonly detail: string;
-  readonly seed?: string | undefined;
-}
+export type Refusal = Omit<RefusedEvent, 'type' | 'direction' | 'suppressed'>;
 
 export interface DialFailure {
   readonly failure: ConnectReason;
@@ -98,7 +94,7 @@ export class Reporter {
     this.#emit = emit;
   }
 
-  refused(direction: 'inbound' | 'outbound', refusal: Refusal): void {
+  refused(direction: RefusedEvent['direction'], refusal: Refusal): void {
     const { address, reason, nodeId, detail } = refusal;
     // Without the port: each attempt of an intruder comes from a new port.
     const place = direction === 'inbound' ? address.slice(0, address.lastIndexOf(':')) : address;

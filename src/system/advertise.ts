@@ -119,9 +119,7 @@ export const systemSources: AdvertiseSources = {
   routeSource,
   interfaces: () =>
     Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) =>
-      addresses.map(({ address, family, internal }): Interface => {
-        return { name, address, family, internal };
-      }),
+      addresses.map(({ address, family, internal }) => ({ name, address, family, internal })),
     ),
 };
 

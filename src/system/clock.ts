@@ -44,16 +44,12 @@ class SystemTimer {
   }
 
   #start(fire: () => void, delayMs: number): NodeJS.Timeout {
+    const restMs = delayMs - FIXED.maxTimerMs;
     // Rounded up, so the deadline has passed when the timer fires.
-    if (!(delayMs > FIXED.maxTimerMs)) {
-      return withoutContext(setTimeout, fire, Math.ceil(delayMs));
-    }
-    return withoutContext(
-      setTimeout,
-      () => {
-        this.#handle = this.#start(fire, delayMs - FIXED.maxTimerMs);
-      },
-      FIXED.maxTimerMs,
-    );
+    if (!(restMs > 0)) return withoutContext(setTimeout, fire, Math.ceil(delayMs));
+    const goOn = () => {
+      this.#handle = this.#start(fire, restMs);
+    };
+    return withoutContext(setTimeout, goOn, FIXED.maxTimerMs);
   }
 }

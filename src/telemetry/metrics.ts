@@ -1,9 +1,4 @@
-import {
-  type Attributes,
-  type Histogram,
-  metrics,
-  type ObservableResult,
-} from '@opentelemetry/api';
+import { type Attributes, type Histogram, metrics, type Observable } from '@opentelemetry/api';
 import type { ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { ClusterStatus, NodeInfo } from '../membership/node-info.ts';
 import type { CounterName } from '../ports.ts';
@@ -142,16 +137,10 @@ export class Metrics {
     this.#ends.push(deadLetters.add(({ count, reason }) => dead.add(count, { reason })));
   }
 
-  #observe(
-    instrument: {
-      addCallback(read: (result: ObservableResult) => void): void;
-      removeCallback(read: (result: ObservableResult) => void): void;
-    },
-    read: (tell: Tell) => void,
-  ): void {
+  #observe(instrument: Observable, read: (tell: Tell) => void): void {
     // The SDK would repeat the last value of attributes that do not come any more.
     const known = new Map<string, Attributes | undefined>();
-    const callback = (result: ObservableResult) => {
+    const callback: Parameters<Observable['addCallback']>[0] = (result) => {
       const gone = new Map(known);
       read((value, attributes) => {
         const name = JSON.stringify(attributes);

@@ -123,7 +123,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/view/corroboration.ts',
-        'if (this.#parts.clock.now() - ageMs < inquiry.askedAt) return;',
+        'if (this.parts.clock.now() - ageMs < inquiry.askedAt) return;',
         '',
       ),
     ],
@@ -368,7 +368,11 @@ export const MUTANTS = [
         'const pull = chunk.pull && this.#mayPull(session);',
         'const pull = false;',
       ),
-      edit('src/node/view/gossip-exchange.ts', 'if (chosen) this.#offer(chosen);', ''),
+      edit(
+        'src/node/view/gossip-exchange.ts',
+        'if (chosen) sendView(chosen, members.whole(true));',
+        '',
+      ),
     ],
   },
   {
@@ -507,7 +511,7 @@ export const MUTANTS = [
       edit(
         'src/node/dialling/rotation.ts',
         'if (!members.begins(session)) return;',
-        "if (members) return this.#parts.sessionLifecycle.retire(session, 'secret_retired');",
+        "if (members) return this.parts.sessionLifecycle.retire(session, 'secret_retired');",
       ),
     ],
   },

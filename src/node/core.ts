@@ -1,9 +1,3 @@
-/**
- * Creates the parts of one life of the node, and connects them. The type of a part names the other
- * parts that it uses. The rules are in membership/, the decisions in the charts, and the bytes in
- * wire/.
- */
-import type { ClusterEvent } from '../inspect/events.ts';
 import { Reporter } from '../inspect/reporter.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Life } from '../membership/view.ts';
@@ -11,7 +5,7 @@ import type { Ports } from '../ports.ts';
 import type { ControlMessage } from '../wire/messages.ts';
 import type { BaseParts } from './charts/base-parts.ts';
 import type { Lifecycle } from './charts/lifecycle.ts';
-import type { NodeConfig, Warning } from './charts/node-config.ts';
+import type { NodeConfig } from './charts/node-config.ts';
 import { Peers } from './charts/peers.ts';
 import { Damper, type DamperOwner } from './damper.ts';
 import { AddressAlarm } from './dialling/address-alarm.ts';
@@ -40,13 +34,7 @@ import { KnownNodes } from './view/known-nodes.ts';
 import { Members } from './view/members.ts';
 import type { ViewParts } from './view/view-parts.ts';
 
-export interface CoreOwner extends DamperOwner {
-  /** The list of nodes, or the `NodeInfo` of one of them, has changed. */
-  changed(): void;
-  event(event: ClusterEvent): void;
-  /** Prints each warning, and reports it as an event. */
-  warn(warnings: readonly Warning[]): void;
-}
+export type CoreOwner = DamperOwner & Pick<BaseParts, 'changed' | 'event' | 'warn'>;
 
 export interface CoreInput {
   readonly config: NodeConfig;
@@ -80,7 +68,7 @@ export function createCore(input: CoreInput): Core {
   const reporter = new Reporter(clock, limits.reportIntervalMs, event);
   const pings = new Pings(clock, limits.maxPendingCalls);
   const own = { ...ports, changed, config, event, lifecycle, pings, reporter, sessions, warn };
-  const peers = new Peers(own, (id, emitted) => peerEmitted(parts, id, emitted));
+  const peers = new Peers({ ...own, emitted: (id, emitted) => peerEmitted(parts, id, emitted) });
   const base: BaseParts = { ...own, peers };
 
   const corroboration = new Corroboration(base);
@@ -129,7 +117,7 @@ export function createCore(input: CoreInput): Core {
   const dialBack = new DialBack(dialParts);
   const seeds = new Seeds(dialParts);
   const guestLinks = config.isGuest ? new GuestLinks(dialParts) : null;
-  const damper = new Damper(view, owner);
+  const damper = new Damper({ ...view, owner });
   const parts: NodeParts = {
     ...dialParts,
     ...{ damper, dialBack, guestLinks, pendingPeers, renewals, rotation, seeds },

@@ -5,6 +5,7 @@
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeDownReason, NodeInfo } from '../membership/node-info.ts';
 import type { Timer } from '../ports.ts';
+import { Part } from './charts/part.ts';
 import type { ViewParts } from './view/view-parts.ts';
 
 export interface DamperOwner {
@@ -12,7 +13,9 @@ export interface DamperOwner {
   down(id: NodeId, reason: NodeDownReason): void;
 }
 
-type Parts = Pick<ViewParts, 'clock' | 'config' | 'event' | 'nodes'>;
+type Parts = Pick<ViewParts, 'clock' | 'config' | 'event' | 'nodes'> & {
+  readonly owner: DamperOwner;
+};
 
 export interface Flapping {
   /** The times of recent ups and downs, oldest first, as many as the decision needs. */
@@ -46,25 +49,18 @@ export function isSteady({ at }: Flapping, now: number): boolean {
   return at.every((moment) => now - moment >= FLAP_WINDOW_MS);
 }
 
-export class Damper {
-  readonly #parts: Parts;
-  readonly #owner: DamperOwner;
+export class Damper extends Part<Parts> {
   /** The recent ups and downs, by node. */
   readonly #flapping = new Map<NodeId, Flapping>();
   readonly #held = new Map<NodeId, Timer>();
 
-  constructor(parts: Parts, owner: DamperOwner) {
-    this.#parts = parts;
-    this.#owner = owner;
-  }
-
   up(id: NodeId): void {
     const holdMs = this.#note(id, true);
-    const { clock, event, nodes } = this.#parts;
-    if (holdMs === 0) return this.#owner.up(nodes.infoOf(id));
+    const { clock, event, nodes, owner } = this.parts;
+    if (holdMs === 0) return owner.up(nodes.infoOf(id));
     const timer = clock.setTimeout(() => {
       this.#held.delete(id);
-      this.#owner.up(nodes.infoOf(id));
+      owner.up(nodes.infoOf(id));
     }, holdMs);
     this.#held.set(id, timer);
     event({ type: 'node.held', nodeId: id, holdMs });
@@ -74,8 +70,8 @@ export class Damper {
   down(id: NodeId, reason: NodeDownReason): void {
     this.#note(id, false);
     const timer = this.#held.get(id);
-    if (timer === undefined) return this.#owner.down(id, reason);
-    this.#parts.clock.clearTimeout(timer);
+    if (timer === undefined) return this.parts.owner.down(id, reason);
+    this.parts.clock.clearTimeout(timer);
     this.#held.delete(id);
   }
 
@@ -87,13 +83,13 @@ export class Damper {
   }
 
   stop(): void {
-    for (const timer of this.#held.values()) this.#parts.clock.clearTimeout(timer);
+    for (const timer of this.#held.values()) this.parts.clock.clearTimeout(timer);
     this.#held.clear();
   }
 
   #note(id: NodeId, isUp: boolean): number {
-    if (!this.#parts.config.flapDamping) return 0;
-    const after = flapped(this.#flapping.get(id) ?? STEADY, this.#parts.clock.now(), isUp);
+    if (!this.parts.config.flapDamping) return 0;
+    const after = flapped(this.#flapping.get(id) ?? STEADY, this.parts.clock.now(), isUp);
     this.#flapping.set(id, after);
     return after.holdMs;
   }

@@ -14,7 +14,8 @@ import {
   troubled,
 } from '../membership/health.ts';
 import { isPause, nextBeatMs, sweepTickMs } from '../membership/liveness.ts';
-import type { Clock, Timer } from '../ports.ts';
+import type { Timer } from '../ports.ts';
+import { Part } from './charts/part.ts';
 import type { NodeParts } from './parts.ts';
 import type { Session } from './session/session.ts';
 
@@ -31,28 +32,17 @@ const MIN_SWEEP_MS = 1;
 /** After this many long turns, a process without any break judges its sessions all the same. */
 const MAX_LOOKS = 4;
 
-export class HeartbeatLoop {
-  readonly #parts: HeartbeatParts;
-  readonly #clock: Clock;
-  readonly #intervalMs: number;
-  readonly #tickMs: number;
+export class HeartbeatLoop extends Part<HeartbeatParts> {
+  readonly #clock = this.parts.clock;
+  readonly #intervalMs = this.parts.config.heartbeatIntervalMs;
+  readonly #tickMs = sweepTickMs(this.#intervalMs);
   #health = HEALTHY;
   #timer: Timer = null;
-  #dueAt: number;
-  #beatAt: number;
+  readonly #createdAt = this.#clock.now();
+  #dueAt = this.#createdAt + this.parts.random.float() * this.#tickMs;
+  #beatAt =
+    this.#createdAt + nextBeatMs(this.#createdAt - this.#clock.machineStartedAt, this.#intervalMs);
   #isRunning = false;
-
-  constructor(parts: HeartbeatParts) {
-    const { clock, config, random } = parts;
-    const { heartbeatIntervalMs } = config;
-    this.#parts = parts;
-    this.#clock = clock;
-    this.#intervalMs = heartbeatIntervalMs;
-    this.#tickMs = sweepTickMs(heartbeatIntervalMs);
-    const now = clock.now();
-    this.#dueAt = now + random.float() * this.#tickMs;
-    this.#beatAt = now + nextBeatMs(now - clock.machineStartedAt, heartbeatIntervalMs);
-  }
 
   start(): void {
     this.#isRunning = true;
@@ -73,7 +63,7 @@ export class HeartbeatLoop {
     const { score } = this.#health;
     this.#health = health;
     if (health.score === score) return;
-    this.#parts.event({ type: 'health.changed', score: health.score });
+    this.parts.event({ type: 'health.changed', score: health.score });
   }
 
   #wake(): void {
@@ -90,7 +80,7 @@ export class HeartbeatLoop {
   }
 
   #beat(now: number, wasPaused: boolean): void {
-    const { config, counters, exchange, pings, sessions } = this.#parts;
+    const { config, counters, exchange, pings, sessions } = this.parts;
     for (const session of sessions.all) exchange.beat(session);
     const { probe } = counters;
     for (const session of probe ? sessions.ofNodes : []) {
@@ -104,14 +94,14 @@ export class HeartbeatLoop {
   }
 
   #isQuiet(now: number): boolean {
-    return this.#parts.sessions.all.every(
+    return this.parts.sessions.all.every(
       (session) => !session.isOpen || this.#isWell(session, now),
     );
   }
 
   #isWell(session: Session, now: number): boolean {
     // Only if the next tick always comes before the deadline of a healthy session.
-    if (this.#tickMs > this.#parts.config.silenceLimitMs / 3) return false;
+    if (this.#tickMs > this.parts.config.silenceLimitMs / 3) return false;
     return session.liveness.isPlainlyFresh(now) && session.isIdle(now);
   }
 
@@ -126,8 +116,8 @@ export class HeartbeatLoop {
 
   #creditIfPaused(lagMs: number): boolean {
     if (!isPause(lagMs, this.#intervalMs)) return false;
-    for (const session of this.#parts.sessions.all) session.paused(lagMs);
-    this.#parts.event({ type: 'timer.late', lagMs });
+    for (const session of this.parts.sessions.all) session.paused(lagMs);
+    this.parts.event({ type: 'timer.late', lagMs });
     this.#setHealth(troubled(this.#health));
     return true;
   }
@@ -135,7 +125,7 @@ export class HeartbeatLoop {
   #sweep(): void {
     const now = this.#clock.now();
     let next = Number.POSITIVE_INFINITY;
-    for (const session of this.#parts.sessions.all) {
+    for (const session of this.parts.sessions.all) {
       if (session.isOpen) next = Math.min(next, this.#judge(session, now));
     }
     this.#sleep(now, next);
@@ -156,7 +146,7 @@ export class HeartbeatLoop {
 
   /** Work that may wait for the next tick. */
   #maintain(now: number): void {
-    const { damper, dialAddresses, exchange, guestLinks, rotation, seeds } = this.#parts;
+    const { damper, dialAddresses, exchange, guestLinks, rotation, seeds } = this.parts;
     seeds.sweep();
     guestLinks?.sweep(now);
     rotation.sweep(now);
@@ -167,7 +157,7 @@ export class HeartbeatLoop {
 
   /** Returns the time of the next judgement of this session. */
   #judge(session: Session, now: number): number {
-    const { config, corroboration, peers, sessionLifecycle } = this.#parts;
+    const { config, corroboration, peers, sessionLifecycle } = this.parts;
     const { liveness, peerId, peerUid } = session;
     if (this.#isWell(session, now)) return Number.POSITIVE_INFINITY;
     const verdict = liveness.judge(now, this.#health.score);
@@ -191,7 +181,7 @@ export class HeartbeatLoop {
   }
 
   #suspect(session: Session): void {
-    const { config, peers, pings, sessions } = this.#parts;
+    const { config, peers, pings, sessions } = this.parts;
     pings.send(session, config.silenceLimitMs, () => {});
     peers.tell(session.peerId, { type: 'silence.suspect' });
     // Guests go without a word, which says nothing about this node.
@@ -202,7 +192,7 @@ export class HeartbeatLoop {
 
   /** The last third of the wait begins. This is the time to ask other nodes. */
   #doubt(session: Session): void {
-    const { corroboration, members, renewals } = this.#parts;
+    const { corroboration, members, renewals } = this.parts;
     if (session.isGuest) return;
     corroboration.inquire(session.peerId, session.peerUid);
     // Perhaps only this link fails: one lost packet can block a link for longer than T.

@@ -30,7 +30,7 @@ const OF_MEMBERS: ReadonlySet<ControlMessage['type']> = new Set([
 
 /** Passes a control message of a peer to the part of the node that handles it. */
 export function receive(parts: Parts, session: Session, message: ControlMessage): void {
-  const { dialAddresses, exchange, members, pendingPeers, pings } = parts;
+  const { corroboration, dialAddresses, exchange, members, pendingPeers, pings } = parts;
   const { sessionLifecycle, sessions } = parts;
   // A replaced session may still deliver messages. They no longer count.
   if (sessions.with(session.peerId) !== session) return;
@@ -65,8 +65,12 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
       return;
     }
     case 'contactAsked':
-    case 'contact':
-      return aboutContact(parts, session, message);
+    case 'contact': {
+      const id = NodeId.tryParse(message.id);
+      if (!id) return;
+      if (message.type === 'contactAsked') return corroboration.asked(session, id, message.uid);
+      return corroboration.answered(session, id, message.uid, message.ageMs);
+    }
     default:
       return message satisfies never;
   }
@@ -92,17 +96,6 @@ function heard(parts: Parts, session: Session, heartbeat: Of<'heartbeat'>): void
   session.beatsHeard += 1;
   nodes.heard(session, heartbeat);
   exchange.compare(session, heartbeat.digest);
-}
-
-function aboutContact(
-  { corroboration }: Parts,
-  session: Session,
-  message: Of<'contactAsked'> | Of<'contact'>,
-): void {
-  const id = NodeId.tryParse(message.id);
-  if (!id) return;
-  if (message.type === 'contactAsked') corroboration.asked(session, id, message.uid);
-  else corroboration.answered(session, id, message.uid, message.ageMs);
 }
 
 /** A peer dialled the advertised address of this node, and this node did not answer there. */

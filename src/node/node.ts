@@ -8,6 +8,7 @@ import type { Listener, SocketAddress } from '../ports.ts';
 import type { Effects } from './charts/lifecycle.ts';
 import type { NodeConfig } from './charts/node-config.ts';
 import { type Core, type CoreInput, createCore } from './core.ts';
+import { accept } from './handshake/acceptor.ts';
 import { SecretRing } from './handshake/secrets.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -58,28 +59,20 @@ export class ClusterNode implements Effects {
       if (!isWanted) return;
       if (hostProblem(host) !== null) {
         const cause = new Error(`the host to advertise, ${host}, cannot be part of a node id`);
-        const reason = 'address_unavailable' as const;
-        report({ type: 'listener.failed', reason, detail: cause.message, cause });
-        return;
+        return this.#listenFailed(cause, report);
       }
-      if (config.isGuest) {
-        ports.clock.endOfTurn(() => {
-          if (!isWanted) return;
-          this.#begin(host, { host, port: GUEST_PORT });
-          report({ type: 'listener.bound' });
-        });
-        return;
-      }
+      const listening = (bound: SocketAddress) => {
+        if (!isWanted) return;
+        this.#begin(host, bound);
+        report({ type: 'listener.bound' });
+      };
+      if (config.isGuest) return ports.clock.endOfTurn(() => listening({ host, port: GUEST_PORT }));
       this.#listener = ports.network.listen(
         { host: config.host, port: config.port },
         {
-          listening: (bound) => {
-            if (!isWanted) return;
-            this.#begin(host, bound);
-            report({ type: 'listener.bound' });
-          },
+          listening,
           link: (link) => {
-            if (isWanted && this.#core) this.#core.admission.accept(link);
+            if (isWanted && this.#core) accept(this.#core.admission, link);
             else link.destroy();
           },
           failed: (error) => this.#listenFailed(error, report),
@@ -95,10 +88,7 @@ export class ClusterNode implements Effects {
     };
   }
 
-  #listenFailed(
-    error: Error & { readonly code?: string | undefined },
-    report: (event: LifecycleEvent) => void,
-  ): void {
+  #listenFailed(error: NodeJS.ErrnoException, report: (event: LifecycleEvent) => void): void {
     if (this.#core) {
       const message = `the listener failed: ${error.message}`;
       this.#input.owner.event({ type: 'warning', code: 'LISTENER_FAILED', message });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../../src/inspect/events.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import type { NodeInfo } from '../../src/membership/node-info.ts';
-import { Damper } from '../../src/node/damper.ts';
+import { Damper, type DamperOwner } from '../../src/node/damper.ts';
 import type { ViewParts } from '../../src/node/view/view-parts.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
 import { givenParts } from './given-parts.ts';
@@ -17,10 +17,11 @@ function damper(isOn = true) {
   };
   const nodes = { infoOf: (id: NodeId) => ({ id }) as NodeInfo };
   const parts = givenParts<ViewParts>({ clock, config: { flapDamping: isOn }, event, nodes });
-  const all = new Damper(parts, {
+  const owner: DamperOwner = {
     up: () => told.push('up'),
     down: (_, reason) => told.push(reason),
-  });
+  };
+  const all = new Damper({ ...parts, owner });
   const flap = (count: number) => {
     for (let index = 0; index < count; index += 1) {
       all.up(B);

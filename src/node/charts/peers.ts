@@ -7,27 +7,20 @@ import type { NodeStatus } from '../../membership/node-info.ts';
 import type { Random } from '../../ports.ts';
 import { backoffOf, type Lifecycle } from './lifecycle.ts';
 import type { NodeConfig } from './node-config.ts';
+import { Part } from './part.ts';
 
 interface Parts {
   readonly config: NodeConfig;
   readonly lifecycle: Lifecycle;
   readonly random: Random;
   readonly changed: () => void;
+  readonly emitted: (id: NodeId, emitted: PeerEmitted) => void;
 }
 
 export type PeerActor = ActorRefFrom<typeof peerMachine>;
 
-type Emitted = (id: NodeId, emitted: PeerEmitted) => void;
-
-export class Peers {
-  readonly #parts: Parts;
-  readonly #emitted: Emitted;
+export class Peers extends Part<Parts> {
   readonly #actors = new Map<NodeId, PeerActor>();
-
-  constructor(parts: Parts, emitted: Emitted) {
-    this.#parts = parts;
-    this.#emitted = emitted;
-  }
 
   get(id: NodeId): PeerActor | undefined {
     return this.#actors.get(id);
@@ -37,7 +30,7 @@ export class Peers {
   ensure(id: NodeId): PeerActor | undefined {
     const known = this.#actors.get(id);
     if (known) return isActive(known) ? known : undefined;
-    const { changed, config, lifecycle, random } = this.#parts;
+    const { changed, config, emitted, lifecycle, random } = this.parts;
     lifecycle.send({
       type: 'peer.known',
       peer: {
@@ -50,7 +43,7 @@ export class Peers {
     const actor: PeerActor | undefined = lifecycle.system.get(peerActorId(id));
     if (!actor) return undefined;
     this.#actors.set(id, actor);
-    actor.on('*', (event) => this.#emitted(id, event));
+    actor.on('*', (event) => emitted(id, event));
     let status = this.statusOf(id);
     actor.subscribe(() => {
       const before = status;
@@ -68,7 +61,7 @@ export class Peers {
 
   forget(id: NodeId): void {
     if (!this.#actors.delete(id)) return;
-    this.#parts.lifecycle.send({ type: 'peer.forgotten', peer: id });
+    this.parts.lifecycle.send({ type: 'peer.forgotten', peer: id });
   }
 
   /** The name of the outer state. Read for each peer after each change, so without a search. */

@@ -6,6 +6,7 @@ import { formatAddress, isLoopback } from '../../membership/address.ts';
 import { bracketed } from '../../membership/host.ts';
 import type { SocketAddress } from '../../ports.ts';
 import type { NodeConfig, Warning } from '../charts/node-config.ts';
+import { Part } from '../charts/part.ts';
 
 export interface AddressAlarmParts {
   readonly config: Pick<NodeConfig, 'advertiseHost' | 'advertisePort' | 'host' | 'isGuest'>;
@@ -14,20 +15,15 @@ export interface AddressAlarmParts {
   readonly warn: (warnings: readonly Warning[]) => void;
 }
 
-export class AddressAlarm {
-  readonly #parts: AddressAlarmParts;
+export class AddressAlarm extends Part<AddressAlarmParts> {
   readonly #told = new Set<string>();
   /** Whether the node listens on a loopback address, and no proxy is configured before it. */
-  readonly #isHidden: boolean;
-
-  constructor(parts: AddressAlarmParts) {
-    this.#parts = parts;
-    this.#isHidden = isLoopback(parts.boundHost) && parts.config.advertiseHost === undefined;
-  }
+  readonly #isHidden =
+    isLoopback(this.parts.boundHost) && this.parts.config.advertiseHost === undefined;
 
   /** The node has begun to listen. Debian, for example, gives a machine's own name to 127.0.1.1. */
   listening(): void {
-    const { config, boundHost } = this.#parts;
+    const { config, boundHost } = this.parts;
     if (!this.#isHidden || isLoopback(config.host)) return;
     this.#warn('bound', `${config.host} is the loopback address ${boundHost} on this machine`);
   }
@@ -36,7 +32,7 @@ export class AddressAlarm {
   dialFailed({ host, port }: SocketAddress): void {
     if (!this.#isHidden || isLoopback(host)) return;
     const there = formatAddress({ host, port });
-    this.#warn('bound', `this node listens on ${this.#parts.boundHost} and dials ${there}`);
+    this.#warn('bound', `this node listens on ${this.parts.boundHost} and dials ${there}`);
   }
 
   /** A peer has tried to dial this node at its advertised address. */
@@ -48,14 +44,14 @@ export class AddressAlarm {
   }
 
   #warn(kind: string, cause: string): void {
-    if (this.#told.has(kind) || this.#parts.config.isGuest) return;
+    if (this.#told.has(kind) || this.parts.config.isGuest) return;
     this.#told.add(kind);
     const message = `other machines cannot dial this node: ${cause}. ${this.#remedy()}`;
-    this.#parts.warn([{ code: 'CHARTMESH_ADDRESS', message }]);
+    this.parts.warn([{ code: 'CHARTMESH_ADDRESS', message }]);
   }
 
   #remedy(): string {
-    const { config, boundHost } = this.#parts;
+    const { config, boundHost } = this.parts;
     if (config.advertiseHost !== undefined || config.advertisePort !== undefined) {
       return 'Correct advertiseHost and advertisePort';
     }

@@ -11,6 +11,7 @@ import { FIXED } from '../../limits.ts';
 import { formatAddress, isLoopback, readAddress } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { SocketAddress } from '../../ports.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { DialParts } from './dialling.ts';
 import { reach } from './reach.ts';
@@ -35,14 +36,9 @@ interface Origin {
   isTried: boolean;
 }
 
-export class DialBack {
-  readonly #parts: Parts;
+export class DialBack extends Part<Parts> {
   readonly #checks = new Map<NodeId, Check>();
   readonly #origins = new Map<NodeId, Origin>();
-
-  constructor(parts: Parts) {
-    this.#parts = parts;
-  }
 
   /** Plans a check if the session leaves open whether others can dial the peer. */
   opened(session: Session): void {
@@ -59,7 +55,7 @@ export class DialBack {
   #isDoubtful(session: Session, hasMoved: boolean): boolean {
     const { dialled, initiator, isIntroduction, peerId } = session;
     if (initiator === 'remote') return isIntroduction || hasMoved;
-    return dialled === null || !this.#parts.dialAddresses.isAt(peerId, dialled);
+    return dialled === null || !this.parts.dialAddresses.isAt(peerId, dialled);
   }
 
   #plan(session: Session): void {
@@ -86,7 +82,7 @@ export class DialBack {
   }
 
   #wait(check: Check): void {
-    const { clock, config, random } = this.#parts;
+    const { clock, config, random } = this.parts;
     const delayMs = config.limits.dialBackDelayMs * (0.5 + random.float());
     const timer = clock.setTimeout(() => this.#run(check), delayMs);
     check.abort = () => clock.clearTimeout(timer);
@@ -94,7 +90,7 @@ export class DialBack {
 
   #run(check: Check): void {
     const { session } = check;
-    const { admission, dialAddresses } = this.#parts;
+    const { admission, dialAddresses } = this.parts;
     if (!session.isOpen) return this.#end(check);
     if (admission.pace.now.isSlow && this.#mayDelay(check)) return;
     const [target] = dialAddresses.of(session.peerId);
@@ -123,7 +119,7 @@ export class DialBack {
 
   /** Calls `done` with null if the peer answers at the address, and never after its session. */
   #probe(check: Check, target: SocketAddress, done: (failure: ConnectReason | null) => void): void {
-    const { config, dialling } = this.#parts;
+    const { config, dialling } = this.parts;
     const { resolver, dial } = dialling.reachPorts;
     const { session } = check;
     const { peerId } = session;
@@ -147,7 +143,6 @@ export class DialBack {
         // a whole handshake is useless, and the operators should hear of it soon.
         connectTimeoutMs: config.limits.handshakeTimeoutMs,
         slots: dialling.slots.again,
-        isOwn: () => false,
         isWanted: () => session.isOpen,
       },
       ({ met, failures }) => {
@@ -163,7 +158,7 @@ export class DialBack {
 
   /** Tells the peer where it answers. If it takes the address, its news arrives before the pong. */
   #propose(check: Check, address: string, failure: ConnectReason): void {
-    const { config, dialAddresses, pings } = this.#parts;
+    const { config, dialAddresses, pings } = this.parts;
     const { session } = check;
     session.send({ type: 'answersAt', address });
     const decide = () => {
@@ -179,7 +174,7 @@ export class DialBack {
     this.#end(check);
     if (!session.isOpen) return;
     const advertised = formatAddress(NodeId.components(peerId));
-    this.#parts.reporter.addressUnreachable(peerId, advertised, address, failure);
+    this.parts.reporter.addressUnreachable(peerId, advertised, address, failure);
     session.send({ type: 'unreachable', address, failure });
   }
 }

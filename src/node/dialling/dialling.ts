@@ -40,11 +40,7 @@ export class Dialling {
    * Repeated dials and dials after hearsay never delay the dials of a user. Names known only by
    * hearsay may be invented, and never delay the dials to nodes that this node has met.
    */
-  readonly slots: {
-    readonly again: DialSlots;
-    readonly calls: DialSlots;
-    readonly hearsay: DialSlots;
-  };
+  readonly slots: Readonly<Record<'again' | 'calls' | 'hearsay', DialSlots>>;
   readonly #parts: Parts;
 
   constructor(parts: Parts) {
@@ -58,7 +54,7 @@ export class Dialling {
     };
     const dialOnce: Dial = (request, done) => this.#dial(request, done);
     this.reachPorts = { resolver, dial: this.#greeted(dialOnce) };
-    const shared = new SharedDials(parts, dialOnce);
+    const shared = new SharedDials({ ...parts, dial: dialOnce });
     this.againPorts = { resolver, dial: this.#greeted(shared.dial.bind(shared)) };
   }
 

@@ -5,6 +5,7 @@
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { longestDelayMs } from '../charts/lifecycle.ts';
+import { Part } from '../charts/part.ts';
 import type { LinkMaker } from '../session/data-plane.ts';
 import type { Session } from '../session/session.ts';
 import type { DialParts } from './dialling.ts';
@@ -16,8 +17,7 @@ type Parts = Pick<
   | ('members' | 'random' | 'sessionLifecycle' | 'sessions')
 >;
 
-export class GuestLinks implements LinkMaker {
-  readonly #parts: Parts;
+export class GuestLinks extends Part<Parts> implements LinkMaker {
   readonly #dials = new Map<NodeId, () => void>();
   readonly #usedAt = new WeakMap<Session, number>();
   /** Each is told of a dial that has ended. */
@@ -32,20 +32,13 @@ export class GuestLinks implements LinkMaker {
   #rounds = 0;
   #nextAt = 0;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-  }
-
   open(id: NodeId): void {
-    const { dataPlane, dialAddresses, dialling, sessionLifecycle, sessions } = this.#parts;
+    const { dataPlane, dialAddresses, dialling, sessionLifecycle, sessions } = this.parts;
     if (sessionLifecycle.isLeaving || this.#dials.has(id) || sessions.with(id)) return;
-    const request = {
-      ...({ expectedPeer: id, purpose: 'join', isCall: true } as const),
-      slots: dialling.slots.calls,
-      isOwn: () => false,
-    };
+    const slots = dialling.slots.calls;
+    const request = { expectedPeer: id, purpose: 'join', isCall: true, slots } as const;
     const abort = reachFirst(dialling.reachPorts, dialAddresses.of(id), request, ({ met }) => {
-      const now = this.#parts.clock.now();
+      const now = this.parts.clock.now();
       this.#dials.delete(id);
       if (met.length > 0) this.#missed.delete(id);
       else {
@@ -59,7 +52,7 @@ export class GuestLinks implements LinkMaker {
   }
 
   openAll(done: () => void, ids: readonly NodeId[] = this.#promising()): void {
-    const { clock } = this.#parts;
+    const { clock } = this.parts;
     for (const id of ids) this.open(id);
     const left = new Set(ids.filter((id) => this.#dials.has(id)));
     const ended = (id: NodeId) => {
@@ -87,19 +80,19 @@ export class GuestLinks implements LinkMaker {
 
   /** Without the nodes that could not be reached lately. */
   #promising(): readonly NodeId[] {
-    const { sessions } = this.#parts;
+    const { sessions } = this.parts;
     return this.#alive().filter((id) => !this.#missed.has(id) || sessions.with(id));
   }
 
   closeUnused(): void {
-    const { clock, dataPlane, sessions } = this.#parts;
+    const { clock, dataPlane, sessions } = this.parts;
     // The messages of the guest itself, until now, are no use.
     for (const { peerId } of sessions.ofNodes) dataPlane.guest?.uses(peerId);
     this.sweep(clock.now(), 0);
   }
 
   sweep(now: number, idleMs: number = FIXED.guestIdleMs): void {
-    const { dataPlane, sessionLifecycle, sessions } = this.#parts;
+    const { dataPlane, sessionLifecycle, sessions } = this.parts;
     const { guest } = dataPlane;
     for (const [id, at] of this.#missed) {
       if (now - at >= FIXED.guestPatienceMs) this.#missed.delete(id);
@@ -131,7 +124,7 @@ export class GuestLinks implements LinkMaker {
 
   /** Finds another node after the last link was lost. The seeds are dialled beside it. */
   #seek(now: number): void {
-    const { config, dataPlane, random } = this.#parts;
+    const { config, dataPlane, random } = this.parts;
     if (this.#dials.size > 0 || now < this.#nextAt) return;
     const untried = this.#alive().filter((id) => !this.#tried.has(id));
     const others = untried.filter((id) => !this.#lost.includes(id));
@@ -150,12 +143,12 @@ export class GuestLinks implements LinkMaker {
   /** A node that cannot be reached is tried again after a while. */
   #openMissing(now: number): void {
     if (now < this.#nextAt) return;
-    this.#nextAt = now + this.#parts.config.reconnectBaseDelayMs;
+    this.#nextAt = now + this.parts.config.reconnectBaseDelayMs;
     for (const id of this.#alive()) this.open(id);
   }
 
   #alive(): readonly NodeId[] {
-    const others = this.#parts.members.others();
+    const others = this.parts.members.others();
     return others.filter(({ state }) => state === 'alive').map(({ id }) => id);
   }
 }

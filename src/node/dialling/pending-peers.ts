@@ -6,6 +6,7 @@
 import type { NodeId } from '../../membership/node-id.ts';
 import { hearsayDelays } from '../../membership/precedence.ts';
 import type { Timer } from '../../ports.ts';
+import { Part } from '../charts/part.ts';
 import type { HandshakeParts } from '../handshake/handshake-parts.ts';
 
 type Parts = Pick<
@@ -21,20 +22,15 @@ const PER_TURN = 8;
  */
 type Stage = 'heard' | 'due' | 'urgent';
 
-export class PendingPeers {
-  readonly #parts: Parts;
+export class PendingPeers extends Part<Parts> {
   readonly #waiting = new Map<NodeId, Stage>();
   /** Nodes which may still dial first. Never more than the known nodes. */
   readonly #expected = new Map<NodeId, Timer>();
   #isPlanned = false;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-  }
-
   add(id: NodeId, isUrgent: boolean): void {
     // A guest dials the nodes that it has a message for.
-    if (this.#parts.config.isGuest) return;
+    if (this.parts.config.isGuest) return;
     if (isUrgent) this.#put(id, 'urgent');
     else if (!this.#waiting.has(id)) this.#put(id, 'heard');
   }
@@ -46,7 +42,7 @@ export class PendingPeers {
   /** The node has connected, or is no longer known. */
   forget(id: NodeId): void {
     this.#waiting.delete(id);
-    this.#parts.clock.clearTimeout(this.#expected.get(id));
+    this.parts.clock.clearTimeout(this.#expected.get(id));
     this.#expected.delete(id);
   }
 
@@ -55,8 +51,8 @@ export class PendingPeers {
     if (this.#isPlanned) return;
     this.#isPlanned = true;
     // After a pause many timers fire in a row, with an end of a turn after each.
-    if (stage === 'due') this.#parts.clock.afterPoll(() => this.#run());
-    else this.#parts.clock.endOfTurn(() => this.#run());
+    if (stage === 'due') this.parts.clock.afterPoll(() => this.#run());
+    else this.parts.clock.endOfTurn(() => this.#run());
   }
 
   #run(): void {
@@ -69,12 +65,12 @@ export class PendingPeers {
       else this.#introduce(id, stage === 'urgent');
     }
     this.#isPlanned = this.#waiting.size > 0;
-    if (this.#isPlanned) this.#parts.clock.afterPoll(() => this.#run());
+    if (this.#isPlanned) this.parts.clock.afterPoll(() => this.#run());
   }
 
   #expect(id: NodeId): void {
     if (this.#expected.has(id)) return;
-    const { clock, config, members, random } = this.#parts;
+    const { clock, config, members, random } = this.parts;
     const { hearsayDialDelayMs, maxDials } = config.limits;
     const delays = hearsayDelays(members.view.size, maxDials);
     const delayMs = hearsayDialDelayMs * delays * (0.5 + random.float());
@@ -84,7 +80,7 @@ export class PendingPeers {
 
   #introduce(id: NodeId, isUrgent: boolean): void {
     this.forget(id);
-    const { members, peers, sessionLifecycle, sessions } = this.#parts;
+    const { members, peers, sessionLifecycle, sessions } = this.parts;
     if (sessionLifecycle.isHungUp(id) || sessionLifecycle.isLeaving || sessions.with(id)) return;
     // The node may have left since this node heard of it. A node `down` by hearsay is dialled.
     const state = members.view.get(id)?.state;

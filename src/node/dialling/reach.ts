@@ -22,7 +22,7 @@ export interface ReachRequest
   /** Lets other dials go first, since this one is probably not needed. */
   readonly yields?: boolean;
   /** Whether an address is known to lead back to this node. */
-  readonly isOwn: (address: SocketAddress) => boolean;
+  readonly isOwn?: (address: SocketAddress) => boolean;
   /** Called when the turn comes, since the target may have left meanwhile. */
   readonly isWanted?: () => boolean;
 }
@@ -73,7 +73,7 @@ export function reach(
 
   function dialOne(host: string): void {
     const endpoint = { host, port: target.port };
-    if (isOwn(endpoint)) return answer(host, failure('self', ''));
+    if (isOwn?.(endpoint)) return answer(host, failure('self', ''));
     let abortDial = () => {};
     let release = () => {};
     const abort = () => {

@@ -3,6 +3,8 @@
  * time, by the node with the smaller id. Sessions whose secret is no longer accepted are closed at
  * the end of the grace time.
  */
+
+import { Part } from '../charts/part.ts';
 import type { SecretUse } from '../handshake/secrets.ts';
 import type { Session } from '../session/session.ts';
 import type { DialParts } from './dialling.ts';
@@ -22,8 +24,7 @@ type RotationParts = Pick<
   'clock' | 'config' | 'members' | 'random' | 'secrets' | 'sessionLifecycle' | 'sessions'
 > & { readonly renewals: Renewals };
 
-export class Rotation {
-  readonly #parts: RotationParts;
+export class Rotation extends Part<RotationParts> {
   /** When this node renews the link of a session with an older secret. */
   #renewAt = new WeakMap<Session, number>();
   /**
@@ -33,13 +34,9 @@ export class Rotation {
   readonly #closeAt = new WeakMap<Session, number>();
   #endAt = 0;
 
-  constructor(parts: RotationParts) {
-    this.#parts = parts;
-  }
-
   /** Replaces the accepted secrets. All renewals are planned anew. */
   replace(accepted: readonly Uint8Array[]): void {
-    const { clock, config, secrets } = this.#parts;
+    const { clock, config, secrets } = this.parts;
     secrets.replace(accepted);
     this.#endAt = clock.now() + config.limits.secretGraceMs;
     this.#renewAt = new WeakMap();
@@ -48,12 +45,12 @@ export class Rotation {
 
   /** How many sessions use each secret. */
   use(): readonly SecretUse[] {
-    return this.#parts.secrets.use(this.#parts.sessions);
+    return this.parts.secrets.use(this.parts.sessions);
   }
 
   /** Renews and closes the sessions whose time has come. */
   sweep(now: number): void {
-    const { secrets, sessionLifecycle, sessions } = this.#parts;
+    const { secrets, sessionLifecycle, sessions } = this.parts;
     for (const session of sessions.all) {
       if (secrets.isPreferred(session.secretId)) continue;
       if (now >= this.#closingTime(session, now)) {
@@ -64,7 +61,7 @@ export class Rotation {
 
   /** This includes a session whose secret was retired during its handshake. */
   #closingTime(session: Session, now: number): number {
-    const { config, random, secrets } = this.#parts;
+    const { config, random, secrets } = this.parts;
     if (secrets.accepts(session.secretId)) {
       this.#closeAt.delete(session);
       return Number.POSITIVE_INFINITY;
@@ -76,7 +73,7 @@ export class Rotation {
   }
 
   #renewIfDue(session: Session, now: number): void {
-    const { config, members, random, renewals } = this.#parts;
+    const { config, members, random, renewals } = this.parts;
     if (!members.begins(session)) return;
     const renewAt = this.#renewAt.get(session);
     if (renewAt !== undefined && now < renewAt) return;

@@ -10,6 +10,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { hearsayDelays } from '../../membership/precedence.ts';
 import type { SocketAddress } from '../../ports.ts';
 import { longestDelayMs } from '../charts/lifecycle.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { DialParts } from './dialling.ts';
 import { reach } from './reach.ts';
@@ -28,26 +29,17 @@ const UNTOLD: ReadonlySet<ConnectReason> = new Set(['refused', 'timeout', 'unrea
 /** The failure of a round that has met nobody except nodes that were hung up on. */
 const HUNG_UP: ConnectReason = 'already_connected';
 
-export class Seeds {
-  readonly #parts: Parts;
-  readonly #seeds: ReadonlyMap<string, Seed>;
+export class Seeds extends Part<Parts> {
+  readonly #seeds = new Map(this.parts.config.seeds.map((seed) => [seed.text, seed]));
   /** When to warn that this node has met nobody. Null after that, and once it has met a node. */
-  #aloneAtMs: number | null;
+  #aloneAtMs: number | null = this.parts.clock.now() + FIXED.aloneAfterMs;
   /** The sessions at the last sweep. Null when a seed chart has got news since. */
   #swept: readonly Session[] | null = null;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#aloneAtMs = parts.clock.now() + FIXED.aloneAfterMs;
-    this.#seeds = new Map(parts.config.seeds.map((seed) => [seed.text, seed]));
-  }
-
   /** Of the last round at each seed that leads to no other node. */
   get failures(): readonly ConnectReason[] {
-    const contexts = [...this.#seeds.keys()].map(
-      (text) => this.#actor(text)?.getSnapshot().context,
-    );
-    return contexts.flatMap((context) => context?.lastFailure ?? []);
+    const texts = [...this.#seeds.keys()];
+    return texts.flatMap((text) => this.#actor(text)?.getSnapshot().context.lastFailure ?? []);
   }
 
   /** Whether the tombstone of this node must stay, since a seed may bring the node back. */
@@ -65,7 +57,7 @@ export class Seeds {
       this.#swept = null;
       tell(event);
     };
-    const { config, dialling, lifecycle, reporter } = this.#parts;
+    const { config, dialling, lifecycle, reporter } = this.parts;
     const seed = this.#seeds.get(text);
     if (!seed) return () => {};
     const isFirst = lastFailure === null && nodes.length === 0;
@@ -102,7 +94,7 @@ export class Seeds {
 
   /** A misspelt host, for example, fails for ever, and looks like a node that has yet to start. */
   #warnIfAlone(text: string, failure: ConnectReason, met: readonly NodeId[]): void {
-    const { clock, warn } = this.#parts;
+    const { clock, warn } = this.parts;
     if (this.#aloneAtMs === null || clock.now() < this.#aloneAtMs) return;
     if (met.length > 0 || !UNTOLD.has(failure)) return;
     this.#aloneAtMs = null;
@@ -118,7 +110,7 @@ export class Seeds {
 
   /** Sends `found` or `lost` to the charts of seeds whose nodes have connected or gone. */
   sweep(): void {
-    const { sessions } = this.#parts;
+    const { sessions } = this.parts;
     // Runs several times a second, and mostly nothing has changed.
     if (sessions.all === this.#swept) return;
     this.#swept = sessions.all;
@@ -144,7 +136,7 @@ export class Seeds {
    * early.
    */
   search(text: string, report: (event: SeedEvent) => void): () => void {
-    const { clock, config } = this.#parts;
+    const { clock, config } = this.parts;
     const seed = this.#seeds.get(text);
     // Nodes bring parted clusters together. Searches of many guests would only cost them.
     if (!seed || config.isGuest) return () => {};
@@ -177,14 +169,14 @@ export class Seeds {
    * any size searches equally often, and finds a group of any size equally soon.
    */
   #searchDelayMs(attempt: number): number {
-    const { config, random, sessions } = this.#parts;
+    const { config, random, sessions } = this.parts;
     const delays = hearsayDelays(sessions.ofNodes.length + 1, config.limits.maxDials);
     return longestDelayMs(config, attempt) * delays * (0.5 + random.float() / 2);
   }
 
   /** Passes newly connected nodes to `done`. */
   #searchOnce(seed: Seed, done: (found: readonly NodeId[]) => void): () => void {
-    const { dialling, sessions } = this.#parts;
+    const { dialling, sessions } = this.parts;
     const known = new Set(sessions.all.map(({ peerId }) => peerId));
     return reach(
       dialling.reachPorts,
@@ -206,7 +198,7 @@ export class Seeds {
    * nodes may advertise the address of their balancer, and then this node probably does so, too.
    */
   #isOfMember({ host, port }: SocketAddress): boolean {
-    const { members, sessions } = this.#parts;
+    const { members, sessions } = this.parts;
     const ending = `@${formatAddress({ host, port })}`;
     if (members.self.id.endsWith(ending)) return false;
     return sessions.all.some(({ peerId }) => peerId.endsWith(ending));
@@ -214,16 +206,16 @@ export class Seeds {
 
   /** Any link is enough for a guest, which learns the other nodes over it. */
   get #linkOfGuest(): NodeId | undefined {
-    const { config, sessions } = this.#parts;
+    const { config, sessions } = this.parts;
     return config.isGuest ? sessions.ofNodes[0]?.peerId : undefined;
   }
 
   #isConnected(id: NodeId): boolean {
-    return this.#parts.sessions.with(id) !== undefined;
+    return this.parts.sessions.with(id) !== undefined;
   }
 
   #actor(text: string): ActorRefFrom<typeof seedMachine> | undefined {
-    return this.#parts.lifecycle.system.get(seedActorId(text));
+    return this.parts.lifecycle.system.get(seedActorId(text));
   }
 
   /** The nodes last met at the seed. */

@@ -8,24 +8,18 @@ import { formatAddress } from '../../membership/address.ts';
 import { isExpected } from '../../membership/admission.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { DialRequest, DialResult } from '../handshake/dialer.ts';
 import type { Dial } from './reach.ts';
 
-type Parts = Pick<BaseParts, 'clock' | 'sessions'>;
+type Parts = Pick<BaseParts, 'clock' | 'sessions'> & { readonly dial: Dial };
 
 /** Gets the result of the shared dial, or null if the dial was given up. */
 type Waiter = (result: DialResult | null) => void;
 
-export class SharedDials {
-  readonly #parts: Parts;
-  readonly #dial: Dial;
+export class SharedDials extends Part<Parts> {
   /** By address and dialled name, since a session remembers this name. */
   readonly #underWay = new Map<string, Set<Waiter>>();
-
-  constructor(parts: Parts, dial: Dial) {
-    this.#parts = parts;
-    this.#dial = dial;
-  }
 
   /**
    * Calls `done` once and later. The returned function aborts, and never ends the dial of another
@@ -50,7 +44,7 @@ export class SharedDials {
         waiter(result ?? this.#otherwise(request));
       }
     };
-    const abort = this.#dial(request, end);
+    const abort = this.parts.dial(request, end);
     return () => {
       if (isOver) return;
       abort();
@@ -65,7 +59,7 @@ export class SharedDials {
   ): () => void {
     // A waiting caller needs no place of its own.
     request.yielded?.();
-    const { clock } = this.#parts;
+    const { clock } = this.parts;
     let abort = () => {};
     // Always later: a stopping node gives up its dials one after the other, and starts none
     // afterwards.
@@ -85,7 +79,7 @@ export class SharedDials {
 
   /** The result of a dial given up because the peer connected first. */
   #otherwise({ expectedPeer }: DialRequest): DialResult | null {
-    const peer = this.#parts.sessions.with(expectedPeer as NodeId)?.peerId;
+    const peer = this.parts.sessions.with(expectedPeer as NodeId)?.peerId;
     if (!peer) return null;
     const detail = 'a session with this node exists';
     return { ok: false, failure: 'already_connected', detail, peer };

@@ -11,7 +11,7 @@ import { joined } from '../../wire/payload/bytes.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
 import type { Session } from '../session/session.ts';
 import type { HandshakeSlot } from './accept-limiter.ts';
-import type { Admission } from './admission.ts';
+import type { Admission, OpenAcceptance } from './admission.ts';
 import type { Contender } from './arbiter.ts';
 import { HandshakeTimer } from './handshake-timer.ts';
 import {
@@ -30,8 +30,18 @@ const REPORTED: Partial<Record<Status, ConnectReason>> = {
   wrongPeer: 'wrong_peer',
 };
 
+/** Accepts the link of a stranger, or resets it if there are too many. */
+export function accept(host: Admission, link: Link): void {
+  const { counters, faults, reporter } = host.parts;
+  const slot = faults.strikes('accept') ? null : host.acceptLimiter.admit(link.remote.host);
+  if (slot) return void host.acceptances.add(new Acceptance(host, link, slot));
+  counters.add('links.refused');
+  reporter.linkReset(link.remote.host);
+  link.destroy();
+}
+
 /** Creates each object only when needed, since a flood brings many links of strangers. */
-export class Acceptance implements Contender, ChannelOwner {
+class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   readonly role = 'accept';
   readonly #host: Admission;
   readonly #slot: HandshakeSlot;
@@ -74,7 +84,6 @@ export class Acceptance implements Contender, ChannelOwner {
     else this.#end(false);
   }
 
-  /** The node is stopping. */
   abort(): void {
     if (this.#session) this.#host.parts.sessionLifecycle.turnAway(this.#session);
     else this.#channel.destroy();
@@ -234,15 +243,10 @@ export class Acceptance implements Contender, ChannelOwner {
     sessionLifecycle.publish(session, incarnation);
   }
 
-  /**
-   * Whether this life was admitted and has sent nothing since. It may not know of its admission
-   * yet.
-   */
   awaits(uid: string): boolean {
     return this.#phase === 'confirm' && this.#peer?.uid === uid;
   }
 
-  /** Whether a guest was admitted and has not confirmed yet. */
   get awaitsGuest(): boolean {
     return this.#phase === 'confirm' && this.#greeting.guest;
   }

@@ -14,10 +14,8 @@ import type { Channel, ChannelHost } from '../session/channel.ts';
 import { LinkSet } from '../session/link-set.ts';
 import { Session, type SessionInput, type SessionLimits } from '../session/session.ts';
 import { AcceptLimiter } from './accept-limiter.ts';
-import { Acceptance } from './acceptor.ts';
 import { Arbiter } from './arbiter.ts';
 import { DialPace } from './dial-pace.ts';
-import type { DialAttempt } from './dialer.ts';
 import type { HandshakeParts } from './handshake-parts.ts';
 import { secretIdOf } from './secrets.ts';
 
@@ -52,15 +50,24 @@ export interface NewSession
   readonly confirmed?: (isOpen: boolean) => void;
 }
 
+/** An unfinished handshake begun by a peer. */
+export interface OpenAcceptance {
+  /** Whether this life was admitted and has sent nothing since, so it may not know that yet. */
+  awaits(uid: string): boolean;
+  /** Whether a guest was admitted and has not confirmed yet. */
+  readonly awaitsGuest: boolean;
+  /** The node is stopping. */
+  abort(): void;
+}
+
 export class Admission {
   readonly parts: AdmissionParts;
   readonly arbiter: Arbiter;
   readonly channelHost: ChannelHost;
   readonly pace: DialPace;
-  /** The unfinished handshakes begun by peers. */
-  readonly acceptances = new Set<Acceptance>();
+  readonly acceptances = new Set<OpenAcceptance>();
   /** The unfinished dials of this node, by nonce. */
-  readonly dials = new Map<string, DialAttempt>();
+  readonly dials = new Map<string, { hasMetItself: boolean }>();
   readonly acceptLimiter: AcceptLimiter;
   readonly #sessionLimits: SessionLimits;
   #sessionCount = 0;
@@ -87,20 +94,6 @@ export class Admission {
       links: new LinkSet(),
       failed: (error) => reporter.bug(error),
     };
-  }
-
-  /** Accepts the link of a stranger, or resets it if there are too many. */
-  accept(link: Link): void {
-    const { counters, faults, reporter } = this.parts;
-    const isStruck = faults.strikes('accept');
-    const slot = isStruck ? null : this.acceptLimiter.admit(link.remote.host);
-    if (slot) {
-      this.acceptances.add(new Acceptance(this, link, slot));
-      return;
-    }
-    counters.add('links.refused');
-    reporter.linkReset(link.remote.host);
-    link.destroy();
   }
 
   /** The key pair for all handshakes of this side. */

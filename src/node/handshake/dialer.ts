@@ -85,7 +85,7 @@ export function dial(
   return () => attempt.abort();
 }
 
-export class DialAttempt implements Contender, ChannelOwner {
+class DialAttempt implements Contender, ChannelOwner {
   readonly role = 'dial';
   /** Whether the greeting has arrived at this node itself. */
   hasMetItself = false;

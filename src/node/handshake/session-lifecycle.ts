@@ -7,6 +7,7 @@
 import type { SessionCause } from '../../inspect/events.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { ViewParts } from '../view/view-parts.ts';
 
@@ -24,8 +25,7 @@ export interface SessionLifecycleParts
 /** The share of the leave timeout for messages of users. The peer answers in the rest. */
 const LAST_WORDS_SHARE = 0.6;
 
-export class SessionLifecycle {
-  readonly #parts: SessionLifecycleParts;
+export class SessionLifecycle extends Part<SessionLifecycleParts> {
   /**
    * Lives after a hang-up by either side. They are not dialled until either side connects again.
    * Only the latest `maxNodes` hang-ups are remembered.
@@ -36,10 +36,6 @@ export class SessionLifecycle {
   #goodbyeHeard: ((session: Session) => void) | null = null;
   /** Whether this node has begun to say goodbye. */
   isLeaving = false;
-
-  constructor(parts: SessionLifecycleParts) {
-    this.#parts = parts;
-  }
 
   /** Without `uid`: whether any life of the node was hung up on. */
   isHungUp(id: NodeId, uid = this.#hungUp.get(id)): boolean {
@@ -52,7 +48,7 @@ export class SessionLifecycle {
 
   publish(session: Session, incarnation: number): void {
     if (this.isLeaving) return this.turnAway(session);
-    const { sessions, members, peers, pings, event, opened } = this.#parts;
+    const { sessions, members, peers, pings, event, opened } = this.parts;
     const { peerId, peerUid } = session;
     const former = sessions.with(peerId);
     // An answer over the new link shows that the node is alive, whichever life was asked.
@@ -85,7 +81,7 @@ export class SessionLifecycle {
    * link now, the peer could see the end before the new link, and report a loss.
    */
   #replace(replaced: Session, session: Session): void {
-    const { config, pings } = this.#parts;
+    const { config, pings } = this.parts;
     if (session.initiator === 'local') {
       this.#retiring.add(replaced);
       const end = () => {
@@ -99,9 +95,9 @@ export class SessionLifecycle {
 
   /** The first heartbeat has arrived over the session, so its peer is up. */
   greeted(session: Session): void {
-    this.#parts.members.met(session.peerId);
-    this.#parts.peers.tell(session.peerId, { type: 'heartbeat' });
-    this.#parts.sessions.greeted(session);
+    this.parts.members.met(session.peerId);
+    this.parts.peers.tell(session.peerId, { type: 'heartbeat' });
+    this.parts.sessions.greeted(session);
   }
 
   /**
@@ -121,7 +117,7 @@ export class SessionLifecycle {
   hangUp(session: Session): void {
     this.#hungUp.set(session.peerId, session.peerUid);
     const [oldest] = this.#hungUp.keys();
-    const { maxNodes } = this.#parts.config.limits;
+    const { maxNodes } = this.parts.config.limits;
     if (oldest && this.#hungUp.size > maxNodes) this.#hungUp.delete(oldest);
     this.lose(session, 'hangup', { type: 'hangup' });
   }
@@ -139,7 +135,7 @@ export class SessionLifecycle {
 
   /** The chart of the peer has given up the session. */
   release(number: number): void {
-    const { sessions } = this.#parts;
+    const { sessions } = this.parts;
     const session = sessions.numbered(number);
     if (!session) return;
     if (sessions.with(session.peerId) === session) {
@@ -157,7 +153,7 @@ export class SessionLifecycle {
 
   /** Tells everybody about the end of a session, unless another session has replaced it. */
   #remove(session: Session, cause: SessionCause, verdict: PeerEvent): void {
-    const { peers, pings, sessions } = this.#parts;
+    const { peers, pings, sessions } = this.parts;
     if (!sessions.remove(session)) return pings.drop(session);
     this.#report(session, cause);
     peers.tell(session.peerId, verdict);
@@ -165,13 +161,13 @@ export class SessionLifecycle {
 
   #report(session: Session, cause: SessionCause): void {
     const { peerId: nodeId, peerUid: uid } = session;
-    this.#parts.event({ type: 'session.closed', nodeId, uid, cause });
+    this.parts.event({ type: 'session.closed', nodeId, uid, cause });
     if (cause !== 'replaced') {
-      if (session.isGuest) this.#parts.event({ type: 'guest.left', nodeId });
-      this.#parts.gone(session);
+      if (session.isGuest) this.parts.event({ type: 'guest.left', nodeId });
+      this.parts.gone(session);
     }
     this.acknowledged(session);
-    this.#parts.pings.drop(session);
+    this.parts.pings.drop(session);
   }
 
   // ---- the goodbye of this node ----------------------------------------------------------------
@@ -183,8 +179,8 @@ export class SessionLifecycle {
   sayGoodbye(done: () => void): () => void {
     // Copied before the first goodbye, since some sessions end meanwhile. A silent guest delays
     // nobody.
-    const waiting = new Set(this.#parts.sessions.ofNodes);
-    const { all } = this.#parts.sessions;
+    const waiting = new Set(this.parts.sessions.ofNodes);
+    const { all } = this.parts.sessions;
     this.isLeaving = true;
     this.#goodbyeHeard = (session) => {
       if (waiting.delete(session) && waiting.size === 0) done();
@@ -217,7 +213,7 @@ export class SessionLifecycle {
   }
 
   #sayLeave(session: Session): void {
-    session.send({ type: 'leave', incarnation: this.#parts.members.self.incarnation });
+    session.send({ type: 'leave', incarnation: this.parts.members.self.incarnation });
   }
 
   /**
@@ -225,7 +221,7 @@ export class SessionLifecycle {
    * Calls `leave` once: when no message waits any more, or when the time is up.
    */
   afterLastWords(session: Session, leave: () => void): void {
-    const { clock, config } = this.#parts;
+    const { clock, config } = this.parts;
     session.flush();
     if (session.outbox.isEmpty) return leave();
     let hasLeft = false;

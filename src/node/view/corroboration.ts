@@ -5,6 +5,7 @@
 import { inquiryMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 
 type Parts = Pick<BaseParts, 'clock' | 'config' | 'pings' | 'random' | 'sessions'>;
@@ -28,19 +29,14 @@ const ASKED = 3;
  */
 const MAX_ASKED_BY_PEER = 32;
 
-export class Corroboration {
-  readonly #parts: Parts;
+export class Corroboration extends Part<Parts> {
   /** By silent node. An inquiry ends with the session or the doubt. */
   readonly #inquiries = new Map<NodeId, Inquiry>();
   readonly #askedBy = new WeakMap<Session, number>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-  }
-
   /** Asks some peers about a life of a node. */
   inquire(id: NodeId, uid: string): void {
-    const { clock } = this.#parts;
+    const { clock } = this.parts;
     const chosen = this.#chosen(id);
     const asked = new Set(chosen.map(({ peerId }) => peerId));
     this.#inquiries.set(id, { uid, askedAt: clock.now(), asked, witnesses: new Set() });
@@ -66,12 +62,12 @@ export class Corroboration {
     const inquiry = this.#inquiries.get(id);
     this.#inquiries.delete(id);
     if (inquiry?.uid !== uid) return [];
-    return [...inquiry.witnesses].filter((witness) => this.#parts.sessions.with(witness)).sort();
+    return [...inquiry.witnesses].filter((witness) => this.parts.sessions.with(witness)).sort();
   }
 
   /** Answers the question of a peer, after one more ping to the silent node. */
   asked(by: Session, id: NodeId, uid: string): void {
-    const { sessions, pings, clock, config } = this.#parts;
+    const { sessions, pings, clock, config } = this.parts;
     const subject = sessions.with(id);
     if (subject?.peerUid !== uid) return by.send({ type: 'contact', id, uid, ageMs: -1 });
     const answer = () => {
@@ -94,12 +90,12 @@ export class Corroboration {
   answered(by: Session, id: NodeId, uid: string, ageMs: number): void {
     const inquiry = this.#inquiries.get(id);
     if (!inquiry?.asked.has(by.peerId) || inquiry.uid !== uid || ageMs < 0) return;
-    if (this.#parts.clock.now() - ageMs < inquiry.askedAt) return;
+    if (this.parts.clock.now() - ageMs < inquiry.askedAt) return;
     inquiry.witnesses.add(by.peerId);
   }
 
   #chosen(id: NodeId): Session[] {
-    const { sessions, random } = this.#parts;
+    const { sessions, random } = this.parts;
     const others = sessions.ofNodes.filter(
       ({ peerId, liveness }) => peerId !== id && liveness.verdict === 'fresh',
     );

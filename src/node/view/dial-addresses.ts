@@ -8,6 +8,7 @@ import { NodeId } from '../../membership/node-id.ts';
 import type { SocketAddress } from '../../ports.ts';
 import type { ControlMessage } from '../../wire/messages.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { Members } from './members.ts';
 
@@ -17,17 +18,12 @@ interface Parts extends Pick<BaseParts, 'config' | 'sessions'> {
 
 type Moved = Extract<ControlMessage, { readonly type: 'moved' }>;
 
-export class DialAddresses {
-  readonly #parts: Parts;
+export class DialAddresses extends Part<Parts> {
   /** The latest news about each node, this node included. The oldest news goes first. */
   readonly #moved = new Map<NodeId, Moved>();
   /** Nodes whose news was not passed on yet. */
   readonly #untold = new Set<NodeId>();
   #toldAt = Number.NEGATIVE_INFINITY;
-
-  constructor(parts: Parts) {
-    this.#parts = parts;
-  }
 
   /** Where to dial a node: first its latest address, then the address in its id. */
   of(id: NodeId): readonly [SocketAddress, ...SocketAddress[]] {
@@ -47,7 +43,7 @@ export class DialAddresses {
    * configured address stays: only the operator knows its reason. The peer waits for the news.
    */
   found(session: Session, address: string): void {
-    const { config, members } = this.#parts;
+    const { config, members } = this.parts;
     const { id, uid } = members.self;
     if (config.advertiseHost !== undefined || config.advertisePort !== undefined) return;
     if (!isForOthers(address)) return;
@@ -61,7 +57,7 @@ export class DialAddresses {
    */
   heard(news: Moved): NodeId | null {
     const id = NodeId.tryParse(news.id);
-    const { members, sessions } = this.#parts;
+    const { members, sessions } = this.parts;
     if (!id || id === members.self.id || !isForOthers(news.address)) return null;
     const known = this.#moved.get(id);
     if (known?.uid === news.uid && known.revision >= news.revision) return null;
@@ -85,14 +81,14 @@ export class DialAddresses {
   /** The news about the present life of the node. */
   #current(id: NodeId): Moved | undefined {
     const news = this.#moved.get(id);
-    return news && news.uid === this.#parts.members.view.get(id)?.uid ? news : undefined;
+    return news && news.uid === this.parts.members.view.get(id)?.uid ? news : undefined;
   }
 
   #keep(news: Moved & { readonly id: NodeId }): void {
     this.forget(news.id);
     this.#moved.set(news.id, news);
     const [oldest] = this.#moved.keys();
-    if (oldest && this.#moved.size > this.#parts.config.limits.maxNodes) this.forget(oldest);
+    if (oldest && this.#moved.size > this.parts.config.limits.maxNodes) this.forget(oldest);
     this.#untold.add(news.id);
   }
 
@@ -101,7 +97,7 @@ export class DialAddresses {
    * nodes busy.
    */
   spread(now: number): void {
-    const { config, sessions } = this.#parts;
+    const { config, sessions } = this.parts;
     if (this.#untold.size === 0 || now < this.#toldAt + config.heartbeatIntervalMs / 2) return;
     this.#toldAt = now;
     for (const session of sessions.all) for (const id of this.#untold) this.#tell(session, id);

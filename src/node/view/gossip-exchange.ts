@@ -2,6 +2,7 @@
 import type { GossipView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { Corroboration } from './corroboration.ts';
 import type { DialAddresses } from './dial-addresses.ts';
@@ -19,22 +20,16 @@ interface Parts extends Pick<BaseParts, 'clock' | 'config' | 'random' | 'session
 /** The cost of a search for an answer, in entries sent. */
 const PULL_COST = 32;
 
-export class GossipExchange {
-  readonly #parts: Parts;
-  #fullSyncAt: number;
+export class GossipExchange extends Part<Parts> {
+  #fullSyncAt = this.parts.clock.now() + this.parts.config.limits.fullSyncIntervalMs;
   /** When to look next for nodes that are known only by hearsay. */
-  #doubtAt: number;
-  readonly #offers: ViewOffers;
+  #doubtAt = this.parts.clock.now() + this.#doubtIntervalMs;
+  readonly #offers = new ViewOffers(
+    this.parts.config.heartbeatIntervalMs / 2,
+    this.parts.config.limits.maxOfferedEntries,
+  );
   /** Whether `#serve` is planned for the end of this turn. */
   #isServing = false;
-
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    const { heartbeatIntervalMs, limits } = parts.config;
-    this.#offers = new ViewOffers(heartbeatIntervalMs / 2, limits.maxOfferedEntries);
-    this.#fullSyncAt = parts.clock.now() + limits.fullSyncIntervalMs;
-    this.#doubtAt = parts.clock.now() + this.#doubtIntervalMs;
-  }
 
   /**
    * Sends `hello`: the view, the vitals and the first heartbeat, so a join waits for no timer. In a
@@ -42,7 +37,7 @@ export class GossipExchange {
    * Hundreds of links with hundreds of entries each would overload a joining machine.
    */
   greet(session: Session, peerIncarnation: number): void {
-    const { members, config, dialAddresses, nodes } = this.#parts;
+    const { members, config, dialAddresses, nodes } = this.parts;
     const { peerId: id, peerUid: uid } = session;
     const tellsAll = session.isIntroduction || members.view.size <= config.limits.maxHelloEntries;
     const told = tellsAll && !config.isGuest ? members.whole(false) : [];
@@ -62,7 +57,7 @@ export class GossipExchange {
       entries: first?.entries ?? [],
       services: [],
     });
-    for (const chunk of rest) session.send({ type: 'view', ...chunk });
+    sendView(session, rest);
   }
 
   /**
@@ -70,15 +65,13 @@ export class GossipExchange {
    * Otherwise two nodes that join at the same moment would not hear of each other.
    */
   catchUp(session: Session): void {
-    this.#parts.dialAddresses.tellAll(session);
-    for (const chunk of this.#parts.members.newsSince(session.toldView)) {
-      session.send({ type: 'view', ...chunk });
-    }
+    this.parts.dialAddresses.tellAll(session);
+    sendView(session, this.parts.members.newsSince(session.toldView));
     session.toldView = [];
   }
 
   beat(session: Session): void {
-    const { clock, members, nodes } = this.#parts;
+    const { clock, members, nodes } = this.parts;
     session.beats += 1;
     session.sendNow({
       type: 'heartbeat',
@@ -95,7 +88,7 @@ export class GossipExchange {
    * turn, since other messages may bring the missing entries.
    */
   compare(session: Session, theirDigest: string): void {
-    const { clock, members } = this.#parts;
+    const { clock, members } = this.parts;
     const { peerId } = session;
     if (!members.begins(session)) return;
     if (theirDigest === members.view.digest) return this.#offers.drop(peerId);
@@ -111,12 +104,12 @@ export class GossipExchange {
   /** Sends the whole view to the peers whose turn has come. */
   #serve(now: number): void {
     if (!this.#offers.isWanted) return;
-    const { members, sessions } = this.#parts;
+    const { members, sessions } = this.parts;
     const isHere = (id: NodeId) => sessions.with(id) !== undefined;
     const next = () => this.#offers.next(now, members.view, isHere);
     for (let id = next(); id !== null; id = next()) {
       const session = sessions.with(id);
-      if (session) this.#offer(session);
+      if (session) sendView(session, members.whole(true));
     }
   }
 
@@ -125,13 +118,13 @@ export class GossipExchange {
     // A joining node dials every node it hears of at once. The other nodes wait to be dialled.
     const isJoining = session.initiator === 'local' && session.beatsHeard === 0;
     const pull = chunk.pull && this.#mayPull(session);
-    const { members } = this.#parts;
+    const { members } = this.parts;
     const answers = session.isGuest
       ? members.newsSince(pull ? [chunk] : [])
       : members.receive({ ...chunk, pull }, isJoining);
     if (pull) session.pullCost += PULL_COST;
     for (const { entries } of answers) session.pullCost += entries.length;
-    for (const answer of answers) session.send({ type: 'view', ...answer });
+    sendView(session, answers);
   }
 
   /**
@@ -139,7 +132,7 @@ export class GossipExchange {
    * exchange, but no flood. The next exchange brings the missing answers.
    */
   #mayPull(session: Session): boolean {
-    const { clock, config } = this.#parts;
+    const { clock, config } = this.parts;
     const now = clock.now();
     if (now - session.pullsSince >= config.heartbeatIntervalMs / 2) {
       session.pullsSince = now;
@@ -159,17 +152,17 @@ export class GossipExchange {
       this.#doubtUnmet();
     }
     if (now < this.#fullSyncAt) return;
-    const { config, members, random, sessions } = this.#parts;
+    const { config, members, random, sessions } = this.parts;
     this.#fullSyncAt = now + config.limits.fullSyncIntervalMs;
     members.reap();
     const all = sessions.ofNodes;
     const chosen = all[Math.floor(random.float() * all.length)];
-    if (chosen) this.#offer(chosen);
+    if (chosen) sendView(chosen, members.whole(true));
   }
 
   /** Several times in `hearsayRetentionMs`, and often enough for answers from slow peers. */
   get #doubtIntervalMs(): number {
-    const { fullSyncIntervalMs, hearsayRetentionMs } = this.#parts.config.limits;
+    const { fullSyncIntervalMs, hearsayRetentionMs } = this.parts.config.limits;
     return Math.min(fullSyncIntervalMs, hearsayRetentionMs / 3);
   }
 
@@ -179,7 +172,7 @@ export class GossipExchange {
    * dials to a confirmed node go on without a pause.
    */
   #doubtUnmet(): void {
-    const { members, corroboration, config } = this.#parts;
+    const { members, corroboration, config } = this.parts;
     const { hearsayRetentionMs } = config.limits;
     const due = new Set(members.doubtful(hearsayRetentionMs));
     for (const entry of members.doubtful(hearsayRetentionMs / 3)) {
@@ -190,8 +183,8 @@ export class GossipExchange {
       else corroboration.inquire(id, uid);
     }
   }
+}
 
-  #offer(session: Session): void {
-    for (const chunk of this.#parts.members.whole(true)) session.send({ type: 'view', ...chunk });
-  }
+function sendView(session: Session, chunks: readonly GossipView[]): void {
+  for (const chunk of chunks) session.send({ type: 'view', ...chunk });
 }

@@ -3,6 +3,7 @@ import { NodeId } from '../../membership/node-id.ts';
 import type { GuestInfo, NodeInfo } from '../../membership/node-info.ts';
 import type { Life } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { Members } from './members.ts';
 
@@ -14,33 +15,27 @@ interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peer
 type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
 /** What a running node tells its users about itself and the other nodes. */
-export class KnownNodes {
-  readonly #parts: Parts;
-  readonly #startedAt: number;
+export class KnownNodes extends Part<Parts> {
+  readonly #startedAt = this.parts.clock.now();
   /** Remembered, since every change lists all nodes, and parsing an id is slow. */
   readonly #details = new Map<NodeId, Omit<NodeInfo, 'id' | 'status'>>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#startedAt = parts.clock.now();
-  }
-
   get self(): Life {
-    return this.#parts.members.self;
+    return this.parts.members.self;
   }
 
   /** Milliseconds since the port was bound. */
   get uptimeMs(): number {
-    return Math.floor(this.#parts.clock.now() - this.#startedAt);
+    return Math.floor(this.parts.clock.now() - this.#startedAt);
   }
 
   get ownVitals(): Vitals {
-    return { processCount: this.#parts.counters.get('processes'), uptimeMs: this.uptimeMs };
+    return { processCount: this.parts.counters.get('processes'), uptimeMs: this.uptimeMs };
   }
 
   /** The peer has told its vitals and its incarnation. */
   heard(session: Session, told: Vitals & Pick<Life, 'incarnation'>): void {
-    const { changed, clock, members } = this.#parts;
+    const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
     const { incarnation, processCount, uptimeMs } = told;
     // This process may have stood still after the arrival of the record.
@@ -58,7 +53,7 @@ export class KnownNodes {
 
   /** A known node by its id, or by the name and address through which it was dialled. */
   find(text: string): NodeId | undefined {
-    const { members, sessions } = this.#parts;
+    const { members, sessions } = this.parts;
     // Most targets are ids returned by this node, and parsing an id costs as much as a whole
     // message.
     const known = members.view.get(text as NodeId);
@@ -74,7 +69,7 @@ export class KnownNodes {
   }
 
   infoOf(id: NodeId): NodeInfo {
-    const status = this.#parts.peers.statusOf(id);
+    const status = this.parts.peers.statusOf(id);
     const { host, port, processCount, lastHeartbeatAt, uptimeMs } = this.#detailsOf(id);
     // Field by field: V8 is slow at objects with a spread behind other fields.
     return { id, status, host, port, processCount, lastHeartbeatAt, uptimeMs };
@@ -90,7 +85,7 @@ export class KnownNodes {
   }
 
   isConnected(id: NodeId): boolean {
-    return this.#parts.peers.statusOf(id) === 'connected';
+    return this.parts.peers.statusOf(id) === 'connected';
   }
 
   local(): NodeInfo {
@@ -98,7 +93,7 @@ export class KnownNodes {
       ...this.infoOf(this.self.id),
       ...this.ownVitals,
       status: 'connected',
-      lastHeartbeatAt: this.#parts.clock.wallNow(),
+      lastHeartbeatAt: this.parts.clock.wallNow(),
     };
   }
 
@@ -109,7 +104,7 @@ export class KnownNodes {
 
   /** All other nodes except those that left, sorted by id. */
   others(): readonly NodeInfo[] {
-    return this.#parts.members.others().map(({ id }) => this.infoOf(id));
+    return this.parts.members.others().map(({ id }) => this.infoOf(id));
   }
 
   /** The connected nodes, sorted by id. */
@@ -121,12 +116,12 @@ export class KnownNodes {
 
   /** The ids of all nodes with a session, sorted. */
   peerIds(): readonly NodeId[] {
-    return this.#parts.sessions.ofNodes.map(({ peerId }) => peerId).sort();
+    return this.parts.sessions.ofNodes.map(({ peerId }) => peerId).sort();
   }
 
   /** The connected guests, sorted by id. */
   guests(): readonly GuestInfo[] {
-    const { clock, sessions } = this.#parts;
+    const { clock, sessions } = this.parts;
     const guests = sessions.all.filter(({ isGuest }) => isGuest);
     return guests
       .map(({ peerId: id, address, openedAt }) => {
@@ -137,6 +132,6 @@ export class KnownNodes {
 
   /** This node first, then every node with a session. An actor can start on each of them. */
   withSessions(): readonly NodeInfo[] {
-    return [this.local(), ...this.#parts.sessions.ofNodes.map(({ peerId }) => this.infoOf(peerId))];
+    return [this.local(), ...this.parts.sessions.ofNodes.map(({ peerId }) => this.infoOf(peerId))];
   }
 }

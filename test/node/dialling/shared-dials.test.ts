@@ -28,12 +28,15 @@ beforeEach(() => {
     with: (id: NodeId) => (id === connected ? ({ peerId: id } as Session) : undefined),
   };
   const parts = givenParts<BaseParts>({ clock: clock.node(), sessions });
-  shared = new SharedDials(parts, (wanted, end) => {
-    const dial = { request: wanted, end, isAborted: false };
-    dials.push(dial);
-    return () => {
-      dial.isAborted = true;
-    };
+  shared = new SharedDials({
+    ...parts,
+    dial: (wanted, end) => {
+      const dial = { request: wanted, end, isAborted: false };
+      dials.push(dial);
+      return () => {
+        dial.isAborted = true;
+      };
+    },
   });
 });
 

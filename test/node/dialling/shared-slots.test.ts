@@ -9,9 +9,12 @@ import { givenParts } from '../given-parts.ts';
 it('a caller that waits for the dial of another leaves its place to the next', () => {
   const dialled: string[] = [];
   const parts = givenParts<BaseParts>({ clock: new TestClock().node() });
-  const shared = new SharedDials(parts, ({ endpoint }) => {
-    dialled.push(endpoint.host);
-    return () => {};
+  const shared = new SharedDials({
+    ...parts,
+    dial: ({ endpoint }) => {
+      dialled.push(endpoint.host);
+      return () => {};
+    },
   });
   const ports: ReachPorts = {
     resolver: {

@@ -1,5 +1,4 @@
 /** The public exports of `chartmesh`. */
-export type { GroupAskOptions, MemberChoice } from './actors/actor-group.ts';
 export type { SpawnOptions } from './actors/actors.ts';
 export type { AskOptions } from './actors/association/association.ts';
 export type { NodeBusy } from './actors/association/pressure.ts';
@@ -12,12 +11,13 @@ export type { Handler, Server } from './actors/refs/behavior.ts';
 export type { Answer, MessageOf, Question } from './actors/refs/messages.ts';
 export type { Ref } from './actors/refs/ref.ts';
 export { reply } from './actors/refs/reply.ts';
-export type {
-  BehaviorOptions,
-  KnownOptions,
-  RestartOptions,
+export {
+  type BehaviorOptions,
+  type Behaviors,
+  createBehaviors,
+  type KnownOptions,
+  type RestartOptions,
 } from './actors/running/behaviors.ts';
-export { type Behaviors, createBehaviors } from './actors/running/behaviors.ts';
 export type { LogicSnapshot } from './actors/running/logic-actor.ts';
 export type { RestartPolicy } from './actors/running/restart-policy.ts';
 export type {
@@ -36,7 +36,7 @@ export type {
 } from './api/cluster-actors.ts';
 export type { ClusterConfig, Inspector, Pem, Secret, TlsOptions } from './api/config/config.ts';
 export { BehaviorRegistry, Cluster, createCluster, retryPolicy } from './api/default-cluster.ts';
-export type { Group } from './api/group.ts';
+export type { Group, GroupAskOptions, MemberChoice } from './api/group.ts';
 export { createGuest, type GuestConfig } from './api/guest.ts';
 export { type HealthCluster, type HealthHandler, healthHandler } from './api/health-handler.ts';
 export type {

@@ -8,8 +8,7 @@ import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
 import type { Outbox } from '../node/session/outbox.ts';
 import type { Session } from '../node/session/session.ts';
 import { SERVICE } from '../wire/data.ts';
-import type { EndReason } from './association/actor-table.ts';
-import { ActorTable } from './association/actor-table.ts';
+import { ActorTable, type EndReason } from './association/actor-table.ts';
 import { Association } from './association/association.ts';
 import { DeadLetters } from './association/dead-letters.ts';
 import { Deadlines } from './association/deadlines.ts';
@@ -27,13 +26,12 @@ import { Endpoints } from './endpoints/endpoints.ts';
 import { GuestNews } from './guests/guest-news.ts';
 import { type GuestHost, GuestSide } from './guests/guest-side.ts';
 import { InventoryService } from './inventory/inventory-service.ts';
-import { NewsService } from './inventory/news.ts';
 import { createManagement, type NodeManager } from './management.ts';
 import { IncomingMonitors } from './monitoring/incoming-monitors.ts';
 import { type LinkHost, Links } from './monitoring/links.ts';
 import { OutgoingMonitors } from './monitoring/outgoing-monitors.ts';
 import { Directory, type DirectoryHost } from './names/directory.ts';
-import type { DirectoryEvents } from './names/directory-watch.ts';
+import type { DirectoryWatch } from './names/directory-watch.ts';
 import { Placements } from './placement.ts';
 import { EntityForwarders } from './refs/entity-ref.ts';
 import { Ref, type RefHost, refCodec } from './refs/ref.ts';
@@ -43,31 +41,28 @@ import type { Behaviors } from './running/behaviors.ts';
 import { ExposedActors } from './running/exposed.ts';
 import type { Inspect } from './running/launch.ts';
 import { SpawnRequests } from './running/spawn-requests.ts';
-import type { ActorServices } from './running/spawn-service.ts';
-import { SpawnService } from './running/spawn-service.ts';
+import { type ActorServices, SpawnService } from './running/spawn-service.ts';
 
 /** What outlives this life of the node. */
 export interface ActorNodeOwner extends RefHost {
   readonly behaviors: Behaviors;
-  readonly directoryWatch: DirectoryEvents;
+  readonly directoryWatch: DirectoryWatch;
   readonly deadLetters: Listeners<DeadLetter>;
   readonly busyChanges: Listeners<NodeBusy>;
   readonly manager: NodeManager | null;
   readonly inventory: Inventory | null;
   readonly news: NewsSource | null;
+  readonly inspect: Inspect | null;
 }
 
 /** What a life of the node is given. */
 class GivenParts {
   readonly host: DataPlaneHost;
   readonly owner: ActorNodeOwner;
-  /** Null without an inspector. */
-  readonly inspect: Inspect | null;
 
-  constructor(host: DataPlaneHost, owner: ActorNodeOwner, inspect: Inspect | null) {
+  constructor(host: DataPlaneHost, owner: ActorNodeOwner) {
     this.host = host;
     this.owner = owner;
-    this.inspect = inspect;
   }
 }
 
@@ -85,7 +80,8 @@ export class ActorNode
   readonly behaviors = this.owner.behaviors;
   readonly inventory = this.owner.inventory;
   readonly news = this.owner.news;
-  readonly directoryEvents = this.owner.directoryWatch;
+  readonly inspect = this.owner.inspect;
+  readonly directoryWatch = this.owner.directoryWatch;
   readonly table = new ActorTable();
   readonly rounds = new Rounds();
   readonly deadlines = new Deadlines(this.ports.clock, (now) => this.#expire(now));
@@ -137,8 +133,8 @@ export class ActorNode
   /** Why a guest may not do something here. */
   readonly refusalOf = guestRights(this.host);
   readonly #statePublisher = new StatePublisher(this);
-  readonly #resync = createResync(this, (association) => this.#service.tell('resync', association));
-  readonly #service: Service = new Service(
+  readonly #resync = createResync(this, (association) => this.service.tell('resync', association));
+  readonly service: Service = new Service(
     [
       this.#resync,
       { sends: { trace: ([ask, trace], from) => from.expectTrace(ask, trace) } },
@@ -158,7 +154,6 @@ export class ActorNode
       createManagement(() => this.owner.manager),
       this.guest ?? new GuestNews(this),
       new InventoryService(this),
-      new NewsService(this),
     ],
     this.refusalOf,
   );
@@ -166,9 +161,9 @@ export class ActorNode
   readonly #associations = new Map<NodeId, Association>();
   readonly #inbound = new Map<NodeId, Inbound>();
 
-  constructor(host: DataPlaneHost, owner: ActorNodeOwner, inspect: Inspect | null) {
-    super(host, owner, inspect);
-    this.table.set(SERVICE, this.#service);
+  constructor(host: DataPlaneHost, owner: ActorNodeOwner) {
+    super(host, owner);
+    this.table.set(SERVICE, this.service);
     this.#meet(this.loopback);
   }
 
@@ -217,13 +212,13 @@ export class ActorNode
   #meet(association: Association): void {
     this.#associations.set(association.nodeId, association);
     this.pressure.watch(association);
-    this.#service.tell('met', association);
+    this.service.tell('met', association);
   }
 
   #lost(association: Association): void {
     this.#inbound.delete(association.nodeId);
     if (this.guest === null) return this.forget(association);
-    this.#unlink(association, 'maybe');
+    this.unlink(association, 'maybe');
     this.guest.closed(association);
   }
 
@@ -232,7 +227,7 @@ export class ActorNode
     // A later life may have its place already.
     if (this.#associations.get(association.nodeId) !== association) return;
     this.#associations.delete(association.nodeId);
-    this.#service.tell('lost', association);
+    this.service.tell('lost', association);
     this.#end(association);
   }
 
@@ -257,18 +252,6 @@ export class ActorNode
     return [...this.#inbound.values()].map(({ association }) => association);
   }
 
-  refuse(association: Association): void {
-    this.#unlink(association, 'no');
-  }
-
-  heard(message: unknown, from: Association): void {
-    this.#service.receive(message, from);
-  }
-
-  isNeeded(association: Association): boolean {
-    return this.#service.needs(association);
-  }
-
   get hasActors(): boolean {
     return this.ports.counters.get('processes') > 0 || this.exposedActors.size > 0;
   }
@@ -280,12 +263,12 @@ export class ActorNode
     return unlinkedOutbox(this.foreign, this.limits, wanted);
   }
 
-  #unlink(association: Association, delivered: Delivered): void {
+  unlink(association: Association, delivered: Delivered): void {
     const { nodeId, outbox } = association;
     if (outbox === null) return;
     // What is sent from here on waits for the next link.
     association.unlink(this.#unlinkedOutbox(nodeId), delivered);
-    this.#service.unlinked(association);
+    this.service.unlinked(association);
     this.deadLetters.lost(association, outbox.abandon());
     this.pressure.end(nodeId, outbox);
     this.pressure.watch(association);
@@ -327,10 +310,6 @@ export class ActorNode
     // What a guest knows of a node without a link comes from another one.
     if (this.guest && !this.isLinked(association)) this.guest.askAgain();
     else this.#resync.request(association);
-  }
-
-  restarting(number: number, error: unknown): void {
-    this.incomingMonitors.restarting(number, error);
   }
 
   ended(number: number, reason: EndReason, detail?: unknown): void {

@@ -8,17 +8,15 @@ import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import { isNodeId, type NodeId } from '../membership/node-id.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
-import type { PendingByMember } from './actor-group.ts';
 import { ActorNode, type ActorNodeOwner } from './actor-node.ts';
 import { type AskOptions, Association } from './association/association.ts';
 import { Listeners } from './association/listeners.ts';
 import type { NodeBusy } from './association/pressure.ts';
-import { DrawnNodes, linked } from './drawn-nodes.ts';
+import { drawNodes, linked } from './drawn-nodes.ts';
 import type { NodeManager } from './management.ts';
 import type { MonitorHandler } from './monitoring/down.ts';
 import type { Directory } from './names/directory.ts';
 import { DirectoryWatch } from './names/directory-watch.ts';
-import { Naming } from './naming.ts';
 import type { Placement } from './placement.ts';
 import type { EntityRouter } from './refs/entity-ref.ts';
 import type { MessageOf } from './refs/messages.ts';
@@ -26,7 +24,6 @@ import { stream } from './refs/observe.ts';
 import { Ref } from './refs/ref.ts';
 import { type Behaviors, createBehaviors } from './running/behaviors.ts';
 import type { Inspect } from './running/launch.ts';
-import type { Spawned } from './running/spawn-requests.ts';
 
 export interface SpawnOptions extends AskOptions {
   /** The node that runs the actor. Default: this node. */
@@ -65,8 +62,6 @@ export interface Life extends DataPlaneHost {
 
 export class Actors implements ActorNodeOwner {
   readonly behaviors: Behaviors;
-  readonly naming = new Naming(this);
-  readonly pendingGroupAsks: PendingByMember = new WeakMap();
   /** Listeners to changes of names and groups. */
   readonly directoryWatch = new DirectoryWatch();
   readonly deadLetters = new Listeners<DeadLetter>();
@@ -88,6 +83,8 @@ export class Actors implements ActorNodeOwner {
   readonly serving = new Set<Serving>();
   /** The current life, or the last. After the last life, an ask still reports why it failed. */
   #life: Life | null = null;
+  /** The inspector of that life, for the option `inspect` of `createActor`. */
+  inspect: Inspect | null = null;
 
   constructor(behaviors: Behaviors = createBehaviors()) {
     this.behaviors = behaviors;
@@ -95,10 +92,10 @@ export class Actors implements ActorNodeOwner {
 
   /** `inspect` sees the charts of this life; null without an inspector. */
   begin(host: DataPlaneHost, inspect: Inspect | null = null): DataPlane {
-    const node = new ActorNode(host, this, inspect);
-    const life = { ...host, node };
-    this.#life = life;
-    this.lives.notify(life);
+    this.inspect = inspect;
+    const node = new ActorNode(host, this);
+    this.#life = { ...host, node };
+    this.lives.notify(this.#life);
     return node;
   }
 
@@ -107,15 +104,9 @@ export class Actors implements ActorNodeOwner {
     return this.#currentLife().node;
   }
 
-  /** The inspector of the current life or the last, for the option `inspect` of `createActor`. */
-  get inspect(): Inspect | null {
-    return this.#life?.node.inspect ?? null;
-  }
-
   /** The current life. Null while the node does not run. */
   get openLife(): Life | null {
-    const life = this.#life;
-    return life === null || life.node.isOver ? null : life;
+    return this.#life?.node.isOver ? null : this.#life;
   }
 
   /** The current life. @throws ClusterNotStartedError */
@@ -130,7 +121,7 @@ export class Actors implements ActorNodeOwner {
   }
 
   associationTo(nodeId: NodeId, uid: string): Association {
-    const { node } = this.#currentLife();
+    const { node } = this;
     const association = node.association(nodeId);
     return association?.uid === uid ? association : new Association(nodeId, uid, null, node);
   }
@@ -187,16 +178,14 @@ export class Actors implements ActorNodeOwner {
     name: string,
     { on = 'local', input, id, ...options }: SpawnOptions = {},
   ): Promise<Ref<unknown extends TBehavior ? unknown : MessageOf<TBehavior>>> {
-    this.running();
+    const { placements, spawnRequests } = this.running();
     const life = this.#currentLife();
     const { links } = life;
-    const { placements } = life.node;
     // A guest links only to the node that it draws.
-    const drawn = links && on === 'any' ? new DrawnNodes(life, links, placements) : null;
+    const drawn = links && on === 'any' ? drawNodes(life, links, placements) : null;
     // Otherwise it chooses by the counts of all nodes, or has an actor that each may write to.
     if (links && on === 'local') await linked(links);
     else if (links && !drawn && !isNodeId(on)) await linked(links, links.reachable());
-    const spawned = { name, input, id };
     let refusal = new SpawnError(String(on), name, 'node_down');
     // A guest that leaves the choice to others means the nodes of the cluster.
     const nodes = life.isGuest && on !== 'local' ? life.nodes().slice(1) : life.nodes();
@@ -208,7 +197,9 @@ export class Actors implements ActorNodeOwner {
       // Counted before the answer: many actors may be started at the same time.
       placements.starting(chosen);
       try {
-        return await this.#spawnOn(life.node, nodeId, spawned, options);
+        const association = life.node.association(nodeId);
+        if (!association) throw new SpawnError(nodeId, name, 'node_down');
+        return await spawnRequests.spawn(association, { name, input, id }, options);
       } catch (error) {
         placements.refused(chosen);
         if (!(error instanceof SpawnError) || !TRY_ANOTHER.includes(error.reason)) throw error;
@@ -216,17 +207,6 @@ export class Actors implements ActorNodeOwner {
       }
     }
     throw refusal;
-  }
-
-  #spawnOn<TMessage>(
-    node: ActorNode,
-    nodeId: NodeId,
-    spawned: Spawned,
-    options: AskOptions,
-  ): Promise<Ref<TMessage>> {
-    const association = node.association(nodeId);
-    if (!association) throw new SpawnError(nodeId, spawned.name, 'node_down');
-    return node.spawnRequests.spawn(association, spawned, options);
   }
 
   #currentLife(): Life {

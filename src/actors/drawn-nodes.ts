@@ -8,33 +8,28 @@ export function linked(links: LinkMaker, ids?: readonly NodeId[]): Promise<void>
   return new Promise((resolve) => links.openAll(resolve, ids));
 }
 
-export class DrawnNodes {
-  /** A random node, then the nodes with a link, then the rest. */
-  readonly ids: readonly NodeId[];
-  readonly #nodes: DataPlaneHost['nodes'];
-  readonly #links: LinkMaker;
-  #waits = 0;
-
-  constructor({ nodes }: Pick<DataPlaneHost, 'nodes'>, links: LinkMaker, placements: Placements) {
-    const all = placements.anyOf(links.reachable());
-    const near = nodes().slice(1);
-    this.ids = [...new Set([...all.slice(0, 1), ...near.map(({ id }) => id), ...all])];
-    this.#nodes = nodes;
-    this.#links = links;
-  }
-
-  /**
-   * Makes a link. Returns false if there is none in time. The second wait is for all nodes
-   * together, and there is no third: many lost nodes take no longer than two.
-   */
-  async reach(id: NodeId): Promise<boolean> {
-    if (this.#isLinked(id)) return true;
-    this.#waits += 1;
-    if (this.#waits <= 2) await linked(this.#links, this.#waits === 1 ? [id] : this.ids);
-    return this.#isLinked(id);
-  }
-
-  #isLinked(id: NodeId): boolean {
-    return this.#nodes().some((info) => info.id === id);
-  }
+export function drawNodes(
+  host: Pick<DataPlaneHost, 'nodes'>,
+  links: LinkMaker,
+  placements: Placements,
+) {
+  const all = placements.anyOf(links.reachable());
+  const near = host.nodes().slice(1);
+  const ids = [...new Set([...all.slice(0, 1), ...near.map(({ id }) => id), ...all])];
+  const isLinked = (id: NodeId) => host.nodes().some((info) => info.id === id);
+  let waits = 0;
+  return {
+    /** A random node, then the nodes with a link, then the rest. */
+    ids,
+    /**
+     * Makes a link. Returns false if there is none in time. The second wait is for all nodes
+     * together, and there is no third: many lost nodes take no longer than two.
+     */
+    async reach(id: NodeId): Promise<boolean> {
+      if (isLinked(id)) return true;
+      waits += 1;
+      if (waits <= 2) await linked(links, waits === 1 ? [id] : ids);
+      return isLinked(id);
+    },
+  };
 }

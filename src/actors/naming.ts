@@ -2,33 +2,26 @@
 
 import { AskError, NameError, NameTakenError } from '../errors/actors.ts';
 import type { NodeId } from '../membership/node-id.ts';
-import type { ActorNode } from './actor-node.ts';
+import type { Actors } from './actors.ts';
 import type { AskOptions, Association } from './association/association.ts';
 import type { ServiceAsk } from './association/service-messages.ts';
 import type { Directory } from './names/directory.ts';
 import { isActorName } from './names/entry.ts';
-import { Ref, type RefHost } from './refs/ref.ts';
+import { Ref } from './refs/ref.ts';
 
 /** `cluster`: every node knows the name. `node`: only the node of the actor does. */
 export type NameScope = 'node' | 'cluster';
 
-interface Host extends RefHost {
-  /** Of the current life, or the last. Undefined before the first start. */
-  readonly directory: Directory | undefined;
-  /** @throws ClusterNotStartedError */
-  running(): ActorNode;
-}
-
 export class Naming {
-  readonly #host: Host;
+  readonly #actors: Actors;
 
-  constructor(host: Host) {
-    this.#host = host;
+  constructor(actors: Actors) {
+    this.#actors = actors;
   }
 
-  /** Undefined before the first start. */
+  /** Names and groups. Undefined before the first start. */
   get directory(): Directory | undefined {
-    return this.#host.directory;
+    return this.#actors.directory;
   }
 
   /** Rejects with NameTakenError, NameError, OverloadedError or ClusterNotStartedError. */
@@ -54,7 +47,7 @@ export class Naming {
 
   /** Removes a name of the cluster, wherever its actor runs. */
   async unregister(name: string, options?: AskOptions): Promise<boolean> {
-    this.#host.running();
+    this.#actors.running();
     const holder = this.holder(name, 'cluster');
     if (!holder) return false;
     const request = ['unregister', 'cluster', name] as const;
@@ -87,12 +80,12 @@ export class Naming {
 
   /** @throws ClusterNotStartedError */
   #nodeOf({ nodeId, uid }: Ref): Association {
-    this.#host.running();
-    return this.#host.associationTo(nodeId, uid);
+    this.#actors.running();
+    return this.#actors.associationTo(nodeId, uid);
   }
 
   #associationWith(name: string, on: NodeId | undefined): Association {
-    const node = this.#host.running();
+    const node = this.#actors.running();
     const association = on === undefined ? node.loopback : node.association(on);
     if (!association) throw new NameError(name, 'node_down');
     return association;
@@ -106,7 +99,7 @@ export class Naming {
     options: AskOptions | undefined,
   ): Promise<unknown> {
     const answer = await this.#ask(name, association, request, options);
-    const { endpoints, isGuest } = this.#host.running();
+    const { endpoints, isGuest } = this.#actors.running();
     if (isGuest) await endpoints.whenHeard();
     return answer;
   }

@@ -1,6 +1,5 @@
 /** `cluster.actors`: the public methods for actors. */
 import { Observable } from 'rxjs/internal/Observable';
-import { Subject } from 'rxjs/internal/Subject';
 import type { AnyActorRef } from 'xstate';
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors, SpawnOptions } from '../actors/actors.ts';
@@ -9,9 +8,10 @@ import type { NodeBusy } from '../actors/association/pressure.ts';
 import type { Down } from '../actors/monitoring/down.ts';
 import { link, unlink } from '../actors/monitoring/linking.ts';
 import type { NameLost } from '../actors/names/directory-watch.ts';
-import { checkName, type NameScope } from '../actors/naming.ts';
+import { checkName, type NameScope, Naming } from '../actors/naming.ts';
 import { EntityRef } from '../actors/refs/entity-ref.ts';
 import type { MessageOf } from '../actors/refs/messages.ts';
+import { eventsOf } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import type { Behaviors } from '../actors/running/behaviors.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
@@ -94,6 +94,7 @@ export class ClusterActors extends ActorsOwner {
    */
   readonly busy$: Observable<NodeBusy>;
   readonly #actors: Actors;
+  readonly #naming: Naming;
   readonly #counters: Counters;
   /** Reports an error of a monitor's handler. */
   readonly #failed: (error: unknown) => void;
@@ -101,14 +102,11 @@ export class ClusterActors extends ActorsOwner {
   constructor({ actors, clock, random, counters }: ClusterPorts, failed: (error: unknown) => void) {
     super({ actors, clock, random, counters });
     this.#actors = actors;
+    this.#naming = new Naming(actors);
     this.#counters = counters;
     this.#failed = failed;
-    const lost = new Subject<NameLost>();
-    actors.directoryWatch.onNameLost((name) => lost.next(name));
-    this.nameLost$ = lost.asObservable();
-    this.deadLetters$ = new Observable((subscriber) =>
-      actors.deadLetters.add((letter) => subscriber.next(letter)),
-    );
+    this.nameLost$ = eventsOf((listener) => actors.directoryWatch.nameLost.add(listener));
+    this.deadLetters$ = eventsOf((listener) => actors.deadLetters.add(listener));
     this.busy$ = new Observable((subscriber) => {
       const present = [...actors.busyNodes];
       // Subscribed before the first values: a subscriber that acts on these must see the next
@@ -180,7 +178,7 @@ export class ClusterActors extends ActorsOwner {
     checkOptions('register', options, REGISTER_OPTIONS);
     const { scope = 'cluster', ...asking } = options;
     checkScope(scope);
-    return this.#actors.naming.register(name, ref, scope, asking);
+    return this.#naming.register(name, ref, scope, asking);
   }
 
   /**
@@ -204,11 +202,10 @@ export class ClusterActors extends ActorsOwner {
     checkOptions('whereis', options, LOOKUP_OPTIONS);
     const { on, scope = 'cluster', ...asking } = { scope: undefined, ...options };
     checkScope(scope);
-    const { naming } = this.#actors;
     checkNodeId(on, 'on');
-    if (on !== undefined) return naming.holderOn(name, on, asking);
+    if (on !== undefined) return this.#naming.holderOn(name, on, asking);
     checkName(name);
-    return naming.holder(name, scope);
+    return this.#naming.holder(name, scope);
   }
 
   /**
@@ -223,9 +220,8 @@ export class ClusterActors extends ActorsOwner {
     checkScope(scope);
     checkNodeId(on, 'on');
     checkName(name);
-    const { naming } = this.#actors;
-    if (scope === 'node') return naming.unregisterOn(name, on, asking);
-    if (on === undefined) return naming.unregister(name, asking);
+    if (scope === 'node') return this.#naming.unregisterOn(name, on, asking);
+    if (on === undefined) return this.#naming.unregister(name, asking);
     throw new InvalidArgumentError("`on` takes a node's own name: say scope 'node', too");
   }
 
@@ -237,12 +233,12 @@ export class ClusterActors extends ActorsOwner {
     checkOptions('names', options, options?.on === undefined ? ['scope', 'on'] : ['scope']);
     const { scope = 'cluster' } = options;
     checkScope(scope);
-    return this.#actors.naming.all(scope);
+    return this.#naming.all(scope);
   }
 
   /** The group with a name. A group needs no creation: the first join makes the group. */
   group<TBehavior = unknown>(name: string): Group<MessagesOf<TBehavior>> {
-    return new Group(name, this.#actors);
+    return new Group(name, this.#naming, this.#actors.directoryWatch);
   }
 
   // ---- ends -----------------------------------------------------------------------------------
@@ -270,9 +266,8 @@ export class ClusterActors extends ActorsOwner {
     restarting?: RestartingHandler,
   ): Monitor | Monitor<EntityRef> {
     const actors = this.#actors;
-    const ports = { notify: actors.notify.bind(actors), failed: this.#failed };
     if (ref instanceof EntityRef) {
-      const ended = callOf<Down<EntityRef>, 'down'>(ports, 'down', handler);
+      const ended = callOf<Down<EntityRef>, 'down'>(actors, this.#failed, 'down', handler);
       if (actors.entities === null) throw new EntityError(ref.id, 'not_used', 'no');
       const stop = actors.entities.monitor(ref.kind, ref.key, {
         down: (reason, detail) => ended(downOf(ref, reason, detail)),
@@ -280,8 +275,8 @@ export class ClusterActors extends ActorsOwner {
       return { ref, stop };
     }
     checkRef('ref', ref);
-    const down = callOf<Down, 'down'>(ports, 'down', handler);
-    const again = restarting && callOf(ports, 'restarting', restarting);
+    const down = callOf<Down, 'down'>(actors, this.#failed, 'down', handler);
+    const again = restarting && callOf(actors, this.#failed, 'restarting', restarting);
     const stop = actors.monitor(ref, {
       down: (reason, detail) => down(downOf(ref, reason, detail)),
       restarting: (error) => again?.(error === undefined ? { ref } : { ref, error }),

@@ -1,4 +1,6 @@
 /** Calls the handlers of monitors. */
+
+import type { Actors } from '../actors/actors.ts';
 import type { Down, DownReason, Restarting } from '../actors/monitoring/down.ts';
 import { Ref } from '../actors/refs/ref.ts';
 import { guarded } from './reports/callbacks.ts';
@@ -36,23 +38,15 @@ export function downOf<TRef>(ref: TRef, reason: DownReason, detail: unknown): Do
   return reason === 'normal' ? { ref, reason, output: detail } : { ref, reason, error: detail };
 }
 
-export interface MonitorPorts {
-  /**
-   * Sends an event to a reference, at once or when there is room. `plain` replaces an event with
-   * values that cannot be sent.
-   */
-  readonly notify: (ref: Ref, event: object, plain: object) => void;
-  /** Gets the errors of the handler. */
-  readonly failed: (error: unknown) => void;
-}
-
 /**
- * Makes a function that calls a handler. An actor gets the news as an event of this type.
+ * Makes a function that calls a handler. An actor gets the news as an event of this type. `failed`
+ * gets the errors of the handler.
  *
  * @throws TypeError when the handler is neither a function nor an actor
  */
 export function callOf<TNews extends object, TType extends string>(
-  { notify, failed }: MonitorPorts,
+  actors: Pick<Actors, 'notify'>,
+  failed: (error: unknown) => void,
   type: TType,
   handler: Handler<TNews, TNews & { readonly type: TType }>,
 ): (news: TNews) => void {
@@ -64,6 +58,6 @@ export function callOf<TNews extends object, TType extends string>(
     const event = { ...news, type };
     if (!(handler instanceof Ref)) return handler.send(event);
     const plain = Object.entries(event).filter(([key]) => key !== 'error' && key !== 'output');
-    notify(handler, event, Object.fromEntries(plain));
+    actors.notify(handler, event, Object.fromEntries(plain));
   }, failed);
 }

@@ -1,6 +1,5 @@
 /** Whether a node can serve now, for load balancers. */
 import type { Obstacle, Serving } from '../actors/actors.ts';
-import type { ConnectReason } from '../errors.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
 import { ALARMING } from './reports/log.ts';
 
@@ -39,18 +38,14 @@ export function readinessOf(lifecycle: NodeLifecycle, serving: Iterable<Serving>
   if (status !== 'running') return unready(status, DETAILS[status]);
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
-    const refusal = node?.seeds.failures.find(isRefusal);
+    // A seed without an answer is no refusal: the first node of a cluster has nobody to meet.
+    const refusal = node?.seeds.failures.find((failure) => ALARMING.has(failure));
     if (refusal) return unready('alone', `other nodes refuse this node: ${refusal}`);
   }
   for (const { obstacle } of serving) {
     if (obstacle) return unready(obstacle.reason, obstacle.detail);
   }
   return READY;
-}
-
-/** A seed without an answer is no refusal: the first node of a cluster has nobody to meet. */
-function isRefusal(failure: ConnectReason): boolean {
-  return ALARMING.has(failure);
 }
 
 function unready(reason: UnreadyReason, detail: string): Readiness {

@@ -1,5 +1,5 @@
 /** The errors of entities. */
-import { type Cause, ClusterError, preview, ReasonError } from '../errors.ts';
+import { type Cause, ClusterError, preview, ReasonError, reasonIn } from '../errors.ts';
 import type { Delivered } from './actors.ts';
 
 export class InvalidEntityOptionError extends ClusterError {
@@ -123,9 +123,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   stopped: 'this node does not run',
 };
 
-export function isEntityErrorReason(value: string): value is EntityErrorReason {
-  return Object.hasOwn(TEXTS, value);
-}
+export const isEntityErrorReason = reasonIn(ENTITY_ADVICE);
 
 /** An event for an entity failed. */
 export class EntityError extends ReasonError<EntityErrorReason> {

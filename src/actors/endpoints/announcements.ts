@@ -3,15 +3,14 @@
  * last is confirmed.
  */
 import { AskError } from '../../errors/actors.ts';
-import type { Clock, Timer } from '../../ports.ts';
+import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';
-import type { PartHost } from '../association/service.ts';
+import { NodePart, type PartHost } from '../association/service.ts';
 import type { ServiceAsk } from '../association/service-messages.ts';
+import { pieceBytes } from '../names/entry.ts';
 
-/** The largest piece of a notice. Other messages get their turn between two pieces. */
-const MAX_PIECE_BYTES = 16_384;
 /** Time until a message is repeated that had no room or no answer. */
 const RETRY_MS = 100;
 /** Stands for the list of all endpoints, among the numbers of endpoints. */
@@ -25,10 +24,8 @@ export interface Announcement {
 
 type Host = Pick<PartHost, 'ports' | 'limits'>;
 
-export class Announcements {
+export class Announcements extends NodePart<Host> {
   readonly #association: Association;
-  readonly #clock: Clock;
-  readonly #pieceBytes: number;
   /** The current endpoints of this node, by number. */
   readonly #announced: ReadonlyMap<number, Announcement>;
   /** Numbers of endpoints that the peer has to hear about. */
@@ -38,9 +35,8 @@ export class Announcements {
   #retry: Timer = null;
 
   constructor(association: Association, node: Host, announced: ReadonlyMap<number, Announcement>) {
+    super(node);
     this.#association = association;
-    this.#clock = node.ports.clock;
-    this.#pieceBytes = Math.min(MAX_PIECE_BYTES, node.limits.maxMessageBytes / 2);
     this.#announced = announced;
     this.#changed = new Set(announced.keys());
   }
@@ -74,13 +70,13 @@ export class Announcements {
 
   /** The peer is gone, or this node stops. */
   close(): void {
-    this.#clock.clearTimeout(this.#retry);
+    this.node.ports.clock.clearTimeout(this.#retry);
     this.#changed.clear();
     this.#done();
   }
 
   async #flush(): Promise<void> {
-    this.#clock.clearTimeout(this.#retry);
+    this.node.ports.clock.clearTimeout(this.#retry);
     this.#isSending = true;
     for (const number of this.#changed) {
       this.#changed.delete(number);
@@ -91,7 +87,7 @@ export class Announcements {
     this.#isSending = false;
     if (this.#association.isClosed) return this.close();
     if (this.#changed.size === 0) return this.#done();
-    this.#retry = this.#clock.setTimeout(() => this.flush(), RETRY_MS);
+    this.#retry = this.node.ports.clock.setTimeout(() => this.flush(), RETRY_MS);
   }
 
   #done(): void {
@@ -115,7 +111,8 @@ export class Announcements {
     if (number === ALL) return ['station.only', ...this.#announced.keys()];
     const announcement = this.#announced.get(number);
     if (announcement === undefined) return ['station.gone', number];
-    const { at, last } = sendAhead(announcement.notice, this.#pieceBytes, (from, piece) =>
+    const bytes = pieceBytes(this.node.limits.maxMessageBytes);
+    const { at, last } = sendAhead(announcement.notice, bytes, (from, piece) =>
       this.#association.tellService(['station.piece', from, piece]),
     );
     return ['station', number, announcement.kind, at, last];

@@ -6,8 +6,7 @@
 import type { Timer } from '../../ports.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
 import { kept } from '../../wire/payload/byte-strings.ts';
-import type { LocalActor } from '../association/actor-table.ts';
-import { isActorNumber } from '../association/actor-table.ts';
+import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { doneWithin } from '../association/planned.ts';
 import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';

@@ -10,10 +10,8 @@ import { NodePart, type PartHost, type ServicePart } from '../association/servic
 import type { SendHandlers, ServiceSend } from '../association/service-messages.ts';
 import type { Endpoint, Endpoints } from '../endpoints/endpoints.ts';
 import type { Directory } from '../names/directory.ts';
-import { type Change, chunksOf, writeChange } from '../names/entry.ts';
+import { type Change, chunksOf, pieceBytes, writeChange } from '../names/entry.ts';
 
-/** The largest piece of a report. Other messages get their turn between two pieces. */
-const MAX_PIECE_BYTES = 16_384;
 /** Messages that wait for a guest. A slower guest gets a whole report in their place. */
 const MAX_WAITING = 8;
 /** Until a guest with waiting messages is looked at again. */
@@ -42,7 +40,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   readonly #nodes = new Map<string, Association>();
   /** Of names and groups in this turn, by life. */
   readonly #changes = new Map<string, Change[]>();
-  readonly #pieceBytes = Math.min(MAX_PIECE_BYTES, this.node.limits.maxMessageBytes / 2);
+  readonly #pieceBytes = pieceBytes(this.node.limits.maxMessageBytes);
   readonly #plan = oncePerTurn(this.node.ports.clock, () => this.#tellChanges());
   readonly #pause = pauseBefore(() => this.#look(), this.node.ports.clock, LOOK_MS);
 
@@ -70,15 +68,14 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     node.endpoints.onChange = (endpoint, isThere) => {
       const life = lifeOf(endpoint.association);
       if (this.#guests.size === 0 || !this.#nodes.has(life)) return;
-      for (const message of isThere ? this.#pieces(endpoint) : [gone(endpoint)])
-        this.#tellAll(['about', life, message]);
+      if (!isThere) return this.#tellAll(['about', life, ['station.gone', endpoint.number]]);
+      for (const message of this.#pieces(endpoint)) this.#tellAll(['about', life, message]);
     };
     node.endpoints.whenTold = (guest, done) => {
       const listening = this.#guests.get(guest);
-      if (listening) {
-        listening.waiting.add(done);
-        this.#look();
-      } else done();
+      listening?.waiting.add(done);
+      if (listening) this.#look();
+      else done();
       return () => void listening?.waiting.delete(done);
     };
   }
@@ -182,8 +179,4 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     );
     return [...ahead, ['station', number, kind, at, last]];
   }
-}
-
-function gone({ number }: Endpoint): ServiceSend {
-  return ['station.gone', number];
 }

@@ -2,7 +2,7 @@
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestPlane } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
+import { NodePart, type PartHost, type Service, type ServicePart } from '../association/service.ts';
 import type { SendHandlers, ServiceSend } from '../association/service-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
 import { lifeOf } from './guest-news.ts';
@@ -18,6 +18,7 @@ const UID = /^[0-9a-f]{32}$/;
 
 export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQueue'> {
   readonly endpoints: Endpoints;
+  readonly service: Pick<Service, 'needs' | 'receive'>;
   association(nodeId: NodeId): Association | undefined;
   isLinked(association: Association): boolean;
   /** The nodes with a link. */
@@ -26,12 +27,8 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
   introduced(nodeId: NodeId, uid: string): Association | null;
   /** That life of the node is over. */
   forget(association: Association): void;
-  /** No link can be made: what waits for the node is lost. */
-  refuse(association: Association): void;
-  /** Takes a message to the service as if the node had sent it. */
-  heard(message: unknown, from: Association): void;
-  /** Whether a part of the service needs the link. */
-  isNeeded(association: Association): boolean;
+  /** Gives up the messages and asks that wait for the node. */
+  unlink(association: Association, delivered: 'no'): void;
   /** Actors of this guest, which any node may send to. */
   readonly hasActors: boolean;
 }
@@ -53,7 +50,7 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
       const association = typeof life === 'string' ? this.#told.get(life) : undefined;
       const [name]: readonly unknown[] = Array.isArray(message) ? message : [];
       if (from === this.#home && association && NEWS.has(name))
-        this.node.heard(message, association);
+        this.node.service.receive(message, association);
     },
   } satisfies SendHandlers;
 
@@ -64,8 +61,8 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     if (this.#home === null) this.#choose(association);
   }
 
-  #choose(home: Association): void {
-    this.#home = home;
+  #choose(home: Association | undefined): void {
+    this.#home = home ?? null;
     this.askAgain();
   }
 
@@ -79,9 +76,8 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     if (this.#told.get(lifeOf(association)) !== association) this.node.forget(association);
     // The link and the home may have told changes of the node in another order.
     if (association !== this.#home) return this.askAgain();
-    this.#home = null;
     const [next] = this.node.linked();
-    if (next) this.#choose(next);
+    this.#choose(next);
   }
 
   get usesAll(): boolean {
@@ -92,12 +88,12 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     const association = this.node.association(id);
     if (association === undefined) return false;
     const isUsed = association.isUsed();
-    return isUsed || association === this.#home || this.node.isNeeded(association);
+    return isUsed || association === this.#home || this.node.service.needs(association);
   }
 
   unreachable(id: NodeId): void {
     const association = this.node.association(id);
-    if (association && !this.node.isLinked(association)) this.node.refuse(association);
+    if (association && !this.node.isLinked(association)) this.node.unlink(association, 'no');
   }
 
   alone(): void {

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, type InstanceRows, MAX_ROWS } from '../../inventory/instances.ts';
 import type { MachineCounts } from '../../inventory/inventory.ts';
+import type { NewsItem } from '../../inventory/news.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 
@@ -75,6 +76,11 @@ const view = v.object({
   isAwake: v.boolean(),
 });
 
+const newsItem = v.object({
+  ...{ at: v.number(), type: v.string(), about: textOrNull },
+  ...{ text: v.string(), times: v.number() },
+});
+
 const filter = v.object({
   ...{ state: textOrNull, text: textOrNull, after: textOrNull },
   ...{ olderThanMs: v.number(), isHalted: v.boolean() },
@@ -84,37 +90,27 @@ const filter = v.object({
   ),
 });
 
-const dated = <T extends v.GenericSchema>(value: T) => v.looseTuple([v.number(), value]);
-
-const COUNTS = dated(v.array(machineCounts));
-const TOTALS = dated(totals);
-const ROWS = dated(rows);
-const VIEWS = dated(v.array(v.tuple([v.string(), view])));
+/** Makes a function that reads a dated answer. */
+function dated<T>(value: v.GenericSchema<unknown, T>): (answer: unknown) => Dated<T> {
+  const schema = v.looseTuple([v.number(), value]);
+  return (answer) => {
+    const [now, found] = v.parse(schema, answer);
+    return [now, found];
+  };
+}
 
 // ---- each function throws a ValiError for an answer that it cannot read -------------------------
 
-export function readCounts(answer: unknown): Dated<readonly MachineCounts[]> {
-  const [now, machines] = v.parse(COUNTS, answer);
-  return [now, machines];
-}
+export const readCounts = dated<readonly MachineCounts[]>(v.array(machineCounts));
+export const readTotals = dated<StoredTotals>(totals);
+export const readRows = dated<InstanceRows>(rows);
+export const readViews = dated<(readonly [string, InstanceView])[]>(
+  v.array(v.tuple([v.string(), view])),
+);
+export const readNews = dated<readonly NewsItem[]>(v.array(newsItem));
 
 export function readChart(answer: unknown): Chart | undefined {
   return v.parse(v.optional(chart), answer);
-}
-
-export function readTotals(answer: unknown): Dated<StoredTotals> {
-  const [now, found] = v.parse(TOTALS, answer);
-  return [now, found];
-}
-
-export function readRows(answer: unknown): Dated<InstanceRows> {
-  const [now, found] = v.parse(ROWS, answer);
-  return [now, found];
-}
-
-export function readViews(answer: unknown): Dated<readonly (readonly [string, InstanceView])[]> {
-  const [now, found] = v.parse(VIEWS, answer);
-  return [now, found];
 }
 
 export function readFilter(asked: unknown): InstanceFilter {

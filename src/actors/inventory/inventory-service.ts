@@ -1,17 +1,17 @@
-/** Tells guests and nodes what this node runs. */
+/** Tells guests and nodes what this node runs, and its news. */
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { isStored } from '../../inventory/machine-id.ts';
+import type { NewsSource } from '../../inventory/news.ts';
 import type { StoredInstances, StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
-import type { NodeId } from '../../membership/node-id.ts';
 import type { ReplyTo } from '../association/reply-to.ts';
 import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
 import type { AskHandlers } from '../association/service-messages.ts';
 import { readFilter } from './answers.ts';
 
-interface InventoryHost extends Pick<PartHost, 'ports'> {
-  readonly self: { readonly id: NodeId };
+interface InventoryHost extends Pick<PartHost, 'ports' | 'self'> {
+  readonly news: NewsSource | null;
   readonly inventory: Inventory | null;
 }
 
@@ -32,6 +32,7 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
       const only = typeof machine === 'string' ? machine : null;
       this.#answer(replyTo, this.#show(only, String(key)));
     },
+    news: (_, replyTo) => replyTo.send([this.#now, this.node.news?.latest() ?? []]),
   } satisfies AskHandlers;
 
   get #now(): number {

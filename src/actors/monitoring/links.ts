@@ -104,9 +104,9 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     const outcome =
       answer === 'done' ? this.#outcomeOnceJoined(association, number, other, link) : answer;
     const present = this.#linkOf(number, other);
-    if (outcome === 'done') confirm(link);
+    if (outcome === 'done' && link) link.isConfirmed = true;
     // The peer may have made the link anew in the meantime.
-    else if (!present || present === link) this.#undo(number, other);
+    if (outcome !== 'done' && (!present || present === link)) this.#undo(number, other);
     return outcome;
   }
 
@@ -174,7 +174,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     const key = keyOf(other);
     const present = links.get(key);
     if (present) {
-      if (isConfirmed) confirm(present);
+      present.isConfirmed ||= isConfirmed;
       return 'done';
     }
     try {
@@ -193,9 +193,9 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
    * The peer has removed the link. A call that is making the same link fails, and may be repeated.
    */
   #otherLeft(number: number, other: Ref): LinkOutcome {
-    const link = this.#linkOf(number, other);
+    const link = this.#take(number, other);
     if (link) link.fault = 'overloaded';
-    this.#take(number, other)?.endMonitor();
+    link?.endMonitor();
     return 'done';
   }
 
@@ -227,10 +227,6 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     }
     this.node.table.get(number)?.stop(new LinkedActorError(other.id, reason, { cause: error }));
   }
-}
-
-function confirm(link: Link | undefined): void {
-  if (link) link.isConfirmed = true;
 }
 
 function keyOf({ nodeId, uid, number }: Ref): string {

@@ -10,19 +10,10 @@ export interface NameLost {
   readonly loser: Ref;
 }
 
-export interface DirectoryEvents {
-  nameLost(lost: NameLost): void;
-  groupChanged(group: string): void;
-}
-
 /** Listeners to changes of names and groups. They stay when the node restarts. */
-export class DirectoryWatch implements DirectoryEvents {
-  readonly #nameLost = new Listeners<NameLost>();
+export class DirectoryWatch {
+  readonly nameLost = new Listeners<NameLost>();
   readonly #groups = new Map<string, Listeners<string>>();
-
-  onNameLost(listener: (lost: NameLost) => void): () => void {
-    return this.#nameLost.add(listener);
-  }
 
   onGroup(group: string, listener: () => void): () => void {
     const listeners = this.#groups.get(group) ?? new Listeners<string>();
@@ -32,10 +23,6 @@ export class DirectoryWatch implements DirectoryEvents {
       remove();
       if (listeners.size === 0 && this.#groups.get(group) === listeners) this.#groups.delete(group);
     };
-  }
-
-  nameLost(lost: NameLost): void {
-    this.#nameLost.notify(lost);
   }
 
   groupChanged(group: string): void {

@@ -9,7 +9,7 @@ import { oncePerTurn, type Pause, pauseBefore } from '../association/planned.ts'
 import type { PartHost, ServicePart } from '../association/service.ts';
 import type { AskHandlers, EnterAnswer, SendHandlers } from '../association/service-messages.ts';
 import type { Ref, RefHost } from '../refs/ref.ts';
-import type { DirectoryEvents, NameLost } from './directory-watch.ts';
+import type { DirectoryWatch, NameLost } from './directory-watch.ts';
 import { changeBytes, type Entry, isActorName, keyOf, readChange } from './entry.ts';
 import { OwnEntries } from './own-entries.ts';
 import { HybridClock, type Owner, Registry } from './registry.ts';
@@ -17,7 +17,7 @@ import { HybridClock, type Owner, Registry } from './registry.ts';
 export interface DirectoryHost
   extends Pick<PartHost, 'self' | 'ports' | 'limits' | 'table' | 'requestResync'> {
   readonly refHost: RefHost;
-  readonly directoryEvents: DirectoryEvents;
+  readonly directoryWatch: DirectoryWatch;
 }
 
 /** A node repeats its entries. */
@@ -26,6 +26,10 @@ interface Repetition {
   readonly doubtful: Set<string>;
   /** The number of messages with repeated entries. */
   pieces: number;
+}
+
+interface Peer extends Owner {
+  repetition: Repetition | null;
 }
 
 /**
@@ -40,13 +44,12 @@ const MESSAGE_OVERHEAD_BYTES = 32;
 export class Directory extends Registry implements ServicePart {
   readonly #node: DirectoryHost;
   readonly #ownEntries: OwnEntries;
-  readonly #peers = new Map<Association, Owner>();
-  readonly #repetitions = new Map<Association, Repetition>();
+  readonly #peers = new Map<Association, Peer>();
   /** Nodes with refused entries: this node knew too many. */
   readonly #refused = new Set<Association>();
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
-  #lost: NameLost[] = [];
+  readonly #lost: NameLost[] = [];
   /**
    * Tells of groups at the end of the turn. Their listeners read whole lists, and thousands of
    * members may go in one turn.
@@ -54,10 +57,10 @@ export class Directory extends Registry implements ServicePart {
   readonly #planGroups: () => void;
 
   constructor(node: DirectoryHost) {
-    const { refHost, ports } = node;
+    const { limits, ports, refHost, self } = node;
     super(refHost, () => ports.random.float());
     this.#node = node;
-    this.#ownEntries = new OwnEntries(node, this);
+    this.#ownEntries = new OwnEntries({ limits, ports, registry: this, self });
     const askAgain = () => this.#askAgain();
     this.#refusalPause = pauseBefore(askAgain, ports.clock, REFUSAL_PAUSE_MS);
     this.#planGroups = oncePerTurn(ports.clock, () => this.#tellGroups());
@@ -67,7 +70,7 @@ export class Directory extends Registry implements ServicePart {
     entries: ([changes], from) => this.#receiveChanges(changes, from),
     'entries.anew': (_, from) => {
       const peer = this.#peers.get(from);
-      if (peer) this.#repetitions.set(from, { doubtful: new Set(peer.entries.keys()), pieces: 0 });
+      if (peer) peer.repetition = { doubtful: new Set(peer.entries.keys()), pieces: 0 };
     },
     'entries.end': ([pieces], from) => this.#endRepetition(from, pieces),
   } satisfies SendHandlers;
@@ -86,7 +89,7 @@ export class Directory extends Registry implements ServicePart {
     const { isGuest, nodeId, uid } = association;
     // A guest has no names, and hears of all names from one node: see `GuestNews`.
     if (isGuest || nodeId === this.#ownEntries.nodeId) return;
-    this.#peers.set(association, { nodeId, uid, entries: new Map() });
+    this.#peers.set(association, { nodeId, uid, entries: new Map(), repetition: null });
     this.#ownEntries.met(association);
   }
 
@@ -98,7 +101,6 @@ export class Directory extends Registry implements ServicePart {
     const peer = this.#peers.get(association);
     if (!peer) return;
     this.#peers.delete(association);
-    this.#repetitions.delete(association);
     this.#refused.delete(association);
     this.#ownEntries.lost(association);
     this.clear(peer);
@@ -125,7 +127,6 @@ export class Directory extends Registry implements ServicePart {
     this.#refusalPause.stop();
     for (const peer of this.#peers.values()) this.clear(peer);
     this.#peers.clear();
-    this.#repetitions.clear();
     this.#announce();
     this.#tellGroups();
   }
@@ -164,29 +165,29 @@ export class Directory extends Registry implements ServicePart {
   #receiveChanges(changes: unknown, from: Association): void {
     const peer = this.#peers.get(from);
     if (!peer || !Array.isArray(changes)) return this.#countIgnored();
-    const repetition = this.#repetitions.get(from);
-    if (repetition) repetition.pieces += 1;
+    if (peer.repetition) peer.repetition.pieces += 1;
     for (const wire of changes) this.#apply(from, peer, wire);
     this.#flush();
   }
 
   #endRepetition(from: Association, pieces: unknown): void {
     const peer = this.#peers.get(from);
-    const repetition = this.#repetitions.get(from);
-    this.#repetitions.delete(from);
+    if (!peer?.repetition) return;
+    const { repetition } = peer;
+    peer.repetition = null;
     // Some messages were lost on the way. The node will be asked to repeat all entries.
-    if (!peer || !repetition || pieces !== repetition.pieces) return;
+    if (pieces !== repetition.pieces) return;
     for (const key of repetition.doubtful) this.remove(peer, key);
     this.#flush();
   }
 
   /** A wrong entry, or an entry beyond the limit, does not affect the rest. */
-  #apply(from: Association, peer: Owner, wire: unknown): void {
+  #apply(from: Association, peer: Peer, wire: unknown): void {
     const change = readChange(wire);
     if (!change) return this.#countIgnored();
     const { entry, isThere } = change;
     const key = keyOf(entry);
-    const doubtful = this.#repetitions.get(from)?.doubtful;
+    const doubtful = peer.repetition?.doubtful;
     doubtful?.delete(key);
     if (!isThere) return void this.remove(peer, key);
     if (!peer.entries.has(key) && !this.#hasRoomFor(peer, doubtful?.size)) {
@@ -208,12 +209,8 @@ export class Directory extends Registry implements ServicePart {
     const winner = this.names.holder(name);
     if (!winner || this.#isOwn(winner)) return;
     const entry = this.#ownEntries.remove(key);
-    if (entry)
-      this.#lost.push({
-        name,
-        winner,
-        loser: this.refTo(this.#ownEntries, entry.number),
-      });
+    if (!entry) return;
+    this.#lost.push({ name, winner, loser: this.refTo(this.#ownEntries, entry.number) });
   }
 
   #isOwn({ nodeId, uid }: Ref): boolean {
@@ -251,17 +248,14 @@ export class Directory extends Registry implements ServicePart {
 
   /** Called after all changes are made: a listener may read names and groups at once. */
   #announce(): void {
-    const { directoryEvents } = this.#node;
-    const lost = this.#lost;
-    this.#lost = [];
     if (this.groups.changed.size > 0) this.#planGroups();
-    for (const one of lost) directoryEvents.nameLost(one);
+    for (const lost of this.#lost.splice(0)) this.#node.directoryWatch.nameLost.notify(lost);
   }
 
   #tellGroups(): void {
     const changed = [...this.groups.changed];
     this.groups.changed.clear();
-    for (const group of changed) this.#node.directoryEvents.groupChanged(group);
+    for (const group of changed) this.#node.directoryWatch.groupChanged(group);
   }
 }
 

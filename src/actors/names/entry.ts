@@ -46,6 +46,11 @@ export function changeBytes({ name }: Entry): number {
   return Buffer.byteLength(name) + ENTRY_OVERHEAD_BYTES;
 }
 
+/** The largest part of a long list or notice. Other messages get their turn between two parts. */
+export function pieceBytes(maxMessageBytes: number): number {
+  return Math.min(16_384, maxMessageBytes / 2);
+}
+
 /** Lists for one message each. A single change may be larger than `maxBytes`. */
 export function* chunksOf(
   changes: Iterable<Change>,

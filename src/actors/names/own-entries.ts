@@ -1,42 +1,31 @@
-import type { NodeId } from '../../membership/node-id.ts';
 import type { Association } from '../association/association.ts';
-import { type Pause, pauseBefore } from '../association/planned.ts';
-import type { PartHost } from '../association/service.ts';
+import { pauseBefore } from '../association/planned.ts';
+import { NodePart, type PartHost } from '../association/service.ts';
 import type { ServiceSend } from '../association/service-messages.ts';
-import { type Change, chunksOf, type Entry, keyOf, writeChange } from './entry.ts';
+import { type Change, chunksOf, type Entry, keyOf, pieceBytes, writeChange } from './entry.ts';
 import type { Owner, Registry } from './registry.ts';
 
 /** Time until a node with a full outbox is tried again. */
 const RETRY_MS = 100;
 
-type OwnHost = Pick<PartHost, 'self' | 'ports' | 'limits'>;
+type OwnHost = Pick<PartHost, 'self' | 'ports' | 'limits'> & { readonly registry: Registry };
 
 /**
  * The names and groups of the actors of this node. Tells them to all other nodes: every entry when
  * a node connects, then each change.
  */
-export class OwnEntries implements Owner {
-  readonly nodeId: NodeId;
-  readonly uid: string;
+export class OwnEntries extends NodePart<OwnHost> implements Owner {
+  readonly nodeId = this.node.self.id;
+  readonly uid = this.node.self.uid;
   readonly entries = new Map<string, Entry>();
-  readonly #maxMessageBytes: number;
-  readonly #registry: Registry;
   /** Entries for other nodes: all except names of scope 'node'. */
   readonly #shared = new Map<string, Entry>();
   readonly #byActor = new Map<number, Set<string>>();
   readonly #peers = new Map<Association, DirectorySync>();
-  readonly #retry: Pause;
-
-  constructor({ self, ports, limits }: OwnHost, registry: Registry) {
-    this.nodeId = self.id;
-    this.uid = self.uid;
-    this.#maxMessageBytes = limits.maxMessageBytes;
-    this.#registry = registry;
-    this.#retry = pauseBefore(() => this.flush(), ports.clock, RETRY_MS);
-  }
+  readonly #retry = pauseBefore(() => this.flush(), this.node.ports.clock, RETRY_MS);
 
   met(association: Association): void {
-    const peer = new DirectorySync(association, this.#maxMessageBytes);
+    const peer = new DirectorySync(association, this.node.limits.maxMessageBytes);
     this.#peers.set(association, peer);
     for (const [key, entry] of this.#shared) peer.put(key, entry);
     this.flush();
@@ -53,7 +42,7 @@ export class OwnEntries implements Owner {
 
   put(entry: Entry): void {
     const key = keyOf(entry);
-    this.#registry.put(this, entry);
+    this.node.registry.put(this, entry);
     this.#byActor.set(entry.number, (this.#byActor.get(entry.number) ?? new Set()).add(key));
     if (entry.kind === 'local') return;
     this.#shared.set(key, entry);
@@ -62,7 +51,7 @@ export class OwnEntries implements Owner {
 
   /** Returns the removed entry. */
   remove(key: string): Entry | undefined {
-    const entry = this.#registry.remove(this, key);
+    const entry = this.node.registry.remove(this, key);
     if (!entry) return undefined;
     const keys = this.#byActor.get(entry.number);
     keys?.delete(key);
@@ -91,14 +80,11 @@ export class OwnEntries implements Owner {
   clear(): void {
     this.#retry.stop();
     this.#peers.clear();
-    this.#registry.clear(this);
+    this.node.registry.clear(this);
     this.#shared.clear();
     this.#byActor.clear();
   }
 }
-
-/** The largest message. Other messages get their turn between the parts of a long list. */
-const MAX_CHUNK_BYTES = 16_384;
 
 interface Untold {
   readonly entry: Entry;
@@ -125,7 +111,7 @@ export class DirectorySync {
 
   constructor(association: Pick<Association, 'tellService'>, maxMessageBytes: number) {
     this.#association = association;
-    this.#chunkBytes = Math.min(MAX_CHUNK_BYTES, maxMessageBytes / 2);
+    this.#chunkBytes = pieceBytes(maxMessageBytes);
   }
 
   /** Tells a new entry. */

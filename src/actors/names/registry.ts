@@ -16,7 +16,8 @@ export class Registry {
   /** Names of scope 'node'. */
   readonly locals = new Map<string, Ref>();
   readonly #refHost: RefHost;
-  #size = 0;
+  /** The number of entries, of all owners. */
+  size = 0;
   /** Hears of each new or removed entry of any node. */
   onChange: (owner: Owner, entry: Entry, isThere: boolean) => void = () => {};
 
@@ -26,16 +27,11 @@ export class Registry {
     this.groups = new GroupTable(random);
   }
 
-  /** The number of entries, of all owners. */
-  get size(): number {
-    return this.#size;
-  }
-
   put(owner: Owner, entry: Entry): void {
     const key = keyOf(entry);
     const present = owner.entries.get(key);
     if (present?.number === entry.number && present.stamp === entry.stamp) return;
-    if (!present) this.#size += 1;
+    if (!present) this.size += 1;
     owner.entries.set(key, entry);
     const ref = this.refTo(owner, entry.number);
     if (entry.kind === 'member') this.groups.add(entry.name, ref);
@@ -48,7 +44,7 @@ export class Registry {
   remove(owner: Owner, key: string): Entry | undefined {
     const entry = owner.entries.get(key);
     if (!entry) return undefined;
-    this.#size -= 1;
+    this.size -= 1;
     owner.entries.delete(key);
     const ref = this.refTo(owner, entry.number);
     if (entry.kind === 'member') this.groups.remove(entry.name, ref);

@@ -3,8 +3,7 @@
  * and the latest state after each confirmation. The states in between are skipped.
  */
 import { NotSerializableError, OverloadedError } from '../../errors/actors.ts';
-import type { EndReason, LocalActor } from '../association/actor-table.ts';
-import { isActorNumber } from '../association/actor-table.ts';
+import { type EndReason, isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { ThrownText } from '../association/message-writing.ts';
 import { oncePerTurn, pauseBefore } from '../association/planned.ts';

@@ -74,20 +74,16 @@ export class StateSubscriptions implements ServicePart {
 
   /** The peer may have lost the subscriptions, or a message about the end of an actor. */
   resync(association: Association): void {
-    for (const subscription of this.#subscriptions.values()) {
-      if (subscription.association === association) this.#askAgain(subscription);
-    }
+    for (const subscription of this.#at(association)) this.#askAgain(subscription);
   }
 
   needs(association: Association): boolean {
-    return [...this.#subscriptions.values()].some((each) => each.association === association);
+    return this.#at(association).length > 0;
   }
 
   lost(association: Association): void {
     this.#retryQueue.lost(association);
-    for (const subscription of [...this.#subscriptions.values()]) {
-      if (subscription.association === association) this.#lost(subscription);
-    }
+    for (const subscription of this.#at(association)) this.#lost(subscription);
   }
 
   stopped(): void {
@@ -103,6 +99,10 @@ export class StateSubscriptions implements ServicePart {
     const { association, number, isGranted } = subscription;
     const delivered = isGranted ? 'yes' : 'maybe';
     this.#fail(subscription, association.failure('node_down', delivered, number));
+  }
+
+  #at(association: Association): readonly StateSubscription[] {
+    return [...this.#subscriptions.values()].filter((each) => each.association === association);
   }
 
   #find(token: unknown, from: Association): StateSubscription | undefined {

@@ -13,21 +13,18 @@ import type { Association } from '../association/association.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
 import type { AskHandlers, SendHandlers, SpawnAnswer } from '../association/service-messages.ts';
+import type { IncomingMonitors } from '../monitoring/incoming-monitors.ts';
 import { type SortedBehavior, sortBehavior } from '../refs/behavior.ts';
 import type { Behaviors } from './behaviors.ts';
 import { checked } from './checked.ts';
-import type { Inspect } from './launch.ts';
-import { type Launch, launchOf } from './launch.ts';
+import { type Inspect, type Launch, type LaunchOptions, launchOf } from './launch.ts';
 import { RESTART_DEFAULTS } from './restart-policy.ts';
 import { isInfo } from './server-actor.ts';
 import { supervised } from './supervised.ts';
 
 const CHILD = 'only the parent of a child actor may stop it';
 
-interface Options {
-  readonly input: unknown;
-  readonly id: string | undefined;
-}
+type Options = Pick<LaunchOptions, 'id' | 'input'>;
 
 export class SpawnService extends NodePart<ActorServices> implements ServicePart {
   /** One clock for all actors. */
@@ -71,10 +68,10 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
       this.#spawn(token, name, options, replyTo, from);
     },
     stop: ([number], replyTo) => {
-      if (!isActorNumber(number)) return replyTo.send(false);
-      if (this.node.table.get(number)?.isChild)
-        return replyTo.fail('failed', 'no', new Error(CHILD));
-      replyTo.send(this.#stop(number));
+      const localActor = isActorNumber(number) ? this.node.table.get(number) : undefined;
+      if (localActor?.isChild) return replyTo.fail('failed', 'no', new Error(CHILD));
+      localActor?.stop();
+      replyTo.send(localActor !== undefined);
     },
   } satisfies AskHandlers;
 
@@ -92,12 +89,6 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     const number = started?.get(token);
     started?.delete(token);
     return number;
-  }
-
-  #stop(number: number): boolean {
-    const localActor = this.node.table.get(number);
-    localActor?.stop();
-    return localActor !== undefined;
   }
 
   #spawn(
@@ -121,7 +112,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
         release();
         // The spawner may have given up, or be gone.
         const isWanted = starting.delete(token);
-        if (replyTo.isDone || !isWanted) return void this.#stop(number);
+        if (replyTo.isDone || !isWanted) return table.get(number)?.stop();
         const started = this.#unconfirmed.get(from) ?? new Map<unknown, number>();
         this.#unconfirmed.set(from, started.set(token, number));
         replyTo.send(['started', number]);
@@ -155,7 +146,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
       counters.add('actors.restarts');
       reporter.actorRestarted(name, number, error);
     };
-    const restarting = (error: unknown) => this.node.restarting(number, error);
+    const restarting = (error: unknown) => this.node.incomingMonitors.restarting(number, error);
     const lasting = supervised(launch, restart, { clock, random, restarting, restarted });
     if (sorted.kind !== 'server') return checked(lasting, schema);
     return checked(lasting, schema, (message) => isInfo(sorted.server, message));
@@ -188,8 +179,7 @@ export interface ActorServices extends PartHost {
   /** Null for actors without a cluster object. */
   readonly inventory: Inventory | null;
   readonly reporter: Pick<Reporter, 'actorFailed' | 'actorRestarted' | 'threw'>;
-  /** The actor has ended and will be started again. `error` is the error of the actor. */
-  restarting(number: number, error: unknown): void;
+  readonly incomingMonitors: IncomingMonitors;
   /** Called exactly once for every started actor. `detail`: the error, or the output. */
   ended(number: number, reason: EndReason, detail?: unknown): void;
 }

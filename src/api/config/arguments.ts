@@ -11,9 +11,13 @@ export function checkRef(name: string, value: unknown): void {
   if (!(value instanceof Ref)) refuse(name, 'must be a reference to an actor', value);
 }
 
+export function isOptionsObject(input: unknown): input is object {
+  return typeof input === 'object' && input !== null && !Array.isArray(input);
+}
+
 /** @throws InvalidArgumentError */
 export function checkOptions(call: string, options: object, known: readonly string[]): void {
-  if (typeof options !== 'object' || options === null || Array.isArray(options)) {
+  if (!isOptionsObject(options)) {
     const message = `the ${call} options must be an object, got ${preview(options)}`;
     throw new InvalidArgumentError(message);
   }
@@ -72,11 +76,7 @@ export function checkNoReference(actor: unknown): void {
 }
 
 /** @throws InvalidClusterConfigError */
-export function refuseUnknown(
-  kind: string,
-  names: readonly string[],
-  known: readonly string[],
-): void {
-  const problem = unknownName(names, known, kind);
+export function refuseUnknown(kind: string, options: object, known: readonly string[]): void {
+  const problem = unknownName(Object.keys(options), known, kind);
   if (problem !== null) throw new InvalidClusterConfigError(problem);
 }

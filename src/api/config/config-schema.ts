@@ -5,6 +5,7 @@
 
 import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';
+import { hasMethods } from '../../actors/refs/behavior.ts';
 import { InvalidNodeIdError } from '../../errors.ts';
 import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
@@ -127,20 +128,14 @@ const clusterName = text('must be a string', (value) =>
 );
 
 const logger = v.custom<Logger>(
-  (value) => ['debug', 'info', 'warn', 'error'].every((method) => hasMethod(value, method)),
+  (value) => hasMethods(value, 'debug', 'info', 'warn', 'error'),
   'must have the methods debug, info, warn and error',
 );
 
 const inspect = v.custom<Inspector>(
-  (value) => typeof value === 'function' || hasMethod(value, 'next'),
+  (value) => typeof value === 'function' || hasMethods(value, 'next'),
   'must be a function or an observer with a method next',
 );
-
-function hasMethod(value: unknown, method: string): boolean {
-  return (
-    typeof value === 'object' && value !== null && typeof Reflect.get(value, method) === 'function'
-  );
-}
 
 const phiRule = 'must be true, false or an object with threshold, acceptablePauseMs, minStdDevMs';
 

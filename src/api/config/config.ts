@@ -6,7 +6,7 @@ import type { PhiOptions } from '../../membership/phi.ts';
 import type { NodeConfig } from '../../node/charts/node-config.ts';
 import type { Logger } from '../../ports.ts';
 import type { TlsSettings } from '../../transport/tls-settings.ts';
-import { refuseUnknown } from './arguments.ts';
+import { isOptionsObject, refuseUnknown } from './arguments.ts';
 import { CONFIG_SCHEMA, type Inspector } from './config-schema.ts';
 import { parseTls, type TlsOptions } from './tls-config.ts';
 
@@ -124,9 +124,9 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   if (!isOptionsObject(input)) {
     throw new InvalidClusterConfigError(`expected an options object, got ${preview(input)}`);
   }
-  refuseUnknown('option', Object.keys(input), OPTION_NAMES);
+  refuseUnknown('option', input, OPTION_NAMES);
   const limits: unknown = Reflect.get(input, 'limits');
-  if (isOptionsObject(limits)) refuseUnknown('limit', Object.keys(limits), Object.keys(LIMITS));
+  if (isOptionsObject(limits)) refuseUnknown('limit', limits, Object.keys(LIMITS));
 
   // Read by name: inherited options and getters count, and a missing option is undefined.
   const values = Object.fromEntries(OPTION_NAMES.map((name) => [name, Reflect.get(input, name)]));
@@ -155,10 +155,6 @@ export function parseSecrets(input: unknown): readonly Uint8Array[] {
   const parsed = v.safeParse(SECRETS_SCHEMA, { clusterSecret: input }, { abortEarly: true });
   if (!parsed.success) throw new InvalidClusterConfigError(reasonOf(parsed.issues[0]));
   return parsed.output.clusterSecret;
-}
-
-function isOptionsObject(input: unknown): input is object {
-  return typeof input === 'object' && input !== null && !Array.isArray(input);
 }
 
 function refuseContradictions(config: ResolvedConfig): void {

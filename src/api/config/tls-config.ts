@@ -3,7 +3,7 @@ import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { certificatesProblem } from '../../transport/tls-check.ts';
 import type { TlsCertificates, TlsSettings } from '../../transport/tls-settings.ts';
 import { isBytes } from '../../wire/payload/realm.ts';
-import { refuseUnknown } from './arguments.ts';
+import { isOptionsObject, refuseUnknown } from './arguments.ts';
 
 export type Pem = string | Uint8Array;
 
@@ -39,13 +39,11 @@ export function parseTls(input: unknown): TlsSettings | null {
 
 /** Throws InvalidClusterConfigError. Its reason never contains the key. */
 export function parseCertificates(input: unknown): TlsCertificates {
-  if (typeof input !== 'object' || input === null || Array.isArray(input)) {
-    const given = preview(input);
-    throw new InvalidClusterConfigError(
-      `tls must be true or an object with key, cert and ca, got ${given}`,
-    );
+  if (!isOptionsObject(input)) {
+    const rule = 'tls must be true or an object with key, cert and ca';
+    throw new InvalidClusterConfigError(`${rule}, got ${preview(input)}`);
   }
-  refuseUnknown('tls option', Object.keys(input), OPTIONS);
+  refuseUnknown('tls option', input, OPTIONS);
   const passphrase: unknown = Reflect.get(input, 'passphrase');
   if (passphrase !== undefined && typeof passphrase !== 'string') refuse('passphrase', 'a string');
   const crl = Reflect.get(input, 'crl') === undefined ? undefined : list(input, 'crl');

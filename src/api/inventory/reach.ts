@@ -1,16 +1,15 @@
 /** Finds the reachable nodes. A guest connects only to the nodes needed. */
 
-import type { ActorInternals, ActorsOwner } from '../../actors/actor-owners.ts';
+import type { ActorInternals } from '../../actors/actor-owners.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import type { LocalCluster } from '../cluster.ts';
 
 /** `Cluster`, or a guest returned by `createGuest()`. */
-export interface ReadCluster {
-  readonly actors: ActorsOwner;
-  getNodeIds(): readonly NodeId[];
-  isNodeConnected(node: string): boolean;
-  connect(node: string, options?: { readonly timeoutMs?: number }): Promise<NodeId>;
-}
+export type ReadCluster = Pick<
+  LocalCluster,
+  'actors' | 'connect' | 'getNodeIds' | 'isNodeConnected'
+>;
 
 const CONNECT_MS = 2_000;
 /** A guest dials 8 nodes at once. The others would wait for their turn within `CONNECT_MS`. */
@@ -43,9 +42,7 @@ export class Reach {
    */
   findUnheard(): readonly NodeId[] {
     const now = this.#host.clock.now();
-    const node = this.#host.actors.openLife?.node;
-    for (const id of this.#cluster.getNodeIds())
-      if (node?.association(id)) this.#present.set(id, now);
+    for (const id of this.#cluster.getNodeIds()) if (this.#lifeOf(id)) this.#present.set(id, now);
     for (const [id, at] of this.#present) if (now - at > TAKEN_OVER_MS) this.#present.delete(id);
     return this.missing.filter((id) => this.#present.has(id));
   }

@@ -6,15 +6,16 @@ import type { ServiceAsk } from '../../actors/association/service-messages.ts';
 import {
   readChart,
   readCounts,
+  readNews,
   readRows,
   readTotals,
   readViews,
 } from '../../actors/inventory/answers.ts';
-import { type ClusterNews, readNews } from '../../actors/inventory/news.ts';
 import { textOf } from '../../errors/short-text.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, MAX_ROWS } from '../../inventory/instances.ts';
 import { isStored } from '../../inventory/machine-id.ts';
+import type { NewsItem } from '../../inventory/news.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -27,6 +28,11 @@ import { type MachineTotal, type NodeCounts, totalsOf, withStored } from './tota
 export interface ClusterCounts {
   readonly nodes: readonly NodeCounts[];
   readonly machines: readonly MachineTotal[];
+}
+
+export interface ClusterNews extends NewsItem {
+  /** The node that tells it. */
+  readonly node: NodeId;
 }
 
 const UNREACHED = 'there is no connection to the node';
@@ -157,22 +163,18 @@ export class InventoryReader {
   /** The last events of all nodes, the newest first. */
   async news(options?: AskOptions): Promise<readonly ClusterNews[]> {
     const all = (await this.#reach.nodes()).map(async (node) => {
-      const { nodeId } = node;
-      const answer = await node.askService(['news'], options).catch(() => undefined);
-      const [now, items] = readNews(answer);
-      const offset = this.#times.offsetOf(nodeId, now);
-      return items.map((item) => ({ ...item, node: nodeId, at: item.at + offset }));
+      const asked = node.askService(['news'], options);
+      // Nodes of older releases have no news.
+      const [now, items] = await asked.then(readNews).catch(() => [0, []] as const);
+      const offset = this.#times.offsetOf(node.nodeId, now);
+      return items.map((item) => ({ ...item, node: node.nodeId, at: item.at + offset }));
     });
     return (await Promise.all(all)).flat().sort((a, b) => b.at - a.at);
   }
 
   /** Undefined when there is none. `node`: needed for peers and seeds, which many nodes have. */
   async show(
-    {
-      machine,
-      key,
-      node,
-    }: { readonly machine: string; readonly key: string; readonly node?: NodeId | undefined },
+    { machine, key, node }: Pick<FoundView, 'machine' | 'key'> & Pick<FindOptions, 'node'>,
     options?: AskOptions,
   ): Promise<FoundView | undefined> {
     const [found] = await this.find(key, { ...options, machines: [machine], node });

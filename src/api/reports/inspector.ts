@@ -31,13 +31,10 @@ export class InspectorBridge {
     this.#watch?.unsubscribe();
     this.#watch = null;
     this.#hasFailed = false;
+    this.#inspect = null;
+    if (!inspector) return;
     this.#inspect =
-      typeof inspector === 'function'
-        ? inspector
-        : inspector
-          ? (event) => inspector.next?.(event)
-          : null;
-    if (!this.#inspect) return;
+      typeof inspector === 'function' ? inspector : (event) => inspector.next?.(event);
     // The root actor was created before the inspector was attached.
     this.#deliver({ type: '@xstate.actor', rootId: root.sessionId, actorRef: root });
     this.#watch = root.system.inspect((event) => this.#deliver(event));
@@ -59,10 +56,7 @@ export class InspectorBridge {
   }
 
   #unique(event: InspectionEvent): InspectionEvent {
-    const shared = {
-      rootId: this.#prefix + event.rootId,
-      actorRef: this.#rename(event.actorRef),
-    };
+    const shared = { rootId: this.#prefix + event.rootId, actorRef: this.#rename(event.actorRef) };
     if ('sourceRef' in event && event.sourceRef) {
       return { ...event, ...shared, sourceRef: this.#rename(event.sourceRef) };
     }

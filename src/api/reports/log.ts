@@ -1,8 +1,8 @@
-import { types } from 'node:util';
 import { textOf } from '../../errors/short-text.ts';
 import { type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import type { Logger } from '../../ports.ts';
+import { guarded } from './callbacks.ts';
 
 type Level = keyof Logger;
 
@@ -31,16 +31,12 @@ export function levelOf(event: ClusterEvent): Level {
   return isGoodbye ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
 
-/** Logs an event: the event as fields, and a text. An error of the logger is ignored. */
-export function logEvent(logger: Logger | undefined, event: ClusterEvent): void {
-  if (!logger) return;
-  try {
-    const logged: unknown = logger[levelOf(event)](event, `chartmesh ${describe(event)}`);
-    if (types.isPromise(logged)) logged.catch(() => {});
-  } catch {
-    // An error of the logger cannot be logged.
-  }
-}
+/** Logs an event: the event as fields, and a text. An error of the logger cannot be logged. */
+export const logEvent = guarded(
+  (logger: Logger | undefined, event: ClusterEvent) =>
+    logger?.[levelOf(event)](event, `chartmesh ${describe(event)}`),
+  () => {},
+);
 
 type Texts = {
   readonly [T in ClusterEvent['type']]?: (event: Extract<ClusterEvent, { type: T }>) => string;

@@ -15,6 +15,7 @@ import { distinctUntilChanged } from 'rxjs/internal/operators/distinctUntilChang
 import { Subject } from 'rxjs/internal/Subject';
 import type { AnyActorRef } from 'xstate';
 import { Listeners } from '../../actors/association/listeners.ts';
+import { oncePerTurn } from '../../actors/association/planned.ts';
 import { currentAndChanges } from '../../actors/refs/observe.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -56,12 +57,13 @@ export class Reports implements CoreOwner {
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
   readonly news: News;
+  /** Refreshes once at the end of the turn, for all changes of the turn. */
+  readonly changed: () => void;
   readonly #nodesChanged = new Listeners<void>();
   readonly #connectedChanged = new Listeners<void>();
   readonly #ports: ReportPorts;
   #alarms: Alarms;
   #logger: Logger | undefined;
-  #isRefreshPlanned = false;
   /** Waiting announcements, in order. */
   #queue: (() => void)[] = [];
   #isHeld = false;
@@ -71,6 +73,7 @@ export class Reports implements CoreOwner {
   constructor(ports: ReportPorts, lists: NodeLists) {
     const failed = (observer: string, error: unknown) => this.observerFailed(observer, error);
     this.#ports = ports;
+    this.changed = oncePerTurn(ports.clock, () => this.refresh());
     this.troubles = new Troubles(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
@@ -170,16 +173,6 @@ export class Reports implements CoreOwner {
   observerFailed(observer: string, error: unknown): void {
     this.event({ type: 'observer.failed', observer, error });
     this.#ports.warn(`${observer} callback threw: ${String(error)}`, 'CHARTMESH_OBSERVER_FAILED');
-  }
-
-  /** Refreshes once at the end of the turn, for all changes of the turn. */
-  changed(): void {
-    if (this.#isRefreshPlanned) return;
-    this.#isRefreshPlanned = true;
-    this.#ports.clock.endOfTurn(() => {
-      this.#isRefreshPlanned = false;
-      this.refresh();
-    });
   }
 
   /** Makes the observables of state emit the lists of the queries, if these have changed. */

@@ -20,7 +20,7 @@ function setUp() {
   const directory = new Directory({
     ...host,
     refHost: new Actors(),
-    directoryEvents: new DirectoryWatch(),
+    directoryWatch: new DirectoryWatch(),
   });
   const endpoints = new Endpoints({ ...host, isGuest: false });
   const told: ServiceSend[] = [];

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { leastOf, memberFor } from '../../../src/actors/actor-group.ts';
+import { leastOf, memberFor } from '../../../src/actors/names/choice.ts';
 
 const member = (number: number) => ({ id: `a@10.0.0.${number % 3}:4369/0a1b2c3d/${number}` });
 const MEMBERS = Array.from({ length: 10 }, (_, i) => member(i + 1));

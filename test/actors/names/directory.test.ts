@@ -21,7 +21,7 @@ function setUp(limits: Partial<Limits> = {}) {
   const directory = new Directory({
     ...host,
     refHost: new Actors(),
-    directoryEvents: new DirectoryWatch(),
+    directoryWatch: new DirectoryWatch(),
     requestResync: (from) => missed.push(from),
   });
   // The outbox takes no messages until the network has less to send.

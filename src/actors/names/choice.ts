@@ -1,0 +1,61 @@
+/** Chooses a member of a group. */
+
+const FNV_OFFSET = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
+
+/**
+ * Chooses the same member for a key on every node (rendezvous hashing). When a member joins or
+ * leaves, only the keys of that member get a new choice.
+ */
+export function memberFor<T extends { readonly id: string }>(
+  key: string,
+  members: readonly T[],
+): T | undefined {
+  const ofKey = fnv1a(FNV_OFFSET, key);
+  return highest(members, ({ id }) => mixed(fnv1a(ofKey, id)));
+}
+
+/** The member with the lowest count. Among several, the next from the index `turn` on. */
+export function leastOf<T>(
+  members: readonly T[],
+  turn: number,
+  count: (member: T) => number,
+): T | undefined {
+  const fromTurn = [...members.slice(turn), ...members.slice(0, turn)];
+  return highest(fromTurn, (member) => -count(member));
+}
+
+/** The first member with the highest score. The order of members is the same on every node. */
+function highest<T>(members: readonly T[], scoreOf: (member: T) => number): T | undefined {
+  let best: T | undefined;
+  let bestScore = Number.NEGATIVE_INFINITY;
+  for (const member of members) {
+    const score = scoreOf(member);
+    if (score <= bestScore) continue;
+    best = member;
+    bestScore = score;
+  }
+  return best;
+}
+
+/** FNV-1a over UTF-16 units. `hash` is the start value, or the hash of a text before. */
+function fnv1a(hash: number, text: string): number {
+  let value = hash;
+  for (let i = 0; i < text.length; i += 1) {
+    const unit = text.charCodeAt(i);
+    value = Math.imul(value ^ (unit & 0xff), FNV_PRIME);
+    value = Math.imul(value ^ (unit >>> 8), FNV_PRIME);
+  }
+  return value;
+}
+
+/**
+ * The last step of MurmurHash3. FNV alone hardly changes the high bits for texts with different
+ * ends.
+ */
+function mixed(hash: number): number {
+  let value = hash ^ (hash >>> 16);
+  value = Math.imul(value, 0x85ebca6b);
+  value = Math.imul(value ^ (value >>> 13), 0xc2b2ae35);
+  return (value ^ (value >>> 16)) >>> 0;
+}

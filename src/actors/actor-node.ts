@@ -151,7 +151,7 @@ export class ActorNode
       this.exposedActors,
       this.endpoints,
       this.placements,
-      createManagement(() => this.owner.manager),
+      createManagement(this.owner.manager),
       this.guest ?? new GuestNews(this),
       new InventoryService(this),
     ],

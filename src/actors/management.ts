@@ -13,28 +13,26 @@ export interface NodeManager {
 }
 
 /** `manager`: null while no node stands behind the actors, as in some tests. */
-export function createManagement(manager: () => NodeManager | null): ServicePart {
+export function createManagement(manager: NodeManager | null): ServicePart {
   const drain = async (replyTo: ReplyTo<true>) => {
+    replyTo.hold(null);
     try {
-      await manager()?.handOver();
+      await manager?.handOver();
     } catch (error) {
       return replyTo.fail('failed', 'yes', error);
     }
     // Sent ahead of the goodbye.
     replyTo.send(true);
-    await manager()?.leave();
+    await manager?.leave();
   };
   return {
     asks: {
       diagnose: (_, replyTo) => {
-        const diagnosis = manager()?.diagnose();
+        const diagnosis = manager?.diagnose();
         if (diagnosis) replyTo.send(diagnosis);
         else replyTo.fail('failed', 'no');
       },
-      drain: (_, replyTo) => {
-        replyTo.hold(null);
-        void drain(replyTo);
-      },
+      drain: (_, replyTo) => void drain(replyTo),
     },
   };
 }

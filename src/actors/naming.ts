@@ -26,23 +26,21 @@ export class Naming {
 
   /** Rejects with NameTakenError, NameError, OverloadedError or ClusterNotStartedError. */
   async register(name: string, ref: Ref, scope: NameScope, options?: AskOptions): Promise<void> {
-    const association = this.#nodeOf(ref);
+    this.#actors.running();
     // The actor's node may not know the holder yet.
     const holder = scope === 'cluster' ? this.holder(name, scope) : undefined;
     if (holder && !holder.equals(ref)) throw new NameTakenError(name, holder);
     const request = ['register', scope, name, ref.number] as const;
-    checkEntered(name, await this.#change(name, association, request, options));
+    checkEntered(name, await this.#change(name, ref, request, options));
   }
 
   /** Adds an actor to a group. Rejects as `register` does. */
   async join(group: string, ref: Ref, options?: AskOptions): Promise<void> {
-    const request = ['join', group, ref.number] as const;
-    checkEntered(group, await this.#change(group, this.#nodeOf(ref), request, options));
+    checkEntered(group, await this.#change(group, ref, ['join', group, ref.number], options));
   }
 
   async leave(group: string, ref: Ref, options?: AskOptions): Promise<boolean> {
-    const request = ['leave', group, ref.number] as const;
-    return (await this.#change(group, this.#nodeOf(ref), request, options)) === true;
+    return (await this.#change(group, ref, ['leave', group, ref.number], options)) === true;
   }
 
   /** Removes a name of the cluster, wherever its actor runs. */
@@ -50,14 +48,12 @@ export class Naming {
     this.#actors.running();
     const holder = this.holder(name, 'cluster');
     if (!holder) return false;
-    const request = ['unregister', 'cluster', name] as const;
-    return (await this.#change(name, this.#nodeOf(holder), request, options)) === true;
+    return (await this.#change(name, holder, ['unregister', 'cluster', name], options)) === true;
   }
 
   /** Removes a name of scope 'node', by default on this node. */
   async unregisterOn(name: string, on: NodeId | undefined, options?: AskOptions): Promise<boolean> {
-    const association = this.#associationWith(name, on);
-    return (await this.#ask(name, association, ['unregister', 'node', name], options)) === true;
+    return (await this.#askOn(on, name, ['unregister', 'node', name], options)) === true;
   }
 
   /** The actor with the name, as this node knows it. */
@@ -66,8 +62,7 @@ export class Naming {
   }
 
   async holderOn(name: string, on: NodeId, options?: AskOptions): Promise<Ref | undefined> {
-    const association = this.#associationWith(name, on);
-    const found = await this.#ask(name, association, ['whereis', name], options);
+    const found = await this.#askOn(on, name, ['whereis', name], options);
     return found instanceof Ref ? found : undefined;
   }
 
@@ -78,47 +73,34 @@ export class Naming {
     return new Map(locals.sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** @throws ClusterNotStartedError */
-  #nodeOf({ nodeId, uid }: Ref): Association {
-    this.#actors.running();
-    return this.#actors.associationTo(nodeId, uid);
-  }
-
-  #associationWith(name: string, on: NodeId | undefined): Association {
+  #askOn(on: NodeId | undefined, name: string, request: ServiceAsk, options?: AskOptions) {
     const node = this.#actors.running();
     const association = on === undefined ? node.loopback : node.association(on);
     if (!association) throw new NameError(name, 'node_down');
-    return association;
+    return ask(name, association, request, options);
   }
 
-  /** The node answers after telling all peers. A guest hears of the change from its home. */
-  async #change(
-    name: string,
-    association: Association,
-    request: ServiceAsk,
-    options: AskOptions | undefined,
-  ): Promise<unknown> {
-    const answer = await this.#ask(name, association, request, options);
+  /** Asks the node of the actor, which tells all peers before its answer. */
+  async #change(name: string, ref: Ref, request: ServiceAsk, options?: AskOptions) {
+    this.#actors.running();
+    const association = this.#actors.associationTo(ref.nodeId, ref.uid);
+    const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
+    // A guest hears of the change from its home.
     if (isGuest) await endpoints.whenHeard();
     return answer;
   }
+}
 
-  async #ask(
-    name: string,
-    association: Association,
-    request: ServiceAsk,
-    options: AskOptions | undefined,
-  ): Promise<unknown> {
-    checkName(name);
-    try {
-      return await association.askService(request, options);
-    } catch (error) {
-      if (!(error instanceof AskError)) throw error;
-      const { reason } = error;
-      const isKnown = reason === 'timeout' || reason === 'node_down' || reason === 'cancelled';
-      throw new NameError(name, isKnown ? reason : 'failed', { cause: error.cause ?? error });
-    }
+async function ask(name: string, node: Association, request: ServiceAsk, options?: AskOptions) {
+  checkName(name);
+  try {
+    return await node.askService(request, options);
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    const { reason } = error;
+    const isKnown = reason === 'timeout' || reason === 'node_down' || reason === 'cancelled';
+    throw new NameError(name, isKnown ? reason : 'failed', { cause: error.cause ?? error });
   }
 }
 

@@ -54,9 +54,7 @@ export class LocalCluster {
   constructor(ports: ClusterPorts) {
     this.#serving = ports.actors.serving;
     this.#reports = new Reports(ports, () => this.#lifecycle.node?.nodes);
-    this.actors = new ClusterActors(ports, (error) => {
-      this.#reports.observerFailed('monitor', error);
-    });
+    this.actors = new ClusterActors(ports, this.#reports.failureOf('monitor'));
     this.status$ = this.#reports.status$.asObservable();
     this.nodes$ = this.#reports.nodes$;
     this.connectedNodes$ = this.#reports.connectedNodes$;

@@ -6,7 +6,6 @@ import {
   InvalidClusterConfigError,
   mostTelling,
 } from '../errors.ts';
-import type { ClusterEvent } from '../inspect/events.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
 import type { Clock } from '../ports.ts';
 import { LocalCluster } from './cluster.ts';
@@ -46,17 +45,24 @@ export async function joinAsGuest(
     throw new InvalidClusterConfigError(`a guest listens nowhere: leave out ${needless}`);
   const inside = ActorsOwner.internals(cluster.actors);
   if (!inside) throw new InvalidClusterConfigError('the cluster has no actors');
-  const journey = new Journey(inside.clock);
-  const watched = cluster.events$.subscribe((event) => journey.heard(event));
+  const failures = new Map<ConnectReason, string | undefined>();
+  /** Why no seed has taken the guest. */
+  const reason = () => mostTelling([...failures.keys()]) ?? 'timeout';
+  const watched = cluster.events$.subscribe((event) => {
+    if (event.type === 'peer.refused') failures.set(event.reason, event.detail);
+    if (event.type === 'seed.unreachable' && !failures.has(event.failure)) {
+      failures.set(event.failure, undefined);
+    }
+  });
   try {
     await cluster.start({ ...config, nodeName: config?.nodeName ?? 'guest' });
     const { joinTimeoutMs = CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS, seeds } = config;
     const isMet = () => cluster.getConnectedNodeCount() > 0;
     // Many guests may start at once. A busy node is dialled again.
-    if (!isMet() && journey.reason === 'busy') await journey.until(isMet, joinTimeoutMs);
+    if (!isMet() && reason() === 'busy') await until(isMet, cluster, inside.clock, joinTimeoutMs);
     if (!isMet()) {
       await cluster.stop();
-      throw journey.failure(String(seeds));
+      throw new ConnectError(String(seeds), reason(), failures.get(reason()));
     }
     await inside.actors.node.endpoints.whenHeard();
     // Several seeds may have answered.
@@ -67,47 +73,20 @@ export async function joinAsGuest(
   }
 }
 
-/** The first dials of a guest. */
-class Journey {
-  readonly #clock: Clock;
-  readonly #failures = new Map<ConnectReason, string | undefined>();
-  #look = (): void => {};
-
-  constructor(clock: Clock) {
-    this.#clock = clock;
-  }
-
-  heard(event: ClusterEvent): void {
-    if (event.type === 'peer.refused') this.#failures.set(event.reason, event.detail);
-    if (event.type === 'seed.unreachable' && !this.#failures.has(event.failure)) {
-      this.#failures.set(event.failure, undefined);
-    }
+/** Resolves once the condition holds after an event, or when the time is over. */
+function until(holds: () => boolean, { events$ }: LocalCluster, clock: Clock, withinMs: number) {
+  return new Promise<void>((resolve) => {
+    const finish = () => {
+      watched.unsubscribe();
+      clock.clearTimeout(timer);
+      resolve();
+    };
+    const look = () => {
+      if (!watched.closed && holds()) finish();
+    };
+    const timer = clock.setTimeout(finish, withinMs);
     // Queries agree with an event by the end of its turn.
-    this.#clock.endOfTurn(() => this.#look());
-  }
-
-  /** Why no seed has taken the guest. */
-  get reason(): ConnectReason {
-    return mostTelling([...this.#failures.keys()]) ?? 'timeout';
-  }
-
-  failure(target: string): ConnectError {
-    return new ConnectError(target, this.reason, this.#failures.get(this.reason));
-  }
-
-  /** Resolves once the condition holds after an event, or when the time is over. */
-  until(holds: () => boolean, withinMs: number): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = () => {
-        this.#look = () => {};
-        this.#clock.clearTimeout(timer);
-        resolve();
-      };
-      const timer = this.#clock.setTimeout(finish, withinMs);
-      this.#look = () => {
-        if (holds()) finish();
-      };
-      this.#look();
-    });
-  }
+    const watched = events$.subscribe(() => clock.endOfTurn(look));
+    clock.endOfTurn(look);
+  });
 }

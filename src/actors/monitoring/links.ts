@@ -37,17 +37,11 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
   readonly #links = new Map<number, Map<string, Link>>();
 
   readonly asks = {
-    link: (fields, replyTo) =>
-      this.#answer(fields, replyTo, (number, other) => this.#link(number, other, replyTo)),
-    unlink: (fields, replyTo) =>
-      this.#answer(fields, replyTo, (number, other) => this.#unlink(number, other)),
+    link: aboutPair((number, other, replyTo) => this.#link(number, other, replyTo)),
+    unlink: aboutPair((number, other) => this.#unlink(number, other)),
     /** Sent by the node of `other`, which monitors the actor or has done so. */
-    linked: (fields, replyTo) =>
-      this.#answer(fields, replyTo, (number, other) =>
-        this.#join(number, other, replyTo.from, true),
-      ),
-    unlinked: (fields, replyTo) =>
-      this.#answer(fields, replyTo, (number, other) => this.#otherLeft(number, other)),
+    linked: aboutPair((number, other, { from }) => this.#join(number, other, from, true)),
+    unlinked: aboutPair((number, other) => this.#otherLeft(number, other)),
   } satisfies AskHandlers;
 
   /** The same without an answer: undoes a link that was not made in time, but may exist. */
@@ -76,18 +70,6 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
 
   stopped(): void {
     for (const number of [...this.#links.keys()]) this.ended(number);
-  }
-
-  #answer(
-    [number, other]: readonly unknown[],
-    replyTo: ReplyTo,
-    run: (number: number, other: Ref) => LinkOutcome | Promise<LinkOutcome>,
-  ): void {
-    if (!isActorNumber(number) || !(other instanceof Ref)) return replyTo.fail('failed', 'no');
-    const outcome = run(number, other);
-    if (typeof outcome === 'string') return replyTo.send(outcome);
-    replyTo.hold(null);
-    void outcome.then((later) => replyTo.send(later));
   }
 
   /**
@@ -227,6 +209,19 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     }
     this.node.table.get(number)?.stop(new LinkedActorError(other.id, reason, { cause: error }));
   }
+}
+
+/** Makes the handler of an ask about an actor of this node and another actor. */
+function aboutPair(
+  run: (number: number, other: Ref, replyTo: ReplyTo) => LinkOutcome | Promise<LinkOutcome>,
+) {
+  return ([number, other]: readonly unknown[], replyTo: ReplyTo): void => {
+    if (!isActorNumber(number) || !(other instanceof Ref)) return replyTo.fail('failed', 'no');
+    const outcome = run(number, other, replyTo);
+    if (typeof outcome === 'string') return replyTo.send(outcome);
+    replyTo.hold(null);
+    void outcome.then((later) => replyTo.send(later));
+  };
 }
 
 function keyOf({ nodeId, uid, number }: Ref): string {

@@ -147,7 +147,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
       reporter.actorRestarted(name, number, error);
     };
     const restarting = (error: unknown) => this.node.incomingMonitors.restarting(number, error);
-    const lasting = supervised(launch, restart, { clock, random, restarting, restarted });
+    const lasting = supervised({ launch, policy: restart, clock, random, restarting, restarted });
     if (sorted.kind !== 'server') return checked(lasting, schema);
     return checked(lasting, schema, (message) => isInfo(sorted.server, message));
   }

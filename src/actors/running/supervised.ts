@@ -10,7 +10,9 @@ import { judgeEnd, type RestartPolicy } from './restart-policy.ts';
  */
 const MAX_END_MS = 30_000;
 
-export interface RestartHost {
+export interface Supervision {
+  readonly launch: Launch;
+  readonly policy: RestartPolicy;
   readonly clock: Clock;
   readonly random: Random;
   /** The actor has ended, and will be started again. */
@@ -20,9 +22,9 @@ export interface RestartHost {
 }
 
 /** Adds restarts to a launch, as the policy says. */
-export function supervised(launch: Launch, policy: RestartPolicy, node: RestartHost): Launch {
-  if (policy.when === 'never') return launch;
-  return (host, ready) => new SupervisedActor(launch, policy, node, host).start(ready);
+export function supervised(supervision: Supervision): Launch {
+  if (supervision.policy.when === 'never') return supervision.launch;
+  return (host, ready) => new SupervisedActor(supervision, host).start(ready);
 }
 
 /**
@@ -30,9 +32,7 @@ export function supervised(launch: Launch, policy: RestartPolicy, node: RestartH
  * dead letters. The host hears of the last end only.
  */
 class SupervisedActor implements LocalActor {
-  readonly #launch: Launch;
-  readonly #policy: RestartPolicy;
-  readonly #node: RestartHost;
+  readonly #supervision: Supervision;
   readonly #host: ActorHost;
   /** The running actor, or after the end the last actor. */
   #current: LocalActor | null = null;
@@ -44,10 +44,8 @@ class SupervisedActor implements LocalActor {
   #onChange: (() => void) | null = null;
   #unobserve: (() => void) | null = null;
 
-  constructor(launch: Launch, policy: RestartPolicy, node: RestartHost, host: ActorHost) {
-    this.#launch = launch;
-    this.#policy = policy;
-    this.#node = node;
+  constructor(supervision: Supervision, host: ActorHost) {
+    this.#supervision = supervision;
     this.#host = host;
   }
 
@@ -87,7 +85,7 @@ class SupervisedActor implements LocalActor {
   stop(error?: unknown): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#node.clock.clearTimeout(this.#timer);
+    this.#supervision.clock.clearTimeout(this.#timer);
     this.#current?.stop(error);
     this.#host.ended(error === undefined ? 'stopped' : 'error', error);
   }
@@ -98,7 +96,7 @@ class SupervisedActor implements LocalActor {
       deadLetter: (why, message, from, error) => this.#host.deadLetter(why, message, from, error),
       threw: (error) => this.#host.threw(error),
     };
-    this.#launch(host, (localActor) => {
+    this.#supervision.launch(host, (localActor) => {
       // The actor was stopped during its start.
       if (this.#isOver) return localActor.stop();
       this.#current = localActor;
@@ -108,14 +106,14 @@ class SupervisedActor implements LocalActor {
 
   #ended(reason: EndReason, detail: unknown): void {
     if (this.#isOver) return;
+    const { clock, policy, random, restarting } = this.#supervision;
     // An actor that finishes during its start has run, and will run again.
-    if (reason === 'normal' && this.#policy.when === 'always') this.#started?.();
+    if (reason === 'normal' && policy.when === 'always') this.#started?.();
     if (this.#started) return this.#end(reason, detail);
     // The spawner may have given up, and `started` has stopped the actor.
     if (this.#isOver) return;
     const error = reason === 'error' ? detail : undefined;
-    const { clock, random } = this.#node;
-    const verdict = judgeEnd(this.#policy, this.#restarts, reason, clock.now(), random.float());
+    const verdict = judgeEnd(policy, this.#restarts, reason, clock.now(), random.float());
     if (verdict.does === 'end') return this.#end(reason, detail);
     if (verdict.does === 'give_up') {
       return this.#end('error', error ?? new Error('the actor ended too often, without an error'));
@@ -126,7 +124,7 @@ class SupervisedActor implements LocalActor {
     this.#restarts = verdict.restarts;
     const restart = () => this.#afterEnd(former, () => this.#restart(error));
     this.#timer = clock.setTimeout(restart, verdict.delayMs);
-    this.#node.restarting(error);
+    restarting(error);
   }
 
   #afterEnd(former: LocalActor | null, run: () => void): void {
@@ -136,16 +134,16 @@ class SupervisedActor implements LocalActor {
     const once = () => {
       if (hasRun || this.#isOver) return;
       hasRun = true;
-      this.#node.clock.clearTimeout(this.#timer);
+      this.#supervision.clock.clearTimeout(this.#timer);
       run();
     };
-    this.#timer = this.#node.clock.setTimeout(once, MAX_END_MS);
+    this.#timer = this.#supervision.clock.setTimeout(once, MAX_END_MS);
     void settled.then(once);
   }
 
   #restart(error: unknown): void {
     this.#timer = null;
-    this.#node.restarted(error);
+    this.#supervision.restarted(error);
     // A listener may have stopped the actor.
     if (this.#isOver) return;
     this.#begin(() => {

@@ -50,9 +50,9 @@ export class Reports implements CoreOwner {
   readonly nodeDown$ = new Subject<NodeDown>();
   readonly events$ = new Subject<ClusterEvent>();
 
-  readonly onUp: Callbacks<[NodeInfo]>;
-  readonly onDown: Callbacks<[NodeId, NodeDownReason]>;
-  readonly onStatus: Callbacks<[ClusterStatus]>;
+  readonly onUp = new Callbacks<[NodeInfo]>(this.failureOf('onNodeUp'));
+  readonly onDown = new Callbacks<[NodeId, NodeDownReason]>(this.failureOf('onNodeDown'));
+  readonly onStatus = new Callbacks<[ClusterStatus]>(this.failureOf('onStatusChange'));
 
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
@@ -71,23 +71,19 @@ export class Reports implements CoreOwner {
   #isMuted = true;
 
   constructor(ports: ReportPorts, lists: NodeLists) {
-    const failed = (observer: string, error: unknown) => this.observerFailed(observer, error);
     this.#ports = ports;
     this.changed = oncePerTurn(ports.clock, () => this.refresh());
     this.troubles = new Troubles(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
     const prefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
-    this.inspector = new InspectorBridge(prefix, (error) => failed('inspect', error));
+    this.inspector = new InspectorBridge(prefix, this.failureOf('inspect'));
     this.nodes$ = this.#listOf(() => lists()?.others(), this.#nodesChanged, isDeepStrictEqual);
     this.connectedNodes$ = this.#listOf(
       () => lists()?.connected(),
       this.#connectedChanged,
       (a, b) => a.length === b.length && a.every(({ id }, index) => id === b[index]?.id),
     );
-    this.onUp = new Callbacks((error) => failed('onNodeUp', error));
-    this.onDown = new Callbacks((error) => failed('onNodeDown', error));
-    this.onStatus = new Callbacks((error) => failed('onStatusChange', error));
   }
 
   /** A list as an observable: the current list, then each different list. */
@@ -169,10 +165,12 @@ export class Reports implements CoreOwner {
     }
   }
 
-  /** A callback of the user threw or rejected. */
-  observerFailed(observer: string, error: unknown): void {
-    this.event({ type: 'observer.failed', observer, error });
-    this.#ports.warn(`${observer} callback threw: ${String(error)}`, 'CHARTMESH_OBSERVER_FAILED');
+  /** Makes the function that reports when this callback of the user throws or rejects. */
+  failureOf(observer: string): (error: unknown) => void {
+    return (error) => {
+      this.event({ type: 'observer.failed', observer, error });
+      this.#ports.warn(`${observer} callback threw: ${String(error)}`, 'CHARTMESH_OBSERVER_FAILED');
+    };
   }
 
   /** Makes the observables of state emit the lists of the queries, if these have changed. */

@@ -14,7 +14,7 @@ import type { SocketAddress } from '../../ports.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { DialParts } from './dialling.ts';
-import { reach } from './reach.ts';
+import { type Dial, reach } from './reach.ts';
 
 type Parts = Pick<
   DialParts,
@@ -124,17 +124,15 @@ export class DialBack extends Part<Parts> {
     const { session } = check;
     const { peerId } = session;
     let isBusy = false;
+    const noting: Dial = (request, answered) =>
+      dial(request, (result) => {
+        // The kernel of a busy machine accepts links, and its node has no time for them.
+        const isSlow = !result.ok && result.failure === 'timeout' && result.isLinked === true;
+        isBusy ||= isSlow || (!result.ok && result.failure === 'busy');
+        answered(result);
+      });
     check.abort = reach(
-      {
-        resolver,
-        dial: (request, answered) =>
-          dial(request, (result) => {
-            // The kernel of a busy machine accepts links, and its node has no time for them.
-            const isSlow = !result.ok && result.failure === 'timeout' && result.isLinked === true;
-            isBusy ||= isSlow || (!result.ok && result.failure === 'busy');
-            answered(result);
-          }),
-      },
+      { resolver, dial: noting },
       {
         target,
         expectedPeer: peerId,

@@ -63,33 +63,24 @@ export class Seeds extends Part<Parts> {
     const isFirst = lastFailure === null && nodes.length === 0;
     const linked = this.#linkOfGuest;
     if (linked) return dialling.later(() => report({ type: 'round.met', nodes: [linked] }));
-    return reach(
-      dialling.againPorts,
-      {
-        target: seed,
-        expectedPeer: expectedAt(seed),
-        purpose: 'join',
-        // All first dials are made at once. Their number is the number of seeds in the
-        // configuration.
-        slots: isFirst ? null : dialling.slots.again,
-        isOwn: (address) => dialling.isOwn(address),
-      },
-      ({ failures, met }) => {
-        // A node answers that was hung up on. This is no outage.
-        const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
-        const failure = isHungUp ? HUNG_UP : (mostTelling(failures) ?? 'self');
-        // An outage is reported once.
-        const isNews = lastFailure === null || lastFailure === HUNG_UP;
-        if (met.length === 0 && !isHungUp && isNews) reporter.seedFailed(text, failure);
-        if (met.length > 0) report({ type: 'round.met', nodes: met });
-        else if (failure === 'self') report({ type: 'round.self' });
-        else report({ type: 'round.failed', failure });
-        this.#warnIfAlone(text, failure, met);
-        const isEnough = config.isGuest && met.length > 0;
-        const settled = isEnough ? this.#seeds.keys() : isFirst ? [text] : [];
-        for (const seed of settled) lifecycle.send({ type: 'seed.settled', seed });
-      },
-    );
+    // All first dials are made at once. Their number is the number of seeds in the configuration.
+    const slots = isFirst ? null : dialling.slots.again;
+    const isOwn = (address: SocketAddress) => dialling.isOwn(address);
+    return reach(dialling.againPorts, { ...joining(seed), slots, isOwn }, ({ failures, met }) => {
+      // A node answers that was hung up on. This is no outage.
+      const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
+      const failure = isHungUp ? HUNG_UP : (mostTelling(failures) ?? 'self');
+      // An outage is reported once.
+      const isNews = lastFailure === null || lastFailure === HUNG_UP;
+      if (met.length === 0 && !isHungUp && isNews) reporter.seedFailed(text, failure);
+      if (met.length > 0) report({ type: 'round.met', nodes: met });
+      else if (failure === 'self') report({ type: 'round.self' });
+      else report({ type: 'round.failed', failure });
+      this.#warnIfAlone(text, failure, met);
+      const isEnough = config.isGuest && met.length > 0;
+      const settled = isEnough ? this.#seeds.keys() : isFirst ? [text] : [];
+      for (const seed of settled) lifecycle.send({ type: 'seed.settled', seed });
+    });
   }
 
   /** A misspelt host, for example, fails for ever, and looks like a node that has yet to start. */
@@ -181,9 +172,7 @@ export class Seeds extends Part<Parts> {
     return reach(
       dialling.reachPorts,
       {
-        target: seed,
-        expectedPeer: expectedAt(seed),
-        purpose: 'join',
+        ...joining(seed),
         isSearch: true,
         slots: dialling.slots.again,
         yields: true,
@@ -222,4 +211,8 @@ export class Seeds extends Part<Parts> {
   #nodesOf(text: string): readonly NodeId[] {
     return this.#actor(text)?.getSnapshot().context.nodes ?? [];
   }
+}
+
+function joining(seed: Seed) {
+  return { target: seed, expectedPeer: expectedAt(seed), purpose: 'join' } as const;
 }

@@ -6,6 +6,7 @@ import { answersTo, type GossipView, toViewEntry, wholeView } from '../../member
 import type { NodeId } from '../../membership/node-id.ts';
 import { type Life, View, type ViewEntry } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
+import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 
 type Parts = Pick<BaseParts, 'changed' | 'clock' | 'config' | 'peers' | 'reporter' | 'sessions'>;
@@ -39,11 +40,10 @@ export interface MembersOwner {
   forgotten(id: NodeId, isReaped: boolean): void;
 }
 
-export class Members {
-  readonly #parts: Parts;
+export class Members extends Part<Parts> {
   readonly #owner: MembersOwner;
   /** Others only read it. */
-  readonly view: View;
+  readonly view = new View(this.parts.config.limits.maxNodes);
   #self: Life;
   /**
    * Nodes alive only by hearsay, or whose link has ended while their peers still hear them, with
@@ -59,10 +59,9 @@ export class Members {
   #evictingSince = Number.NEGATIVE_INFINITY;
 
   constructor(parts: Parts, self: Life, owner: MembersOwner) {
-    this.#parts = parts;
+    super(parts);
     this.#owner = owner;
     this.#self = self;
-    this.view = new View(parts.config.limits.maxNodes);
     this.#putSelf();
   }
 
@@ -75,7 +74,7 @@ export class Members {
    * smaller id does. Nobody dials a guest, so the guest does.
    */
   begins({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
-    return !isGuest && (this.#parts.config.isGuest || this.#self.id < peerId);
+    return !isGuest && (this.parts.config.isGuest || this.#self.id < peerId);
   }
 
   /** All other nodes except those that left, sorted by id. */
@@ -84,7 +83,7 @@ export class Members {
   }
 
   #date(): number {
-    return Math.max(this.#parts.clock.wallNow(), OLDEST_DATE);
+    return Math.max(this.parts.clock.wallNow(), OLDEST_DATE);
   }
 
   /** Raises the own incarnation above a higher one that a peer knows. */
@@ -94,7 +93,7 @@ export class Members {
     if (incarnation > this.#date() + MAX_OUTLIVED_MS) return;
     this.#self = { ...this.#self, incarnation: incarnation + 1 };
     this.#putSelf();
-    this.#parts.changed();
+    this.parts.changed();
   }
 
   /** Answers the claim that this life has ended. */
@@ -113,11 +112,11 @@ export class Members {
   /** Stores a proven session, the best evidence about a node. */
   proven(id: NodeId, uid: string, incarnation: number): void {
     // A new link to the same life does not change whether the node was met.
-    const isHeld = this.#parts.sessions.with(id)?.peerUid === uid;
+    const isHeld = this.parts.sessions.with(id)?.peerUid === uid;
     if (!isHeld && !this.#unmet.has(id)) this.unmet(id);
     this.#strangers.delete(id);
     this.view.put({ id, uid, incarnation, state: 'alive', since: 0 });
-    this.#parts.changed();
+    this.parts.changed();
   }
 
   /** The node has greeted. From here on this node notices its end. */
@@ -131,7 +130,7 @@ export class Members {
     if (known?.uid === uid && known.state === 'alive' && known.incarnation >= incarnation) return;
     if (known && known.uid === uid && known.incarnation > incarnation) return;
     this.view.put({ id, uid, incarnation, state: 'alive', since: 0 });
-    this.#parts.changed();
+    this.parts.changed();
   }
 
   /** Stores the end of a session, with a goodbye (`left`) or without (`down`). */
@@ -139,13 +138,13 @@ export class Members {
     const known = this.view.get(id);
     this.#unmet.delete(id);
     if (!known) return;
-    this.view.put({ ...known, state, since: this.#parts.clock.now() });
-    this.#parts.changed();
+    this.view.put({ ...known, state, since: this.parts.clock.now() });
+    this.parts.changed();
   }
 
   /** The node is not connected, but alive by hearsay. This node will dial it, or ask about it. */
   unmet(id: NodeId): void {
-    const { clock, config } = this.#parts;
+    const { clock, config } = this.parts;
     const now = clock.now();
     this.#unmet.set(id, now);
     const isStranger = this.#strangers.has(id);
@@ -159,7 +158,7 @@ export class Members {
 
   /** False for a stranger that no node has confirmed for `hearsayRetentionMs`. */
   isWorthDialling(id: NodeId): boolean {
-    return this.#parts.clock.now() < (this.#strangers.get(id) ?? Number.POSITIVE_INFINITY);
+    return this.parts.clock.now() < (this.#strangers.get(id) ?? Number.POSITIVE_INFINITY);
   }
 
   /**
@@ -167,7 +166,7 @@ export class Members {
    * node has met it. Gossip would then report it as alive for ever.
    */
   doubtful(limitMs: number): readonly ViewEntry[] {
-    const now = this.#parts.clock.now();
+    const now = this.parts.clock.now();
     return [...this.#unmet].flatMap(([id, since]) => {
       const entry = this.view.get(id);
       return entry?.state === 'alive' && now - since >= limitMs ? [entry] : [];
@@ -175,7 +174,7 @@ export class Members {
   }
 
   #hasRoomFor(id: NodeId): boolean {
-    return this.view.get(id) !== undefined || this.view.size < this.#parts.config.limits.maxNodes;
+    return this.view.get(id) !== undefined || this.view.size < this.parts.config.limits.maxNodes;
   }
 
   /**
@@ -191,8 +190,7 @@ export class Members {
       const goes = this.#oldestTombstone() ?? (isMet ? this.#oldestHearsay() : null);
       if (goes === null) return false;
       this.view.delete(goes);
-      this.#forget(goes);
-      this.#owner.forgotten(goes, false);
+      this.#forget(goes, false);
     }
     return true;
   }
@@ -210,60 +208,58 @@ export class Members {
     return oldestOf(neverMet.length > 0 ? neverMet : mayGo);
   }
 
-  #forget(id: NodeId): void {
+  #forget(id: NodeId, isReaped: boolean): void {
     this.#unmet.delete(id);
     this.#strangers.delete(id);
+    this.#owner.forgotten(id, isReaped);
   }
 
   /** Merges the entries of a peer, and returns the answers. */
   receive(chunk: GossipView, isJoining = false): GossipView[] {
-    const now = this.#parts.clock.now();
+    const now = this.parts.clock.now();
     const latest = this.#date() + MAX_AHEAD_MS;
     for (const gossiped of chunk.entries) {
       if (gossiped.state === 'alive' && this.view.holds(gossiped)) continue;
       const entry = gossiped.incarnation <= latest ? toViewEntry(gossiped, now) : null;
       if (entry) this.#weigh(entry, isJoining);
     }
-    return chunk.pull ? answersTo(this.view, chunk, now, this.#parts.config.limits) : [];
+    return chunk.pull ? answersTo(this.view, chunk, now, this.parts.config.limits) : [];
   }
 
   /** The news since these chunks were sent. */
   newsSince(told: readonly GossipView[]): GossipView[] {
-    const now = this.#parts.clock.now();
-    return told.flatMap((chunk) => answersTo(this.view, chunk, now, this.#parts.config.limits));
+    const now = this.parts.clock.now();
+    return told.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
   }
 
   whole(pull: boolean): GossipView[] {
-    return wholeView(this.view, this.#parts.clock.now(), this.#parts.config.limits, pull);
+    return wholeView(this.view, this.parts.clock.now(), this.parts.config.limits, pull);
   }
 
   /** Forgets old tombstones. */
   reap(): void {
     const isKept = (id: NodeId) => this.#owner.isKept(id);
-    const reaped = this.view.reap(this.#parts.clock.now(), this.#parts.config.limits, isKept);
-    if (reaped.length > 0) this.#parts.changed();
-    for (const { id } of reaped) {
-      this.#forget(id);
-      this.#owner.forgotten(id, true);
-    }
+    const reaped = this.view.reap(this.parts.clock.now(), this.parts.config.limits, isKept);
+    if (reaped.length > 0) this.parts.changed();
+    for (const { id } of reaped) this.#forget(id, true);
   }
 
   #weigh(entry: ViewEntry, isJoining: boolean): void {
     if (entry.id === this.#self.id) return this.#answerFor(entry);
-    const session = this.#parts.sessions.with(entry.id);
+    const session = this.parts.sessions.with(entry.id);
     if (session) return this.#weighAgainstSession(entry, session);
     // A tombstone of an unknown node protects nothing here, and would circulate for ever.
     if (entry.state !== 'alive' && !this.view.get(entry.id)) return;
     if (entry.state === 'alive' && !this.#hasRoomFor(entry.id)) this.#makeRoom(entry.id);
     const isStranger = !this.view.get(entry.id) || this.#strangers.has(entry.id);
     if (!this.view.merge(entry)) return;
-    this.#parts.changed();
+    this.parts.changed();
     this.#unmet.delete(entry.id);
     if (entry.state === 'alive') {
       if (isStranger) this.#strangers.set(entry.id, 0);
       this.unmet(entry.id);
       this.#owner.learned(entry.id, isJoining);
-    } else if (entry.state === 'left') this.#parts.peers.tell(entry.id, { type: 'leave' });
+    } else if (entry.state === 'left') this.parts.peers.tell(entry.id, { type: 'leave' });
   }
 
   /**
@@ -271,7 +267,7 @@ export class Members {
    * real ones.
    */
   #makeRoom(id: NodeId): void {
-    const now = this.#parts.clock.now();
+    const now = this.parts.clock.now();
     if (now - this.#evictingSince >= EVICTIONS_MS) {
       this.#evictingSince = now;
       this.#evictions = 0;
@@ -286,7 +282,7 @@ export class Members {
     const { uid, incarnation } = this.#self;
     if (entry.incarnation < incarnation) return;
     if (entry.uid !== uid) {
-      if (entry.state === 'alive') this.#parts.reporter.nameConflict(entry.id, 'gossip');
+      if (entry.state === 'alive') this.parts.reporter.nameConflict(entry.id, 'gossip');
     } else if (entry.state !== 'alive') this.#refute(entry.incarnation);
     else if (entry.incarnation > incarnation) this.outlive(entry.incarnation);
   }
@@ -295,7 +291,7 @@ export class Members {
   accused({ uid, incarnation }: Pick<Life, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);
-    else this.#parts.reporter.nameConflict(this.#self.id, 'gossip');
+    else this.parts.reporter.nameConflict(this.#self.id, 'gossip');
   }
 
   /** A claim other than `alive` about a connected node goes to the accused node. */
@@ -305,12 +301,12 @@ export class Members {
     if (known && incarnation < known.incarnation) return;
     if (uid !== session.peerUid || entry.state !== 'alive') {
       session.send({ type: 'accused', uid, incarnation });
-    } else if (this.view.merge(entry)) this.#parts.changed();
+    } else if (this.view.merge(entry)) this.parts.changed();
   }
 
   /** A guest is in no view, also not in its own. */
   #putSelf(): void {
-    if (!this.#parts.config.isGuest) this.view.put({ ...this.#self, state: 'alive', since: 0 });
+    if (!this.parts.config.isGuest) this.view.put({ ...this.#self, state: 'alive', since: 0 });
   }
 }
 

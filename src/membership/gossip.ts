@@ -5,6 +5,7 @@
  * in one chunk without the others.
  */
 import type { Limits } from '../limits.ts';
+import { chunked } from './chunks.ts';
 import { isNodeId } from './node-id.ts';
 import { compareClaims, type Retention, retentionMs, type View, type ViewEntry } from './view.ts';
 
@@ -83,37 +84,20 @@ function isTellable(entry: ViewEntry, now: number, retention: Retention): boolea
   return entry.state === 'alive' || now - entry.since <= retentionMs(entry.state, retention) / 2;
 }
 
-/** Divides a range of ids into chunks. */
+/** Divides a range of ids into at least one chunk. */
 function ranges(
   { after, upTo, pull }: Omit<GossipView, 'entries'>,
   entries: readonly ViewEntry[],
   now: number,
   { maxGossipEntries }: GossipLimits,
 ): GossipView[] {
-  const groups = grouped(entries, maxGossipEntries);
+  const bytesOf = ({ id }: ViewEntry) => id.length + ENTRY_BYTES;
+  const [first = [], ...rest] = chunked(entries, bytesOf, MAX_CHUNK_BYTES, maxGossipEntries);
+  const groups = [first, ...rest];
   return groups.map((group, index) => ({
     after: groups[index - 1]?.at(-1)?.id ?? after,
     upTo: index === groups.length - 1 ? upTo : (group.at(-1)?.id ?? upTo),
     pull,
     entries: group.map((entry) => toGossipEntry(entry, now)),
   }));
-}
-
-/** Returns at least one group. No group exceeds the number of entries or the size of a chunk. */
-function grouped(entries: readonly ViewEntry[], maxEntries: number): ViewEntry[][] {
-  let group: ViewEntry[] = [];
-  let bytes = 0;
-  const groups = [group];
-  for (const entry of entries) {
-    const entryBytes = entry.id.length + ENTRY_BYTES;
-    const isFull = group.length >= maxEntries || bytes + entryBytes > MAX_CHUNK_BYTES;
-    if (isFull && group.length > 0) {
-      group = [];
-      bytes = 0;
-      groups.push(group);
-    }
-    group.push(entry);
-    bytes += entryBytes;
-  }
-  return groups;
 }

@@ -1,5 +1,6 @@
 /** An entry of the directory: an actor has a name, or is in a group. */
 import { FIXED } from '../../limits.ts';
+import { chunked } from '../../membership/chunks.ts';
 
 export interface Entry {
   /** `local` is a name of scope 'node', which other nodes are not told. */
@@ -51,24 +52,8 @@ export function pieceBytes(maxMessageBytes: number): number {
   return Math.min(16_384, maxMessageBytes / 2);
 }
 
-/** Lists for one message each. A single change may be larger than `maxBytes`. */
-export function* chunksOf(
-  changes: Iterable<Change>,
-  maxBytes: number,
-): Generator<readonly Change[]> {
-  let chunk: Change[] = [];
-  let bytes = 0;
-  for (const change of changes) {
-    const size = changeBytes(change.entry);
-    if (chunk.length > 0 && bytes + size > maxBytes) {
-      yield chunk;
-      chunk = [];
-      bytes = 0;
-    }
-    chunk.push(change);
-    bytes += size;
-  }
-  if (chunk.length > 0) yield chunk;
+export function chunksOf(changes: Iterable<Change>, maxBytes: number): Iterable<readonly Change[]> {
+  return chunked(changes, ({ entry }) => changeBytes(entry), maxBytes);
 }
 
 /** Null when the value is no change, or is about a name of scope 'node'. */

@@ -41,10 +41,12 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
   readonly #starting = new Map<Association, Set<number>>();
 
   readonly sends = {
-    keep: ([token], from) => void this.#confirmed(token, from),
+    keep: ([token], from) => void this.#unconfirmed.get(from)?.delete(token),
     drop: ([token], from) => {
       const { limits, retryQueue, table } = this.node;
-      const number = this.#confirmed(token, from);
+      const started = this.#unconfirmed.get(from);
+      const number = started?.get(token);
+      started?.delete(token);
       if (number !== undefined) table.get(number)?.stop();
       if (typeof token !== 'number') return;
       this.#starting.get(from)?.delete(token);
@@ -81,14 +83,6 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     this.#unconfirmed.delete(association);
     this.#starting.delete(association);
     for (const number of started?.values() ?? []) this.node.table.get(number)?.stop();
-  }
-
-  /** Takes an actor off the unconfirmed list, and returns its number. */
-  #confirmed(token: unknown, from: Association): number | undefined {
-    const started = this.#unconfirmed.get(from);
-    const number = started?.get(token);
-    started?.delete(token);
-    return number;
   }
 
   #spawn(

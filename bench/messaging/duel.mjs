@@ -1,6 +1,6 @@
 // Measures two processes on loopback. This process sends requests, and a fork answers. With the
-// option `isLocal`, this process also answers.
-import { once } from 'node:events';
+// option `isLocal`, this process also answers. The parent orders each slice of the measurement.
+import { on, once } from 'node:events';
 import { fork } from '../../campaigns/support/child-process.mjs';
 
 /**
@@ -11,7 +11,7 @@ const WARM_UP_SECONDS = 1;
 const WARM_UP_STEP_MS = 200;
 /** Messages sent without a pause, equal to the size of a typical queue. */
 const BURST = { small: 256, bytes: 256, '1k': 256, '64k': 16, '1m': 1 };
-const FIRST_BURSTS = 80;
+const LEAST_BURSTS = 8;
 const MAX_SENDS = 1_000_000;
 const SENDS_DEADLINE_MS = 15_000;
 
@@ -138,8 +138,7 @@ async function local(serve, options) {
 }
 
 async function runClient(serve, connect, options) {
-  const { ms, payloads, phases, isLocal } = options;
-  const { info, tell, end } = isLocal ? await local(serve, options) : await forked(options);
+  const { info, tell, end } = options.isLocal ? await local(serve, options) : await forked(options);
   /** The number of received messages, and the processor time of both sides in seconds. */
   const usage = async () => {
     const { hits, cpu } = await tell();
@@ -147,36 +146,37 @@ async function runClient(serve, connect, options) {
   };
   const peer = await connect(info, options);
 
-  const results = {};
-  for (const name of payloads) {
-    const payload = PAYLOADS[name];
-    const check = checked(peer, name);
-    const [size] = name.split('-');
-    const result = {};
-    if (phases.includes('one')) {
-      await warmUp(() => oneAtATime(check, payload, WARM_UP_STEP_MS, usage), usage);
-      result.one = await oneAtATime(check, payload, ms, usage);
+  const orders = on(process, 'message');
+  process.send({});
+  let measure;
+  for await (const [order] of orders) {
+    if (order.isEnd) break;
+    if (order.phase !== undefined) {
+      measure = measureOf(order, peer, tell, usage);
+      await warmUp(() => measure(WARM_UP_STEP_MS), usage);
     }
-    for (const inFlight of [1, 64, 256]) {
-      // 256 MiB in flight would take longer than the time limit of an ask.
-      if (!phases.includes(`${inFlight}`) || (inFlight === 256 && size === '1m')) continue;
-      await warmUp(() => atOnce(check, payload, inFlight, WARM_UP_STEP_MS, usage), usage);
-      result[`x${inFlight}`] = await atOnce(check, payload, inFlight, ms, usage);
-    }
-    if (phases.includes('sends')) {
-      const burst = BURST[size];
-      const some = () => sends(peer, payload, burst, FIRST_BURSTS * burst, tell, usage);
-      await warmUp(some, usage);
-      const first = await some();
-      const inTime = Math.round((first.perSecond * ms) / 1_000 / burst) * burst;
-      const count = Math.max(Math.min(MAX_SENDS, inTime), burst);
-      result.sends = await sends(peer, payload, burst, count, tell, usage);
-    }
-    results[name] = result;
+    process.send(order.ms === undefined ? {} : await measure(order.ms));
   }
-  console.log(JSON.stringify(results));
   await end();
   process.exit();
+}
+
+/** Returns a function that measures for about `ms`. */
+function measureOf({ payload: name, phase }, peer, tell, usage) {
+  const payload = PAYLOADS[name];
+  const ask = checked(peer, name);
+  if (phase === 'one') return (ms) => oneAtATime(ask, payload, ms, usage);
+  if (phase !== 'sends') return (ms) => atOnce(ask, payload, Number(phase), ms, usage);
+  // Not every stack tells its sender to wait, so the last rate sets the number of sends.
+  const burst = BURST[name.split('-')[0]];
+  let perMs = 0;
+  return async (ms) => {
+    const bursts = Math.round(Math.min(MAX_SENDS, perMs * ms) / burst);
+    const count = burst * Math.max(bursts, LEAST_BURSTS);
+    const slice = await sends(peer, payload, burst, count, tell, usage);
+    perMs = count / slice.seconds / 1_000;
+    return slice;
+  };
 }
 
 async function warmUp(run, usage) {
@@ -198,24 +198,23 @@ function checked(peer, name) {
 }
 
 /** Checks the number of received messages, so the client cannot have made the answers itself. */
-function assertServed(count, before, after) {
+async function sliceOf(count, tookUs, before, usage) {
+  const after = await usage();
   const served = after.hits - before.hits;
   if (served !== count) throw new Error(`${count} answers, but ${served} messages have come`);
+  return { count, seconds: tookUs / 1e6, cpu: after.cpu - before.cpu };
 }
 
 async function oneAtATime(ask, payload, ms, usage) {
   const times = [];
   const before = await usage();
-  const end = nowUs() + ms * 1_000;
-  for (let i = 0; nowUs() < end; i += 1) {
+  const startedAt = nowUs();
+  for (let i = 0; nowUs() < startedAt + ms * 1_000; i += 1) {
     const at = nowUs();
     await ask(payload(i));
     times.push(nowUs() - at);
   }
-  assertServed(times.length, before, await usage());
-  times.sort((a, b) => a - b);
-  const quantile = (q) => times[Math.floor(times.length * q)];
-  return { count: times.length, p50Us: quantile(0.5), p99Us: quantile(0.99) };
+  return { times, ...(await sliceOf(times.length, nowUs() - startedAt, before, usage)) };
 }
 
 async function atOnce(ask, payload, inFlight, ms, usage) {
@@ -230,11 +229,7 @@ async function atOnce(ask, payload, inFlight, ms, usage) {
     }
   };
   await Promise.all(Array.from({ length: inFlight }, (_, i) => loop(i)));
-  const seconds = (nowUs() - startedAt) / 1e6;
-  const after = await usage();
-  assertServed(count, before, after);
-  const cpuPerMillion = ((after.cpu - before.cpu) / count) * 1e6;
-  return { count, perSecond: count / seconds, cpuPerMillion };
+  return sliceOf(count, nowUs() - startedAt, before, usage);
 }
 
 async function sends(peer, payload, burst, count, tell, usage) {
@@ -252,8 +247,5 @@ async function sends(peer, payload, burst, count, tell, usage) {
   }, SENDS_DEADLINE_MS);
   const { at } = await arrived;
   clearTimeout(timeout);
-  const after = await usage();
-  assertServed(count, before, after);
-  const cpuPerMillion = ((after.cpu - before.cpu) / count) * 1e6;
-  return { count, perSecond: count / ((at - startedAt) / 1e6), cpuPerMillion };
+  return sliceOf(count, at - startedAt, before, usage);
 }

@@ -10,7 +10,7 @@ import { flag, readOptions, text, whole } from '../../campaigns/support/options.
 import { profileEntities } from '../durable/profile.mjs';
 import { machine } from '../support/machine.mjs';
 import { costsIn, showCosts } from '../support/profile.mjs';
-import { duel } from '../support/rounds.mjs';
+import { duels } from '../support/rounds.mjs';
 
 const TARGETS = ['handler', 'transition', 'machine', 'changing'];
 const { ms, top, target, payload, phase, caller, secret, entities, json } = readOptions({
@@ -33,11 +33,12 @@ async function profile(script, options) {
   const [callers, servers] = ['callers', 'servers'].map((name) => join(folder, name));
   const file = fileURLToPath(new URL(script, import.meta.url));
   const serverFlags = ['--cpu-prof-dir', servers];
-  const asked = { ms, payloads: [payload], phases: [phase], serverFlags, ...options };
   const flags = ['--cpu-prof', '--cpu-prof-dir', callers];
   // Each process gets its own core. On a shared core, samples also hit a process waiting for the
   // core.
-  const measured = (await duel(file, asked, false, flags))[payload];
+  const shared = { rounds: 1, isPinned: false, ms, payloads: [payload], phases: [phase] };
+  const found = await duels([{ name: script, file, flags, serverFlags, ...options }], shared);
+  const measured = found.get(script)[0][payload];
   const { count, perSecond } = phase === 'sends' ? measured.sends : measured.x64;
   const side = caller ? callers : servers;
   const [name] = readdirSync(side);

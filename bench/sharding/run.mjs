@@ -2,12 +2,13 @@
 // process. Compares plain asks, the raw connection, and plain request and reply over NATS.
 //   node bench/sharding/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,bytes,1k]
 //     [--json file]
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
-import { duel, duels, rowsOf, short } from '../support/rounds.mjs';
+import { duels, nodeCommand, rowsOf, short } from '../support/rounds.mjs';
 import { goalsOf } from './goals.mjs';
 
 const { rounds, ms, unpinned, json, ...values } = readOptions({
@@ -63,7 +64,7 @@ console.table(
 
 const goals = goalsOf(rows);
 const said = (value) => (value < 10 ? value.toFixed(2) : short(value));
-const owners = await duel(file('join.mjs'), {}, !unpinned);
+const owners = JSON.parse(execFileSync(...nodeCommand([file('join.mjs')], !unpinned)));
 const isInTime = owners.joinMs <= MAX_JOIN_MS;
 console.log(
   `${isInTime ? 'ok' : 'MISSED'}: a tenth node joins, 4,096 shards: ${owners.joinMs.toFixed(1)} ms, ` +

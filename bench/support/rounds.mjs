@@ -1,9 +1,12 @@
-// Runs several variants, each in turn, for several rounds. A disturbance of the machine then
-// affects all variants. Only figures of the same run are compared.
-import { run } from '../../campaigns/support/child-process.mjs';
+// Runs several variants for several rounds. Each round starts new processes for all variants, which
+// take turns in short slices. A slow second of the machine then affects all variants alike.
+import { on, once } from 'node:events';
+import { spawn } from '../../campaigns/support/child-process.mjs';
 
 /** The core shared by both processes and their child processes. */
 const CORE = '0';
+/** A slice must be long beside the time that 64 asks take. */
+const sliceMsOf = (payload) => (payload.startsWith('1m') ? 500 : 100);
 
 export const METRICS = {
   'one p50 us': (result) => result.one?.p50Us,
@@ -22,36 +25,87 @@ export const METRICS = {
  * @property {string} name
  * @property {string} file A program that calls `duel`.
  * @property {string[]} [only] The payloads that the variant is measured with, if not all.
+ * @property {string[]} [phases] The same for phases.
+ * @property {string[]} [flags] Node.js flags for both processes.
  *
  * The other fields of a variant are options for its program.
  *
  * @returns {Promise<Map<string, object[]>>} By name, what every round gave.
  */
-export async function duels(variants, { rounds, isPinned, ...shared }) {
+export async function duels(variants, { rounds, isPinned, ms, payloads, phases }) {
   const found = new Map(variants.map(({ name }) => [name, []]));
+  const wanted = variants.filter(({ only }) => payloads.some((name) => allows(only, name)));
   for (let round = 0; round < rounds; round += 1) {
-    for (const { name, file, only, ...options } of variants) {
-      const payloads = shared.payloads.filter((payload) => only?.includes(payload) ?? true);
-      if (payloads.length === 0) continue;
-      found.get(name).push(await duel(file, { ...shared, payloads, ...options }, isPinned));
+    const clients = [];
+    for (const variant of wanted) clients.push(await startClient(variant, isPinned));
+    for (const payload of payloads) {
+      // 256 MiB in flight would take longer than the time limit of an ask.
+      for (const phase of phases.filter((name) => name !== '256' || !payload.startsWith('1m'))) {
+        const taking = clients.filter((c) => allows(c.only, payload) && allows(c.phases, phase));
+        await takeTurns(taking, payload, phase, ms);
+      }
+    }
+    for (const { name, results, end } of clients) {
+      await end();
+      found.get(name).push(results);
     }
   }
   return found;
 }
 
-/**
- * Runs one duel, and returns the program's output. `flags` are Node.js flags for both processes.
- */
-export async function duel(file, options, isPinned, flags = []) {
-  const program = [process.execPath, ...flags, file, JSON.stringify({ role: 'client', options })];
-  // `taskset` pins the program from its first instruction, and all its child processes.
-  const [command, ...args] = isPinned ? ['taskset', '-c', CORE, ...program] : program;
-  const { stdout, status } = await run(command, args, {
-    stdio: ['ignore', 'pipe', 'inherit'],
+const allows = (names, name) => names?.includes(name) ?? true;
+
+/** Measures each client for `ms` in all, and adds the figures to its results. */
+async function takeTurns(clients, payload, phase, ms) {
+  for (const { order } of clients) await order({ payload, phase });
+  const slices = clients.map(() => []);
+  const sliceMs = Math.min(ms, sliceMsOf(payload));
+  for (let done = 0; done < ms; done += sliceMs) {
+    for (const [at, { order }] of clients.entries()) slices[at].push(await order({ ms: sliceMs }));
+  }
+  const key = /^\d/.test(phase) ? `x${phase}` : phase;
+  for (const [at, { results }] of clients.entries()) {
+    results[payload] = { ...results[payload], [key]: figuresOf(slices[at]) };
+  }
+}
+
+function figuresOf(slices) {
+  const sum = (field) => slices.reduce((total, slice) => total + slice[field], 0);
+  const count = sum('count');
+  const times = slices.flatMap((slice) => slice.times ?? []).sort((a, b) => a - b);
+  const quantile = (q) => times[Math.floor(times.length * q)];
+  return {
+    ...{ count, perSecond: count / sum('seconds'), cpuPerMillion: (sum('cpu') / count) * 1e6 },
+    ...{ p50Us: quantile(0.5), p99Us: quantile(0.99) },
+  };
+}
+
+/** The command and its arguments. `taskset` pins a program from its start, with its children. */
+export function nodeCommand(args, isPinned) {
+  return isPinned ? ['taskset', ['-c', CORE, process.execPath, ...args]] : [process.execPath, args];
+}
+
+/** Starts the program of a variant, and waits until its two sides are connected. */
+async function startClient({ name, file, only, phases, flags = [], ...options }, isPinned) {
+  const args = [...flags, file, JSON.stringify({ role: 'client', options })];
+  const stdio = ['ignore', 'inherit', 'inherit', 'ipc'];
+  const child = spawn(...nodeCommand(args, isPinned), { stdio });
+  const exited = once(child, 'exit').then(([status]) => {
+    if (isPinned && status === 127) throw new Error('taskset is not installed: use --unpinned');
+    if (status !== 0) throw new Error(`${file} ended with ${status}`);
   });
-  if (isPinned && status === 127) throw new Error('taskset is not installed: use --unpinned');
-  if (status !== 0) throw new Error(`${file} ended with ${status}`);
-  return JSON.parse(stdout);
+  const answers = on(child, 'message');
+  const answer = async () => (await Promise.race([answers.next(), exited])).value[0];
+  await answer();
+  const order = (message) => {
+    child.send(message);
+    return answer();
+  };
+  const end = () => {
+    child.send({ isEnd: true });
+    return exited;
+  };
+  return { name, only, phases, results: {}, order, end };
 }
 
 /**

@@ -89,8 +89,9 @@ function sample(
   const say = (args: Args, params?: unknown): void =>
     void seen.push(...Object.keys(args), args.context, args.event, params);
   const add = assign({ n: ({ context }: Args) => context.n + 1, last: 'add' });
-  const spawn = assign(({ spawn }) => {
-    spawn('child', { id: 'child' });
+  const spawn = assign((args, params) => {
+    say(args, params);
+    args.spawn('child', { id: 'child' });
     return { last: 'spawn' };
   });
   const params = ({ context }: Args) => context.n;

@@ -4,7 +4,6 @@
  * with many sets and lists, which states a machine leaves and enters. It takes all other steps.
  */
 import type {
-  ActionArgs,
   AnyActor,
   AnyActorScope,
   AnyMachineSnapshot,
@@ -18,26 +17,17 @@ import type {
   UnknownAction,
 } from 'xstate';
 import { tellMicrostep } from './inspection.ts';
+import { type Assign, runAssign } from './quick-assign.ts';
 
-type Info = ActionArgs<MachineContext, EventObject, EventObject>;
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 
-/** What `assign` makes, with the method that XState calls. */
-interface Assign {
-  resolve(
-    scope: AnyActorScope,
-    before: AnyMachineSnapshot,
-    info: Info,
-    params: unknown,
-    action: Assign,
-    extra: object,
-  ): readonly [next: AnyMachineSnapshot, ...unknown[]];
-}
-
-interface Call {
+type Call = {
   readonly action: UnknownAction;
-  readonly run: Exec | Assign;
-}
+  readonly type: string;
+} & (
+  | { readonly isAssign: true; readonly run: Assign }
+  | { readonly isAssign: false; readonly run: Exec }
+);
 
 interface Move {
   /** Null when the state stays. */
@@ -46,6 +36,8 @@ interface Move {
   readonly actions: readonly UnknownAction[];
   /** Of all states that are active afterwards. */
   readonly tags: readonly string[];
+  /** The actions as they were last found. */
+  calls: readonly Call[] | null;
 }
 
 /** What XState hides of an actor. */
@@ -100,37 +92,61 @@ function stepped(
   const transition = nodes[nodes.length - 1]?.transitions.get(event.type)?.[0];
   if (transition === undefined || status !== 'active') return null;
   const move = moveOf(transition, snapshot, event);
-  const calls = move && callsOf(move.actions, machine);
+  const calls = move && callsOf(move, machine);
   if (!calls) return null;
 
   const { target, tags } = move;
   let next: AnyMachineSnapshot = snapshot;
-  for (const { action, run } of calls) {
+  for (const { action, type, isAssign, run } of calls) {
     const { context } = next;
     const info = { context, event, self: scope.self, system: scope.system };
     const params = paramsOf(action, context, event);
-    if ('resolve' in run) {
-      [next] = run.resolve(scope, withoutNodes(next), info, params, run, {});
+    if (isAssign) {
+      if (next === snapshot) next = copyOf(snapshot);
+      runAssign(run, next, scope, info, params);
     } else {
-      scope.actionExecutor({ type: typeOf(action), info, params, exec: run });
+      scope.actionExecutor({ type, info, params, exec: run });
     }
   }
-  if (target && next === snapshot) next = { ...snapshot };
+  if (target && next === snapshot) next = copyOf(snapshot);
   if (next !== snapshot) {
-    next._nodes = target ? nodes.with(-1, target) : nodes;
+    if (target) next._nodes = withLast(nodes, target);
     next.value = stateValue(target ?? transition.source);
-    next.tags = new Set(tags);
+    next.tags = tags.length > 0 ? new Set(tags) : new Set();
   }
   tellMicrostep(scope, event, next, [transition]);
   return next;
 }
 
-/** `assign` makes a new snapshot from it, and spends most of its time on the states. */
-function withoutNodes(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
-  const { status, output, error, machine, context, children, historyValue } = snapshot;
-  const _nodes: AnyStateNode[] = [];
-  const part = { status, output, error, machine, context, children, historyValue, _nodes };
-  return part as AnyMachineSnapshot;
+/** V8 takes several times as long to spread an object that came from a spread. */
+function copyOf(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
+  const { status, output, error, machine, context, _nodes, value, tags, children } = snapshot;
+  const { historyValue, matches, hasTag, can, getMeta, toJSON } = snapshot;
+  const copy = {
+    status,
+    output,
+    error,
+    machine,
+    context,
+    _nodes,
+    value,
+    tags,
+    children,
+    historyValue,
+    matches,
+    hasTag,
+    can,
+    getMeta,
+    toJSON,
+  };
+  return copy as AnyMachineSnapshot;
+}
+
+/** Several times as fast as `with` of arrays. */
+function withLast(nodes: readonly AnyStateNode[], last: AnyStateNode): AnyStateNode[] {
+  const next = nodes.slice();
+  next[next.length - 1] = last;
+  return next;
 }
 
 function stateValue({ path }: AnyStateNode): StateValue {
@@ -151,7 +167,9 @@ function moveOf(
   if (known !== undefined) return known;
   const plan = planned(transition);
   const isChosen = plan && snapshot.machine.getTransitionData(snapshot, event)[0] === transition;
-  const move = isChosen ? { ...plan, tags: tagsFrom(plan.target ?? transition.source) } : null;
+  const move = isChosen
+    ? { ...plan, tags: tagsFrom(plan.target ?? transition.source), calls: null }
+    : null;
   moves.set(transition, move);
   return move;
 }
@@ -160,7 +178,7 @@ function tagsFrom({ parent, tags }: AnyStateNode): readonly string[] {
   return parent ? [...tagsFrom(parent), ...tags] : tags;
 }
 
-function planned(transition: AnyTransitionDefinition): Omit<Move, 'tags'> | null {
+function planned(transition: AnyTransitionDefinition): Pick<Move, 'target' | 'actions'> | null {
   const { eventType, guard, source, target: targets, actions } = transition;
   // XState has rules of its own for its events, and for wildcards.
   if (guard !== undefined || /^xstate\.|\*$/.test(eventType)) return null;
@@ -187,23 +205,23 @@ function isKnown(part: object): boolean {
 }
 
 /** Null if XState has to run one of the actions. Programs may replace actions at any time. */
-function callsOf(
-  actions: readonly UnknownAction[],
-  { implementations }: AnyStateMachine,
-): readonly Call[] | null {
-  const calls: Call[] = [];
-  for (const action of actions) {
-    const run: unknown =
-      typeof action === 'function' ? action : implementations.actions[typeOf(action)];
-    if (!isQuick(run)) return null;
-    calls.push({ action, run });
+function callsOf(move: Move, machine: AnyStateMachine): readonly Call[] | null {
+  if (!move.calls?.every(({ action, run }) => run === functionOf(action, machine))) {
+    const calls = move.actions.map((action) => callOf(action, functionOf(action, machine)));
+    move.calls = calls.every((call) => call !== null) ? calls : null;
   }
-  return calls;
+  return move.calls;
 }
 
-function isQuick(run: unknown): run is Call['run'] {
-  if (typeof run !== 'function') return false;
-  return !('resolve' in run) || Reflect.get(run, 'type') === 'xstate.assign';
+function functionOf(action: UnknownAction, { implementations }: AnyStateMachine): unknown {
+  return typeof action === 'function' ? action : implementations.actions[typeOf(action)];
+}
+
+function callOf(action: UnknownAction, run: unknown): Call | null {
+  if (typeof run !== 'function') return null;
+  const isAssign = 'resolve' in run;
+  if (isAssign && Reflect.get(run, 'type') !== 'xstate.assign') return null;
+  return { action, type: typeOf(action), isAssign, run: Object(run) };
 }
 
 function typeOf(action: UnknownAction): string {

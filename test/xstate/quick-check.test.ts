@@ -116,6 +116,36 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(slow).toEqual(['go']);
   });
 
+  test('keeps all children that an `assign` spawns, and the context before it', () => {
+    const child = xstate.fromTransition(
+      (state) => state,
+      ({ input }) => input,
+    );
+    const input = ({ context }: { context: { n: number } }) => context.n;
+    const spawning = assign(({ spawn }) => ({
+      n: 2,
+      refs: ['a', 'b'].map((id) => spawn('child', Object({ id, input }))),
+    }));
+    const config = { context: { n: 0 }, on: { go: { actions: [assign({ n: 1 }), spawning] } } };
+    const machine = xstate.createMachine(Object(config), { actors: { child } });
+    const slow = slowEvents(machine);
+    const { children, context } = run(machine, quicken, 'go').getSnapshot();
+    expect(slow).toEqual([]);
+    expect(Object.keys(children)).toEqual(['a', 'b']);
+    expect(context.refs[1]).toBe(children.b);
+    expect([context.n, children.b.getSnapshot().context]).toEqual([2, 1]);
+  });
+
+  test('runs an action that a program has replaced since the last step', () => {
+    const seen: string[] = [];
+    const actions = { note: () => seen.push('old') };
+    const machine = xstate.createMachine({ on: { go: { actions: 'note' } } }, { actions });
+    const actor = run(machine, quicken, 'go');
+    machine.implementations.actions.note = () => seen.push('new');
+    actor.send({ type: 'go' });
+    expect(seen).toEqual(['old', 'new']);
+  });
+
   test('stays quick with an XState that does the same', () => {
     const machine = chart();
     const slow = slowEvents(machine);

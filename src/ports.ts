@@ -76,7 +76,7 @@ export interface LinkError extends Error {
 export type Bytes = Uint8Array | readonly Uint8Array[];
 
 export interface LinkHandlers {
-  /** A network with `writePieces` must not change the bytes of the chunk later. */
+  /** After `keep`, the chunk is valid only during the call. */
   data(chunk: Uint8Array): void;
   /** The network takes data again after `write` has returned false. */
   drain(): void;

@@ -43,8 +43,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/wire/framing/record.ts',
-        'if (!isSame(this.#tag, joined(tag))) return this.#break();',
-        'this.#break;',
+        '!this.#chain.macKey.verifies([this.#prefix, bodyAndTag])',
+        'false',
       ),
     ],
   },

@@ -1,8 +1,12 @@
 import type { Duplex } from 'node:stream';
 import { countRead, mayReadNow, type ScheduledReader, scheduleRead } from './read-scheduler.ts';
+import { readIntoSharedBuffer, SHARED_BYTES } from './shared-buffer.ts';
 
 // Taken at import, so fake timers installed later do not stop it.
 const { performance, setImmediate } = globalThis;
+
+/** The bytes read from one link in one turn: the most that Node.js reads into its own buffer. */
+export const FULL_TURN_BYTES = 65_536;
 
 /** Delivers the chunks of a stream when the read scheduler allows. */
 export class SocketReader implements ScheduledReader {
@@ -10,6 +14,7 @@ export class SocketReader implements ScheduledReader {
   readonly #stream: Duplex;
   readonly #deliver: (chunk: Uint8Array) => void;
   #waiting: Uint8Array | null = null;
+  #buffer: 'own' | 'wanted' | 'shared' = 'own';
   #onDelivered: (() => void) | null = null;
 
   constructor(stream: Duplex, isStranger: boolean, deliver: (chunk: Uint8Array) => void) {
@@ -20,11 +25,30 @@ export class SocketReader implements ScheduledReader {
 
   open(): void {
     this.#stream.on('data', (chunk: Uint8Array) => {
-      if (!mayReadNow(this)) return this.#wait(chunk);
-      const since = performance.now();
-      this.#deliver(chunk);
-      countRead(since);
+      this.#take(chunk);
+      if (this.#buffer !== 'wanted' || this.hasUnread) return;
+      // Chunks in the stream must come first, and after a full read Node.js reads on at once.
+      if (this.#stream.readableLength > 0 || chunk.length >= FULL_TURN_BYTES) return;
+      const isShared = readIntoSharedBuffer(this.#stream, (read) => this.#take(read));
+      this.#buffer = isShared ? 'shared' : 'own';
     });
+  }
+
+  /** From now on, a chunk may be valid only during its delivery. Not for a stream with TLS. */
+  shareBuffer(): void {
+    if (this.#buffer === 'own') this.#buffer = 'wanted';
+  }
+
+  /** The most bytes of one read. A full read means that more data waits. */
+  get fullBytes(): number {
+    return this.#buffer === 'shared' ? SHARED_BYTES : FULL_TURN_BYTES;
+  }
+
+  #take(chunk: Uint8Array): void {
+    if (!mayReadNow(this)) return this.#wait(chunk);
+    const since = performance.now();
+    this.#deliver(chunk);
+    countRead(since);
   }
 
   get hasUnread(): boolean {
@@ -33,7 +57,7 @@ export class SocketReader implements ScheduledReader {
 
   /** Keeps the chunk. Later data stays in the paused stream, and cannot overtake the chunk. */
   #wait(chunk: Uint8Array): void {
-    this.#waiting = chunk;
+    this.#waiting = this.#buffer === 'shared' ? Buffer.from(chunk) : chunk;
     this.#stream.pause();
     scheduleRead(this);
   }

@@ -6,12 +6,6 @@ import { SocketReader } from './socket-reader.ts';
 // Taken at import, so fake timers installed later do not stop it.
 const nextTick = process.nextTick.bind(process);
 
-/**
- * The bytes read from one link in one turn. One read returns at most as many, so a full read means
- * more data.
- */
-export const FULL_TURN_BYTES = 65_536;
-
 /** Makes a link from a socket. Null if the socket is closed already. */
 export type MakeLink = (socket: Socket) => Link | null;
 
@@ -85,7 +79,7 @@ class TcpLink implements Link {
   #read(chunk: Uint8Array): void {
     if (this.#destroyed) return;
     this.#handlers?.data(chunk);
-    if (chunk.length >= FULL_TURN_BYTES) this.#reader.yieldTurn();
+    if (chunk.length >= this.#reader.fullBytes) this.#reader.yieldTurn();
   }
 
   get hasUnread(): boolean {
@@ -94,6 +88,7 @@ class TcpLink implements Link {
 
   keep(): void {
     this.#reader.isStranger = false;
+    this.#reader.shareBuffer();
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true);
   }

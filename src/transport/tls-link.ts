@@ -7,8 +7,8 @@ import type { TLSSocket } from 'node:tls';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
 import { lengthOf, piecesOf } from '../wire/payload/bytes.ts';
 import { currentTurn } from './read-scheduler.ts';
-import { SocketReader } from './socket-reader.ts';
-import { FULL_TURN_BYTES, resetSocket, writeTo } from './tcp-link.ts';
+import { FULL_TURN_BYTES, SocketReader } from './socket-reader.ts';
+import { resetSocket, writeTo } from './tcp-link.ts';
 
 // Taken at import, so fake timers installed later do not stop it.
 const nextTick = process.nextTick.bind(process);

@@ -39,14 +39,17 @@ function linked(network: Network): Promise<{ dialled: Link; accepted: Link; clos
 const silent = { drain: () => {}, closed: () => {} };
 
 test.each([
-  ['TCP', () => tcpNetwork()],
-  ['TLS', () => tlsNetwork({ kind: 'anonymous' })],
+  ['TCP', () => tcpNetwork(), false],
+  ['TCP between members', () => tcpNetwork(), true],
+  ['TLS', () => tlsNetwork({ kind: 'anonymous' }), false],
 ] as const)(
-  'over %s, whoever sends without a pause does not keep timers and other links waiting',
-  async (_, network) => {
+  'over %s, a sender without a pause does not keep timers and other links waiting',
+  async (_, network, isKept) => {
     const { dialled, accepted, close } = await linked(network());
+    if (isKept) accepted.keep();
     dialled.open({ ...silent, data: () => {} });
-    dialled.write(new Uint8Array(FLOOD_BYTES));
+    // Members read into the shared buffer from their first short read on.
+    dialled.write(new Uint8Array(isKept ? 1 : FLOOD_BYTES));
     // Before the first read, the system has received as much as it can hold.
     for (let turn = 0; turn < 20; turn += 1) await new Promise(setImmediate);
     let total = 0;
@@ -56,6 +59,7 @@ test.each([
       accepted.open({
         ...silent,
         data: (chunk) => {
+          if (isKept && total === 0) dialled.write(new Uint8Array(FLOOD_BYTES - 1));
           total += chunk.length;
           inTurn += chunk.length;
           mostInTurn = Math.max(mostInTurn, inTurn);
@@ -65,6 +69,7 @@ test.each([
     });
     const nextTurn = () => {
       inTurn = 0;
+      if (isKept) work(1);
       if (total < FLOOD_BYTES) setImmediate(nextTurn);
     };
     nextTurn();
@@ -184,6 +189,40 @@ test.each([
     expect(heard.split('|').toSorted()).toEqual(['0', '1', '2']);
   },
 );
+
+test('members read into one buffer, and a member that waits for its turn keeps its bytes', async () => {
+  const links = await Promise.all([0, 1, 2].map(() => linked(tcpNetwork())));
+  const heard: string[] = [];
+  const buffers: unknown[] = [];
+  let busyMs = 0;
+  for (const { accepted } of links) {
+    accepted.keep();
+    const data = (chunk: Uint8Array) => {
+      work(busyMs);
+      heard.push(String.fromCharCode(...chunk));
+      buffers.push(chunk.buffer);
+    };
+    accepted.open({ ...silent, data });
+  }
+  const say = async (...texts: string[]) => {
+    heard.length = 0;
+    for (const [at, text] of texts.entries()) links[at]?.dialled.write(Buffer.from(text));
+    while (heard.length < texts.length) await new Promise(setImmediate);
+    return heard.toSorted();
+  };
+  // A slow turn delays the change of the buffer.
+  for (let tries = 0; tries < 100 && new Set(buffers.slice(-3)).size !== 1; tries += 1) {
+    await say('1', '2', '3');
+  }
+  expect(new Set(buffers.slice(-3)).size).toBe(1);
+  busyMs = 10;
+  expect(await say('one', 'two', 'zzz')).toEqual(['one', 'two', 'zzz']);
+  for (const { dialled, accepted, close } of links) {
+    dialled.destroy();
+    accepted.destroy();
+    close();
+  }
+});
 
 test('time limits are judged after members have been heard who wait for their turn', async () => {
   const { clock } = systemPorts();

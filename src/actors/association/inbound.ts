@@ -6,7 +6,6 @@ import type { Limits } from '../../limits.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
-import { kept } from '../../wire/payload/byte-strings.ts';
 import { joined } from '../../wire/payload/bytes.ts';
 import type { Association } from './association.ts';
 
@@ -70,7 +69,7 @@ export class Inbound implements DataReceiver {
       // On Node.js 20, a socket keeps a context that a handler has entered.
       return runWithoutContext(() => this.association.receive(body));
     }
-    const held = kept(joined(body));
+    const held = new Uint8Array(joined(body));
     this.#held.push(held);
     this.#heldBytes += held.length + HELD_RECORD_BYTES;
     if (this.#heldBytes > this.#maxHeldBytes) this.cutFormer();

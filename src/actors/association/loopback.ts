@@ -47,8 +47,9 @@ export function loopback(
     if (outbox.hasRest) turns = MAX_TURNS - 1;
     plan();
   };
-  const deliver = (whole: Bytes | string | null) => {
-    const fault = whole === null || typeof whole === 'string' ? whole : owner.receive(whole);
+  const read = (whole: Bytes) => owner.receive(whole);
+  const deliver = (type: number, body: Uint8Array) => {
+    const fault = inflow.take(type, body, read);
     if (fault !== null) owner.failed(fault);
   };
   const outbox = new Outbox(
@@ -56,11 +57,9 @@ export function loopback(
       queuedBytes: () => 0,
       hasLeft: () => true,
       plan,
-      write: (type, roomy) => {
-        const body = roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES);
-        deliver(inflow.take(type, body));
-      },
-      writePart: (type, part) => deliver(inflow.take(type, part)),
+      write: (type, roomy) =>
+        deliver(type, roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES)),
+      writePart: deliver,
     },
     limits,
     new Writer(foreign, true),

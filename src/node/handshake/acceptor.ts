@@ -5,9 +5,8 @@ import { formatAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { Life } from '../../membership/view.ts';
-import type { Bytes, Link, LinkError } from '../../ports.ts';
+import type { Link, LinkError } from '../../ports.ts';
 import { AcceptorHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
-import { joined } from '../../wire/payload/bytes.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
 import type { Session } from '../session/session.ts';
 import type { HandshakeSlot } from './accept-limiter.ts';
@@ -90,8 +89,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#end(false);
   }
 
-  frame(type: number, bytes: Bytes): boolean {
-    const body = joined(bytes);
+  frame(type: number, body: Uint8Array): boolean {
     if (this.#phase === 'hello') return this.#greeted(type, body);
     if (this.#phase === 'prove') return this.#proved(type, body);
     return this.#refuse('protocol', 'the other side sent an unexpected message');

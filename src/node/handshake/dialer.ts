@@ -6,9 +6,8 @@ import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { lagMs } from '../../membership/pace.ts';
 import type { Life } from '../../membership/view.ts';
-import type { Bytes, Link, LinkError, SocketAddress, Timer } from '../../ports.ts';
+import type { Link, LinkError, SocketAddress, Timer } from '../../ports.ts';
 import { DialerHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
-import { joined } from '../../wire/payload/bytes.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
 import type { Session } from '../session/session.ts';
 import type { Admission } from './admission.ts';
@@ -180,8 +179,7 @@ class DialAttempt implements Contender, ChannelOwner {
     else this.#fail('protocol', 'the other side closed the link without an answer');
   }
 
-  frame(type: number, bytes: Bytes): boolean {
-    const body = joined(bytes);
+  frame(type: number, body: Uint8Array): boolean {
     if (this.#phase === 'challenge') return this.#challenged(type, body);
     if (this.#phase === 'accept') return this.#accepted(type, body);
     return this.#fail('protocol', 'the other side sent an unexpected message');

@@ -4,8 +4,11 @@ import { joined, lengthOf, piecesOf } from '../../wire/payload/bytes.ts';
 import type { LinkSet } from './link-set.ts';
 
 export interface ChannelOwner {
-  /** Return false to stop reading. The rest of the chunk is then dropped. */
-  frame(type: number, body: Bytes): boolean;
+  /**
+   * After `handOver` the body is valid only during the call. Return false to stop reading. The rest
+   * of the chunk is then dropped.
+   */
+  frame(type: number, body: Uint8Array): boolean;
   /** The received bytes are invalid. Close the link. */
   broken(detail: string): void;
   /** The network takes data again. */
@@ -35,6 +38,7 @@ export class Channel implements LinkHandlers {
   #linger: Timer = null;
   /** How many more times moving bytes extend the close. Never for a stranger. */
   #looks = 1;
+  #isHandedOver = false;
   #isClosed = false;
   #together: Uint8Array[] | null = null;
   #heardBytes = 0;
@@ -53,8 +57,7 @@ export class Channel implements LinkHandlers {
     if (this.#isClosed) return;
     this.#heardBytes += chunk.length;
     this.#host.counters.add('bytes.in', chunk.length);
-    // A network of a user may write into the chunk again. The reader keeps parts of large frames.
-    const problem = this.#read(this.link.writePieces ? chunk : Uint8Array.from(chunk));
+    const problem = this.#read(chunk);
     if (problem && !this.#isClosed) this.#owner.broken(problem);
   }
 
@@ -85,14 +88,16 @@ export class Channel implements LinkHandlers {
     }
   }
 
-  #frame(type: number, body: Bytes): boolean {
-    return !this.#isClosed && this.#owner.frame(type, body);
+  #frame(type: number, body: Uint8Array): boolean {
+    if (this.#isClosed) return false;
+    // A handshake keeps its frames for the proof.
+    return this.#owner.frame(type, this.#isHandedOver ? body : new Uint8Array(body));
   }
 
   handOver(owner: ChannelOwner, limitBytes: number): void {
     this.#owner = owner;
     this.#reader.limitBytes = limitBytes;
-    this.#reader.givesPieces = true;
+    this.#isHandedOver = true;
     this.#looks = MAX_CLOSE_TIMEOUTS;
     this.link.keep();
   }

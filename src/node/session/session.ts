@@ -14,7 +14,6 @@ import { Opener, Sealer } from '../../wire/framing/record.ts';
 import type { SessionKeys } from '../../wire/handshake/handshake.ts';
 import { FEATURE } from '../../wire/handshake/terms.ts';
 import { type ControlMessage, decodeControl, encodeControl } from '../../wire/messages.ts';
-import { joined } from '../../wire/payload/bytes.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import { Writer } from '../../wire/payload/writer.ts';
 import { batches } from './batches.ts';
@@ -35,7 +34,7 @@ export interface SessionOwner {
 }
 
 export interface DataReceiver {
-  /** Returns null, or the fault of the record. A kept body may hold a larger chunk in memory. */
+  /** Returns null, or the fault of the record. The body is valid only during the call. */
   received(session: Session, body: Bytes): string | null;
   /** Called exactly once, as the last event: no more data comes over the link. */
   over(session: Session): void;
@@ -111,6 +110,7 @@ export class Session {
   #flushedBytes = 0;
   #progressAt: number;
   readonly #flushLater = () => this.flush();
+  readonly #read = (whole: Bytes) => this.receiver?.received(this, whole) ?? null;
 
   constructor(
     input: SessionInput,
@@ -277,7 +277,7 @@ export class Session {
     this.#keyedAt = now;
   }
 
-  #receive(type: number, sealed: Bytes): boolean {
+  #receive(type: number, sealed: Uint8Array): boolean {
     const body = this.#opener.open(type, sealed);
     if (body === null) return this.#fail('tampered');
     this.liveness.record(this.#ports.clock.now());
@@ -290,7 +290,7 @@ export class Session {
     if (type !== FRAME.control) return this.#fail('tampered');
     // The session was replaced, so its control messages no longer count. Data messages still count.
     if (!this.#isOpen) return true;
-    const decoded = decodeControl(joined(body));
+    const decoded = decodeControl(body);
     if (!decoded.ok) return this.#fail(decoded.reason === 'version' ? 'version' : 'tampered');
     if (decoded.unknown > 0) this.#ports.counters.add('messages.unknown', decoded.unknown);
     if (!this.#isConfirmed) {
@@ -304,15 +304,11 @@ export class Session {
     return this.#isOpen;
   }
 
-  #receiveData(type: number, body: Bytes): boolean {
+  #receiveData(type: number, body: Uint8Array): boolean {
     // A correct peer sends no data before its first control message.
     if (!this.#isConfirmed) return this.#fail('tampered');
-    const whole = this.#inflow.take(type, body);
-    if (whole === 'too_large') return this.#fail('too_large');
-    if (whole === 'too_small') return this.#fail('tampered');
-    if (whole === null) return true;
-    const fault = this.receiver?.received(this, whole) ?? null;
-    if (fault !== null) return this.#fail('tampered');
+    const fault = this.#inflow.take(type, body, this.#read);
+    if (fault !== null) return this.#fail(fault === 'too_large' ? fault : 'tampered');
     return !this.#isOver;
   }
 

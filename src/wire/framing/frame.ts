@@ -2,8 +2,6 @@
  * Cuts a stream into frames. A frame is a u32 big-endian length, a u8 type, and then `length`
  * bytes: the body and, on a signed record, its tag.
  */
-import type { Bytes } from '../../ports.ts';
-import { joined } from '../payload/bytes.ts';
 import { Gathering } from './gathering.ts';
 
 export const HEADER_BYTES = 5;
@@ -45,15 +43,13 @@ export function writeHeader(into: Uint8Array, at: number, length: number, type: 
   into[at + 4] = type;
 }
 
-/** Returns false to stop reading. */
-export type OnFrame = (type: number, body: Bytes) => boolean;
+/** The body is valid only during the call. Returns false to stop reading. */
+export type OnFrame = (type: number, body: Uint8Array) => boolean;
 
-/** Reads frames from chunks. A kept body holds its chunk in memory, which may be much larger. */
+/** Reads frames from chunks. Copies the bytes of an incomplete frame, and keeps no chunk. */
 export class FrameReader {
   /** The highest length of a frame. Raised after the proof of the peer. */
   limitBytes: number;
-  /** Large bodies come in pieces, which saves a copy. */
-  givesPieces = false;
   /** The header of an incomplete frame. */
   #header: Uint8Array = NOTHING;
   #headerBytes = 0;
@@ -67,7 +63,7 @@ export class FrameReader {
 
   /** Buffered bytes of an incomplete frame. */
   get bufferedBytes(): number {
-    return this.#headerBytes + this.#body.bytes;
+    return this.#headerBytes + this.#body.length;
   }
 
   /**
@@ -105,12 +101,15 @@ export class FrameReader {
     const length = readLength(this.#header, 0);
     const type = this.#header[4] ?? 0;
     if (!this.#isFine(length, type)) return chunk.length;
-    const end = Math.min(from + length - this.#body.bytes, chunk.length);
-    this.#body.add(chunk.subarray(from, end), length);
-    if (this.#body.bytes < length) return end;
+    const end = Math.min(from + length - this.#body.length, chunk.length);
+    this.#body.add(chunk.subarray(from, end), this.limitBytes);
+    if (this.#body.length < length) return end;
     this.#headerBytes = 0;
-    const body = this.#body.take();
-    this.#hasStopped = !onFrame(type, this.givesPieces ? body : joined(body));
+    try {
+      this.#hasStopped = !onFrame(type, this.#body.bytes);
+    } finally {
+      this.#body.clear();
+    }
     return end;
   }
 
@@ -128,7 +127,7 @@ export class FrameReader {
     else return true;
     this.#hasStopped = true;
     this.#headerBytes = 0;
-    this.#body.take();
+    this.#body.clear();
     return false;
   }
 }

@@ -7,12 +7,18 @@ import { createHash, createHmac, hash } from 'node:crypto';
 export const MAC_BYTES = 32;
 
 const BLOCK_BYTES = 64;
+const NOTHING = new Uint8Array(0);
 /** Longer messages are not copied. The HMAC object is faster for them. */
 const MAX_SHORT_BYTES = 8_192;
 
 /** Buffers for the two hashed texts, shared by all keys: each calculation is synchronous. */
 const inner = Buffer.alloc(BLOCK_BYTES + MAX_SHORT_BYTES);
 const outer = Buffer.alloc(BLOCK_BYTES + MAC_BYTES);
+/** The starts of `inner` by their length. A new view takes as long as a short hash. */
+const starts = new Array<Buffer | undefined>(512);
+
+/** A message in parts. The last part ends with the `MAC_BYTES` of the code. */
+type Coded = readonly Uint8Array[];
 
 export class MacKey {
   readonly #key: Uint8Array;
@@ -26,12 +32,24 @@ export class MacKey {
     this.#outerPad = padded(short, 0x5c);
   }
 
-  /** Writes the code of all parts, joined to one message, at the offset `at`. */
-  write(into: Buffer, at: number, ...parts: readonly Uint8Array[]): void {
-    writeCode(into, at, this.#code(parts));
+  /** Writes the code into its place. */
+  sign(parts: Coded): void {
+    const last = parts.at(-1) ?? NOTHING;
+    writeCode(last, last.length - MAC_BYTES, this.#code(parts));
   }
 
-  #code(parts: readonly Uint8Array[]): string {
+  /** Looks at all bytes of the code, so the time does not tell which byte is wrong. */
+  verifies(parts: Coded): boolean {
+    const last = parts.at(-1) ?? NOTHING;
+    const at = last.length - MAC_BYTES;
+    if (at < 0) return false;
+    const code = this.#code(parts);
+    let difference = 0;
+    for (let i = 0; i < MAC_BYTES; i += 1) difference |= code.charCodeAt(i) ^ (last[at + i] ?? 0);
+    return difference === 0;
+  }
+
+  #code(parts: Coded): string {
     let end = BLOCK_BYTES;
     for (const part of parts) {
       if (end + part.length > inner.length) return this.#codeOfLong(parts);
@@ -40,29 +58,37 @@ export class MacKey {
     }
     inner.set(this.#innerPad);
     outer.set(this.#outerPad);
-    writeCode(outer, BLOCK_BYTES, hash('sha256', inner.subarray(0, end), 'binary'));
+    writeCode(outer, BLOCK_BYTES, hash('sha256', startOfInner(end - MAC_BYTES), 'binary'));
     return hash('sha256', outer, 'binary');
   }
 
-  #codeOfLong(parts: readonly Uint8Array[]): string {
+  #codeOfLong(parts: Coded): string {
     const hmac = createHmac('sha256', this.#key);
-    for (const part of parts) hmac.update(part);
+    for (const [at, part] of parts.entries()) {
+      hmac.update(at < parts.length - 1 ? part : part.subarray(0, -MAC_BYTES));
+    }
     return hmac.digest('binary');
   }
 }
 
 /** The code of all parts, joined to one message. */
 export function mac(key: Uint8Array, ...parts: readonly Uint8Array[]): Uint8Array {
-  const code = Buffer.alloc(MAC_BYTES);
-  new MacKey(key).write(code, 0, ...parts);
-  return new Uint8Array(code);
+  const code = new Uint8Array(MAC_BYTES);
+  new MacKey(key).sign([...parts, code]);
+  return code;
+}
+
+function startOfInner(length: number): Buffer {
+  const start = starts[length] ?? inner.subarray(0, length);
+  if (length < starts.length) starts[length] = start;
+  return start;
 }
 
 /**
  * A code comes as a text with one byte per character: making a Buffer takes longer than the hash. A
  * loop copies it faster than a call of the system does.
  */
-function writeCode(into: Buffer, at: number, code: string): void {
+function writeCode(into: Uint8Array, at: number, code: string): void {
   for (let i = 0; i < MAC_BYTES; i += 1) into[at + i] = code.charCodeAt(i);
 }
 

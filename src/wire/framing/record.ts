@@ -2,10 +2,8 @@
  * Signed records: the body, then HMAC-SHA256(key, u64 seq + u32 length + u8 type + body). The
  * sequence number is not sent, so a lost, repeated or moved record fails its check.
  */
-import type { Bytes } from '../../ports.ts';
-import { cut, joined, lengthOf, piecesOf } from '../payload/bytes.ts';
 import { HEADER_BYTES, writeHeader } from './frame.ts';
-import { isSame, nextKey } from './keys.ts';
+import { nextKey } from './keys.ts';
 import { MAC_BYTES, MacKey } from './mac.ts';
 
 export const TAG_BYTES = MAC_BYTES;
@@ -71,7 +69,7 @@ export class Sealer {
     }
     writeSequence(roomy, this.#sealed);
     writeHeader(roomy, SEQUENCE_BYTES, bodyBytes + TAG_BYTES, type);
-    this.#chain.macKey.write(roomy, end, roomy.subarray(0, end));
+    this.#chain.macKey.sign([roomy]);
     this.#sealed += 1;
     return roomy.subarray(SEQUENCE_BYTES);
   }
@@ -86,9 +84,10 @@ export class Sealer {
     }
     writeSequence(around, this.#sealed);
     writeHeader(head, 0, body.length + TAG_BYTES, type);
-    this.#chain.macKey.write(around, PREFIX_BYTES, around.subarray(0, PREFIX_BYTES), body);
+    const tag = around.subarray(PREFIX_BYTES);
+    this.#chain.macKey.sign([around.subarray(0, PREFIX_BYTES), body, tag]);
     this.#sealed += 1;
-    return [head, body, around.subarray(PREFIX_BYTES)];
+    return [head, body, tag];
   }
 
   ratchet(): void {
@@ -100,7 +99,6 @@ export class Sealer {
 export class Opener {
   readonly #chain: Chain | null;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
-  readonly #tag = Buffer.alloc(TAG_BYTES);
   #opened = 0;
   #isBroken = false;
 
@@ -109,30 +107,19 @@ export class Opener {
   }
 
   /** Returns the verified body. After the first invalid record the result is always null. */
-  open(type: number, bodyAndTag: Uint8Array): Uint8Array | null;
-  open(type: number, bodyAndTag: Bytes): Bytes | null;
-  open(type: number, bodyAndTag: Bytes): Bytes | null {
+  open(type: number, bodyAndTag: Uint8Array): Uint8Array | null {
     if (!this.#chain) return bodyAndTag;
-    const length = lengthOf(bodyAndTag);
-    const bodyBytes = length - TAG_BYTES;
-    if (this.#isBroken || bodyBytes < 0) return this.#break();
-    const [body, tag] = cut(bodyAndTag, bodyBytes);
+    if (this.#isBroken) return null;
     writeSequence(this.#prefix, this.#opened);
-    writeHeader(this.#prefix, SEQUENCE_BYTES, length, type);
-    this.#chain.macKey.write(this.#tag, 0, this.#prefix, ...piecesOf(body));
-    if (!isSame(this.#tag, joined(tag))) return this.#break();
+    writeHeader(this.#prefix, SEQUENCE_BYTES, bodyAndTag.length, type);
+    this.#isBroken = !this.#chain.macKey.verifies([this.#prefix, bodyAndTag]);
     this.#opened += 1;
-    return body;
+    return this.#isBroken ? null : bodyAndTag.subarray(0, -TAG_BYTES);
   }
 
   ratchet(): void {
     this.#chain?.ratchet();
     this.#opened = 0;
-  }
-
-  #break(): null {
-    this.#isBroken = true;
-    return null;
   }
 }
 

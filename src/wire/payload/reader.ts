@@ -4,7 +4,7 @@
  */
 import { FIXED } from '../../limits.ts';
 import type { Bytes } from '../../ports.ts';
-import { copyOf, unfilledBytes } from './byte-strings.ts';
+import { copyOf } from './byte-strings.ts';
 import { lengthOf } from './bytes.ts';
 import { Collections } from './collections.ts';
 import { EXT, type Foreign } from './foreign.ts';
@@ -16,8 +16,6 @@ import { checkKey, keyAt, textAt } from './texts.ts';
 const NOTHING = Buffer.alloc(0);
 const NO_VIEW = new DataView(new ArrayBuffer(0));
 const NO_PIECES: readonly Uint8Array[] = [];
-/** No value has more bytes before its text, its byte string or its parts. */
-const MAX_HEAD_BYTES = 9;
 
 type Mutable = Record<string, unknown>;
 
@@ -46,14 +44,19 @@ export class Reader {
     this.#collections = new Collections(now);
   }
 
+  /**
+   * Values are copies, with one exception: a piece that is no `Buffer`, fills its memory and is
+   * exactly a byte string becomes that value.
+   */
   begin(bytes: Bytes): void {
     this.#restBytes = 0;
+    this.#pieces = NO_PIECES;
     if (bytes instanceof Uint8Array) this.#read(bytes);
     else {
       this.#pieces = bytes;
       this.#begun = 0;
       this.#restBytes = lengthOf(bytes);
-      this.#next();
+      this.#read(this.#next());
     }
     this.#left = FIXED.maxDecodeNodes;
     this.#collections.begin();
@@ -69,17 +72,21 @@ export class Reader {
   }
 
   get isAtEnd(): boolean {
-    return this.#at >= this.#end && this.#restBytes === 0;
+    return this.#unreadBytes === 0;
   }
 
-  /** Goes on with the next piece, after all bytes of the last one. */
-  #next(): void {
+  get #unreadBytes(): number {
+    return this.#end - this.#at + this.#restBytes;
+  }
+
+  /** Takes the next piece, after all bytes of the last one. */
+  #next(): Uint8Array {
     const piece = this.#pieces[this.#begun] ?? NOTHING;
     this.#begun += 1;
     this.#restBytes -= piece.length;
-    this.#read(piece);
     // The reader stays, and should not hold the memory.
     if (this.#restBytes === 0) this.#pieces = NO_PIECES;
+    return piece;
   }
 
   /** Copies what is left into one piece, for a value that lies in several. */
@@ -112,7 +119,6 @@ export class Reader {
   }
 
   #value(depth: number): unknown {
-    if (this.#end - this.#at < MAX_HEAD_BYTES && this.#restBytes > 0) this.#join();
     const token = this.#byte();
     if (token < 0x80) return token;
     if (token >= 0xe0) return token - 0x1_00;
@@ -135,9 +141,9 @@ export class Reader {
       case 0xc6:
         return this.#binary(this.#uint(4));
       case 0xca:
-        return this.#bytes.readFloatBE(this.#skip(4));
+        return this.#wide(token, 4);
       case 0xcb:
-        return this.#bytes.readDoubleBE(this.#skip(8));
+        return this.#wide(token, 8);
       case 0xcc:
         return this.#uint(1);
       case 0xcd:
@@ -145,15 +151,15 @@ export class Reader {
       case 0xce:
         return this.#uint(4);
       case 0xcf:
-        return this.#bytes.readBigUInt64BE(this.#skip(8));
+        return this.#wide(token, 8);
       case 0xd0:
-        return this.#bytes.readInt8(this.#skip(1));
+        return (this.#uint(1) << 24) >> 24;
       case 0xd1:
-        return this.#bytes.readInt16BE(this.#skip(2));
+        return (this.#uint(2) << 16) >> 16;
       case 0xd2:
-        return this.#bytes.readInt32BE(this.#skip(4));
+        return this.#uint(4) | 0;
       case 0xd3:
-        return this.#bytes.readBigInt64BE(this.#skip(8));
+        return this.#wide(token, 8);
       case 0xd9:
         return this.#text(this.#uint(1));
       case 0xda:
@@ -177,6 +183,13 @@ export class Reader {
       default:
         throw new MalformedError('a type is not allowed');
     }
+  }
+
+  #wide(token: number, length: number): number | bigint {
+    const from = this.#skip(length);
+    if (token === 0xcb) return this.#view.getFloat64(from);
+    if (token === 0xca) return this.#view.getFloat32(from);
+    return token === 0xcf ? this.#view.getBigUint64(from) : this.#view.getBigInt64(from);
   }
 
   #list(length: number, depth: number): readonly unknown[] {
@@ -203,8 +216,7 @@ export class Reader {
 
   /** Each value takes at least one byte, so a claimed length cannot exceed the remaining bytes. */
   #enter(values: number, depth: number): void {
-    if (values > this.#end - this.#at + this.#restBytes)
-      throw new MalformedError('a length exceeds the bytes');
+    if (values > this.#unreadBytes) throw new MalformedError('a length exceeds the bytes');
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     this.#claim(values);
   }
@@ -215,7 +227,6 @@ export class Reader {
   }
 
   #key(depth: number): string {
-    if (this.#end - this.#at < MAX_HEAD_BYTES && this.#restBytes > 0) this.#join();
     const token = this.#byte();
     if (token >= 0xa0 && token < 0xc0) return this.#shortKey(token & 0x1f);
     const lengthBytes = token === 0xd9 ? 1 : token === 0xda ? 2 : token === 0xdb ? 4 : 0;
@@ -240,39 +251,24 @@ export class Reader {
   }
 
   #binary(length: number): Uint8Array {
-    const hasAll = length <= this.#end - this.#at || this.#restBytes === 0;
-    return hasAll ? copyOf(this.#bytes, this.#skip(length), length) : this.#gathered(length);
-  }
-
-  /** Copies a byte string out of several pieces, straight to its final place. */
-  #gathered(length: number): Uint8Array {
-    if (length > this.#end - this.#at + this.#restBytes) {
-      throw new MalformedError('a length exceeds the bytes');
-    }
-    const whole = unfilledBytes(length);
-    for (let filled = 0; filled < length; ) {
-      if (this.#at === this.#end) this.#next();
-      const end = Math.min(this.#end, this.#at + length - filled);
-      whole.set(this.#bytes.subarray(this.#at, end), filled);
-      filled += end - this.#at;
-      this.#at = end;
-    }
-    return whole;
+    const next = this.#at === this.#end ? this.#pieces[this.#begun] : undefined;
+    const isWhole = next?.length === length && next.buffer.byteLength === length;
+    if (isWhole && !Buffer.isBuffer(next)) return this.#next();
+    const from = this.#skip(length);
+    return copyOf(this.#bytes, from, length);
   }
 
   #extension(length: number, depth: number): unknown {
     const code = this.#byte();
-    // A value inside must not join the pieces: `end` is a place in the present one.
-    const needed = length + MAX_HEAD_BYTES;
-    if (this.#end - this.#at < needed && this.#restBytes > 0) this.#join();
-    const end = this.#at + length;
-    if (end > this.#end) throw new MalformedError('a length exceeds the bytes');
-    const value = this.#extended(code, length, end, depth);
-    if (this.#at !== end) throw new MalformedError('an extension has another length');
+    const behind = this.#unreadBytes - length;
+    if (behind < 0) throw new MalformedError('a length exceeds the bytes');
+    const value = this.#extended(code, length, behind, depth);
+    if (this.#unreadBytes !== behind) throw new MalformedError('an extension has another length');
     return value;
   }
 
-  #extended(code: number, length: number, end: number, depth: number): unknown {
+  /** `behind` is the number of bytes after the extension. */
+  #extended(code: number, length: number, behind: number, depth: number): unknown {
     if (code === EXT.undefined) {
       this.#skip(1);
       return undefined;
@@ -285,17 +281,19 @@ export class Reader {
       case EXT.timestamp:
         return this.#timestamp(length);
       case EXT.bigint:
-        return wideInteger(this.#parts(end, depth)[0]);
-      case EXT.brokenText:
-        return this.#bytes.toString('utf16le', this.#skip(length), end);
+        return wideInteger(this.#parts(behind, depth)[0]);
+      case EXT.brokenText: {
+        const from = this.#skip(length);
+        return this.#bytes.toString('utf16le', from, from + length);
+      }
       case EXT.map:
-        return this.#collections.map(this.#parts(end, depth));
+        return this.#collections.map(this.#parts(behind, depth));
       case EXT.set:
-        return this.#collections.set(this.#parts(end, depth));
+        return this.#collections.set(this.#parts(behind, depth));
       case EXT.error:
-        return errorOf(this.#parts(end, depth));
+        return errorOf(this.#parts(behind, depth));
       case EXT.foreign: {
-        const value = this.#foreign.fromParts(this.#parts(end, depth));
+        const value = this.#foreign.fromParts(this.#parts(behind, depth));
         if (value === undefined) throw new MalformedError('a reference is none');
         return value;
       }
@@ -304,10 +302,10 @@ export class Reader {
     }
   }
 
-  #parts(end: number, depth: number): unknown[] {
+  #parts(behind: number, depth: number): unknown[] {
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     const parts: unknown[] = [];
-    while (this.#at < end) {
+    while (this.#unreadBytes > behind) {
       this.#claim(1);
       parts.push(this.#value(depth + 1));
     }
@@ -323,7 +321,10 @@ export class Reader {
   }
 
   #byte(): number {
-    if (this.#at >= this.#end) throw new MalformedError('a value is cut off');
+    while (this.#at >= this.#end) {
+      if (this.#restBytes === 0) throw new MalformedError('a value is cut off');
+      this.#read(this.#next());
+    }
     const byte = this.#bytes[this.#at] ?? 0;
     this.#at += 1;
     return byte;

@@ -1,5 +1,5 @@
 /**
- * Memory for outgoing messages, shared by all links. A slab serves again once nobody reads its
+ * Memory for messages on their way, shared by all links. A slab serves again once nobody reads its
  * records. New memory would cost more than the copy into it: V8 marks the whole heap after some
  * megabytes of new buffers.
  */
@@ -49,9 +49,12 @@ export class Slab {
   release(): void {
     this.#holders -= 1;
     const { length } = this.bytes;
-    if (this.#holders > 0 || free.length >= MAX_FREE_SLABS) return;
-    if (freeBytes + length > MAX_FREE_BYTES) return;
+    if (this.#holders > 0 || length > MAX_FREE_BYTES) return;
     free.push(this);
     freeBytes += length;
+    // The oldest slabs go, since they may have sizes that no message needs any more.
+    while (free.length > MAX_FREE_SLABS || freeBytes > MAX_FREE_BYTES) {
+      freeBytes -= free.shift()?.bytes.length ?? 0;
+    }
   }
 }

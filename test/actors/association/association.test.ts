@@ -24,8 +24,7 @@ class Link {
   constructor(to: () => Association) {
     const inflow = new Inflow(LIMITS.maxMessageBytes);
     const carry = (type: number, body: Uint8Array) => {
-      const whole = this.isLossy ? null : inflow.take(type, body);
-      if (whole !== null && typeof whole !== 'string') expect(to().receive(whole)).toBe(null);
+      if (!this.isLossy) expect(inflow.take(type, body, (whole) => to().receive(whole))).toBe(null);
     };
     this.outbox = new Outbox(
       {

@@ -63,6 +63,15 @@ function startMoved() {
 }
 
 describe('what comes over the later of two links', () => {
+  test('waits as a copy, since the link reads into its memory again', () => {
+    const { peer, inbound, former, present } = startMoved();
+    const record = new Uint8Array(recordOf('second'));
+    inbound.received(present, record);
+    record.fill(0);
+    inbound.over(former);
+    expect(peer.heard).toEqual(['second']);
+  });
+
   test('waits until nothing comes over the former', () => {
     const { peer, inbound, former, present } = startMoved();
     inbound.received(present, recordOf('second'));

@@ -57,6 +57,23 @@ test('a fault of this node at the end of a link is told, and costs no more than 
   expect(told).toEqual([bug]);
 });
 
+test('a handshake may keep its frames, though the network uses its memory again', () => {
+  const link = new Mute();
+  const host = {
+    ...{ clock: new TestClock().node(), counters, links: new LinkSet(), closeTimeoutMs: 1_000 },
+    failed: () => {},
+  };
+  const bodies: Uint8Array[] = [];
+  const frame = (_: number, body: Uint8Array) => bodies.push(body) > 0;
+  new Channel(link, 1_024, host, { frame, broken: () => {}, closed: () => {} });
+  for (const hex of ['0000000101aa' + '0000000203bb', 'cc' + '0000000204dd', 'ee']) {
+    const chunk = Buffer.from(hex, 'hex');
+    link.handlers?.data(chunk);
+    chunk.fill(0);
+  }
+  expect(bodies.map((body) => Buffer.from(body).toString('hex'))).toEqual(['aa', 'bbcc', 'ddee']);
+});
+
 test('what came in while this process stood still is read before a link is given up that ends', () => {
   const clock = new TestClock();
   const node = clock.node();

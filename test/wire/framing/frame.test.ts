@@ -1,8 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Bytes } from '../../../src/ports.ts';
 import { FRAME, type FrameError, FrameReader, frame } from '../../../src/wire/framing/frame.ts';
-import { joined, lengthOf } from '../../../src/wire/payload/bytes.ts';
 
 function readAll(chunks: readonly Uint8Array[], limitBytes = 1_000) {
   const reader = new FrameReader(limitBytes);
@@ -10,7 +8,7 @@ function readAll(chunks: readonly Uint8Array[], limitBytes = 1_000) {
   let error: FrameError | null = null;
   for (const chunk of chunks) {
     error = reader.push(chunk, (type, body) => {
-      frames.push([type, Buffer.from(joined(body)).toString('hex')]);
+      frames.push([type, Buffer.from(body).toString('hex')]);
       return true;
     });
   }
@@ -74,7 +72,7 @@ describe('reading', () => {
     chunk.fill(0xff);
     const bodies: string[] = [];
     reader.push(Uint8Array.of(0xbb), (_, body) => {
-      bodies.push(Buffer.from(joined(body)).toString('hex'));
+      bodies.push(Buffer.from(body).toString('hex'));
       return true;
     });
     expect(bodies).toEqual(['aabb']);
@@ -103,7 +101,7 @@ describe('reading', () => {
     const lengths: number[] = [];
     const bytes = Buffer.from('0000000104aa' + '0000000310010203', 'hex');
     const error = reader.push(bytes, (_, body) => {
-      lengths.push(lengthOf(body));
+      lengths.push(body.length);
       reader.limitBytes = 3;
       return true;
     });
@@ -153,44 +151,25 @@ describe('a large frame', () => {
   const body = new Uint8Array(60_000).map((_, at) => at);
   const bytes = Buffer.concat([frame(FRAME.part, body), frame(FRAME.control, Uint8Array.of(1))]);
 
-  function piecesOf(chunkBytes: number): readonly Uint8Array[] {
+  test.each([1, 100, 8_191, 25_000])('is whole after chunks of %i bytes in one buffer', (size) => {
     const reader = new FrameReader(60_000);
-    reader.givesPieces = true;
-    const bodies: Bytes[] = [];
-    // Each chunk has its own memory, like those of a socket.
-    for (const chunk of chopped(bytes, chunkBytes)) {
-      reader.push(new Uint8Array(chunk), (_, read) => bodies.push(read) > 0);
+    const buffer = new Uint8Array(size);
+    const bodies: Uint8Array[] = [];
+    for (const chunk of chopped(bytes, size)) {
+      buffer.set(chunk);
+      reader.push(buffer.subarray(0, chunk.length), (_, read) => {
+        expect(read.buffer.byteLength).toBeLessThanOrEqual(75_000);
+        return bodies.push(new Uint8Array(read)) > 0;
+      });
     }
-    expect(bodies.map(lengthOf)).toEqual([60_000, 1]);
-    const [first = []] = bodies;
-    expect(Buffer.compare(joined(first), body)).toBe(0);
-    return first instanceof Uint8Array ? [first] : first;
-  }
-
-  test('stays in its chunks, without a copy', () => {
-    expect(piecesOf(25_000).map(({ length }) => length)).toEqual([24_995, 25_000, 10_005]);
-    expect(piecesOf(25_000).every(({ buffer }) => buffer.byteLength <= 25_000)).toBe(true);
+    expect(bodies.map((read) => Buffer.compare(read, body))).toEqual([0, 1]);
+    expect(bodies[1]).toEqual(Uint8Array.of(1));
   });
 
-  test('that comes in small chunks is copied together, so it holds little besides its bytes', () => {
-    for (const chunkBytes of [1, 100, 8_191]) expect(piecesOf(chunkBytes)).toHaveLength(1);
-  });
-
-  test('does not hold a chunk in memory of which it has a small part', () => {
-    const reader = new FrameReader(60_000);
-    reader.givesPieces = true;
-    const chunk = Buffer.concat([
-      frame(FRAME.data, new Uint8Array(30_000)),
-      bytes.subarray(0, 10_000),
-    ]);
-    reader.push(new Uint8Array(chunk), () => true);
-    const held: Uint8Array[] = [];
-    reader.push(new Uint8Array(bytes.subarray(10_000)), (type, read) => {
-      if (type === FRAME.part && !(read instanceof Uint8Array)) held.push(...read);
-      return true;
-    });
-    expect(held[0]?.length).toBe(9_995);
-    expect(held[0]?.buffer.byteLength).toBeLessThan(20_000);
+  test('stays in its chunk, without a copy', () => {
+    const buffers: unknown[] = [];
+    new FrameReader(60_000).push(bytes, (_, read) => buffers.push(read.buffer) > 0);
+    expect(buffers[0]).toBe(bytes.buffer);
   });
 });
 

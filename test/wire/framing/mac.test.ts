@@ -27,9 +27,12 @@ test('messages of every length, in one part or two, have the code that Node give
   fc.assert(
     fc.property(bytes(80), bytes(200), bytes(9_000), (key, first, second) => {
       const code = Buffer.alloc(40);
-      new MacKey(key).write(code, 4, first, second);
+      new MacKey(key).sign([first, second, code.subarray(4, 36)]);
       const expected = createHmac('sha256', key).update(first).update(second).digest('hex');
       expect(code.toString('hex')).toBe(`00000000${expected}00000000`);
+      const coded = Buffer.concat([second, code.subarray(4, 36)]);
+      expect(new MacKey(key).verifies([first, coded])).toBe(true);
+      expect(new MacKey(key).verifies([first, Uint8Array.of(0), coded])).toBe(false);
     }),
     { numRuns: 300 },
   );

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { Opener, Sealer } from '../../../src/wire/framing/record.ts';
-import { joined } from '../../../src/wire/payload/bytes.ts';
 import { opened } from '../nodes.ts';
 
 const KEY = new Uint8Array(32).fill(0x4b);
@@ -75,15 +74,12 @@ describe('a record in pieces', () => {
     }
   });
 
-  test('opens wherever it is cut, and not with a flipped bit', () => {
+  test('opens, and not with a flipped bit in any byte', () => {
     const record = new Sealer(KEY).seal(19, body).subarray(5);
-    for (let at = 0; at <= record.length; at += 1) {
-      const pieces = [record.subarray(0, at), record.subarray(at)];
-      const read = new Opener(KEY).open(19, pieces);
-      expect(read && hex(joined(read))).toBe(hex(body));
-      const flipped = pieces.map((piece) => Uint8Array.from(piece));
-      const [piece] = flipped.filter(({ length }) => length > 0);
-      if (piece) piece[0] = (piece[0] ?? 0) ^ 1;
+    const read = new Opener(KEY).open(19, record);
+    expect(read && hex(read)).toBe(hex(body));
+    for (let at = 0; at < record.length; at += 1) {
+      const flipped = Uint8Array.from(record, (byte, place) => (place === at ? byte ^ 1 : byte));
       expect(new Opener(KEY).open(19, flipped)).toBe(null);
     }
   });

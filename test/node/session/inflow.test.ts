@@ -1,0 +1,101 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Inflow } from '../../../src/node/session/inflow.ts';
+import type { Bytes } from '../../../src/ports.ts';
+import { FRAME } from '../../../src/wire/framing/frame.ts';
+import { lengthOf, piecesOf } from '../../../src/wire/payload/bytes.ts';
+import { Reader } from '../../../src/wire/payload/reader.ts';
+import { Writer } from '../../../src/wire/payload/writer.ts';
+
+const PART_BYTES = 65_536;
+const nobody = { toParts: () => null, fromParts: () => undefined };
+const counting = (length: number) => new Uint8Array(length).map((_, at) => at % 251);
+
+function written(value: unknown): Uint8Array {
+  const writer = new Writer(nobody);
+  writer.begin(0);
+  writer.payload(value);
+  return writer.finish(0);
+}
+
+/** Gives the parts as a link does: in one buffer, which changes after each call. */
+function flow<T>(inflow: Inflow, message: Uint8Array, read: (whole: Bytes) => T) {
+  const buffer = new Uint8Array(PART_BYTES);
+  for (let at = 0; ; at += PART_BYTES) {
+    const part = message.subarray(at, at + PART_BYTES);
+    const isLast = at + PART_BYTES >= message.length;
+    buffer.set(part);
+    const result = inflow.take(
+      isLast ? FRAME.last : FRAME.part,
+      buffer.subarray(0, part.length),
+      read,
+    );
+    buffer.fill(0xee);
+    if (isLast || result !== null) return result;
+  }
+}
+
+function valueIn(whole: Bytes): unknown {
+  const reader = new Reader(nobody, () => 0);
+  reader.begin(whole);
+  return reader.value();
+}
+
+test.each<[string, (bytes: Uint8Array) => unknown, (value: never) => unknown]>([
+  ['alone', (bytes) => bytes, (value) => value],
+  ['in an event', (data) => ({ type: 'file', data, after: 1.5 }), ({ data }) => data],
+  ['in a map', (bytes) => new Map([[1, bytes]]), (map: Map<number, unknown>) => map.get(1)],
+])('a long byte string %s is gathered in the array that the receiver gets', (_, wrap, unwrap) => {
+  const bytes = counting(200_000);
+  flow(new Inflow(1_048_576), written(wrap(bytes)), (whole) => {
+    const found = unwrap(valueIn(whole) as never) as Uint8Array;
+    expect(found).toBe(piecesOf(whole)[1]);
+    expect([Buffer.isBuffer(found), found.buffer.byteLength]).toEqual([false, 200_000]);
+    expect(Buffer.compare(found, bytes)).toBe(0);
+  });
+  expect.assertions(3);
+});
+
+test('each message arrives as it was sent, and stays so, whatever looks like a long byte string', () => {
+  const decoy = fc.integer({ min: 60_000, max: 300_000 }).map((length) => {
+    const bytes = Buffer.from('c600000000', 'hex');
+    bytes.writeUInt32BE(length, 1);
+    return new Uint8Array(bytes);
+  });
+  const long = fc.integer({ min: 65_000, max: 140_000 }).map(counting);
+  const text = fc.nat(2_000).map((length) => 'x'.repeat(length));
+  const message = fc.tuple(
+    fc.array(fc.oneof(decoy, text), { maxLength: 2 }),
+    long,
+    fc.option(long),
+  );
+  const inflow = new Inflow(400_000);
+  fc.assert(
+    fc.property(message, message, (first, second) => {
+      const values = [first, second].map((value) => flow(inflow, written(value), valueIn));
+      expect(Buffer.compare(written(values), written([first, second]))).toBe(0);
+    }),
+    { numRuns: 50 },
+  );
+});
+
+test('a byte string that ends early shows no bytes that were not sent', () => {
+  const message = written(counting(200_000)).subarray(0, 70_000);
+  expect(flow(new Inflow(1_048_576), message, lengthOf)).toBe(70_000);
+  expect(() => flow(new Inflow(1_048_576), message, valueIn)).toThrow('a length exceeds the bytes');
+});
+
+test('a length beyond the limit reserves no memory', () => {
+  const message = written(counting(200_000)).subarray(0, 70_000);
+  const reserved = (whole: Bytes) => piecesOf(whole).map(({ buffer }) => buffer.byteLength);
+  expect(Math.max(...(flow(new Inflow(100_000), message, reserved) as number[]))).toBeLessThan(
+    125_001,
+  );
+});
+
+test('a message beyond the limit and a short part are refused, and the next message is read', () => {
+  const inflow = new Inflow(100_000);
+  expect(flow(inflow, written(counting(99_996)), valueIn)).toBe('too_large');
+  expect(inflow.take(FRAME.part, counting(65_535), valueIn)).toBe('too_small');
+  expect(flow(inflow, written(counting(99_995)), lengthOf)).toBe(100_000);
+});

@@ -5,18 +5,16 @@
  */
 import { AskError, type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
-import { FIXED, type Limits } from '../../limits.ts';
+import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
-import type { Bytes, Ports, Work } from '../../ports.ts';
+import type { Bytes, Work } from '../../ports.ts';
 import { DATA, type DataSink, readData, SERVICE, writeAsk } from '../../wire/data.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
 import { MalformedError } from '../../wire/payload/malformed.ts';
 import { Reader } from '../../wire/payload/reader.ts';
 import type { ActorTable } from './actor-table.ts';
-import type { DeadLetters } from './dead-letters.ts';
-import { checkAskOptions, type Deadlines, timeLimitMs, usableSignal } from './deadlines.ts';
-import { IncomingAsks } from './incoming-asks.ts';
+import { checkAskOptions, timeLimitMs, usableSignal } from './deadlines.ts';
+import { type AnswerHost, IncomingAsks } from './incoming-asks.ts';
 import { closeMessage, openMessage, readFailure } from './message-writing.ts';
 import { onAbort } from './on-abort.ts';
 import { type PendingAsk, PendingAsks, type Rounds } from './pending-asks.ts';
@@ -24,13 +22,8 @@ import { ReplyTo } from './reply-to.ts';
 import type { ServiceAsk, ServiceSend } from './service-messages.ts';
 import { Tally } from './tally.ts';
 
-export interface AssociationHost {
-  readonly ports: Pick<Ports, 'clock' | 'counters'>;
-  readonly limits: Pick<Limits, 'maxPendingAsks'>;
-  readonly deadlines: Deadlines;
+export interface AssociationHost extends AnswerHost {
   readonly rounds: Rounds;
-  readonly foreign: Foreign;
-  readonly deadLetters: DeadLetters;
   readonly table: Pick<ActorTable, 'get'>;
   /** Messages of the peer were lost on the way. Both nodes repeat their part. */
   requestResync(association: Association): void;

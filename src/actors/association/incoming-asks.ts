@@ -1,23 +1,37 @@
 /** Answers the asks of one life of a node, and keeps the open asks. */
 import { type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
-import { FIXED } from '../../limits.ts';
+import { FIXED, type Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import type { Outbox } from '../../node/session/outbox.ts';
+import type { Ports } from '../../ports.ts';
 import { DATA, SERVICE, writeAsk } from '../../wire/data.ts';
-import type { Association, AssociationHost } from './association.ts';
+import type { Foreign } from '../../wire/payload/foreign.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import type { Deadlines } from './deadlines.ts';
 import { closeMessage, openMessage, ThrownText, writeFailure } from './message-writing.ts';
 import type { Asker, ReplyTo } from './reply-to.ts';
 
+export interface AnswerHost {
+  readonly ports: Pick<Ports, 'clock' | 'counters'>;
+  readonly limits: Pick<Limits, 'maxPendingAsks'>;
+  readonly deadlines: Deadlines;
+  readonly foreign: Foreign;
+  readonly deadLetters: DeadLetters;
+}
+
+/** The outbox is null once the association is closed. */
+type Peer = { readonly nodeId: NodeId; readonly uid: string; readonly outbox: Outbox | null };
+
 export class IncomingAsks implements Asker {
   readonly nodeId: NodeId;
-  /** Its outbox is null once the association is closed. */
-  readonly #peer: Association;
-  readonly #host: AssociationHost;
+  readonly #peer: Peer;
+  readonly #host: AnswerHost;
   /** Asks without an answer. */
   readonly open = new Map<number, ReplyTo>();
   /** Refusals to a full outbox, since the outbox last had room. */
   #refusalsBeyondLimit = 0;
 
-  constructor(peer: Association, host: AssociationHost) {
+  constructor(peer: Peer, host: AnswerHost) {
     this.nodeId = peer.nodeId;
     this.#peer = peer;
     this.#host = host;

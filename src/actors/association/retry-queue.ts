@@ -8,7 +8,6 @@ import type { Clock } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import type { Association } from './association.ts';
 import { type Pause, pauseBefore } from './planned.ts';
-import type { ServicePart } from './service.ts';
 import type { ServiceSend } from './service-messages.ts';
 
 /** A full outbox takes longer than this to make room. */
@@ -25,7 +24,7 @@ interface QueuedMessage {
 /** Told of messages that will not be sent: the node is gone, or this node stops. */
 type OnDropped = (association: Association, count: number) => void;
 
-export class RetryQueue implements ServicePart {
+export class RetryQueue {
   readonly #onDropped: OnDropped;
   readonly #queues = new Map<Association, QueuedMessage[]>();
   readonly #retry: Pause;

@@ -21,8 +21,6 @@ import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { ActorRefBase } from './actor-ref-base.ts';
 import type { EndReason } from './actor-table.ts';
-import type { Association } from './association.ts';
-import type { ReplyTo } from './reply-to.ts';
 
 /** Messages without an answer. */
 export interface ServiceSends {
@@ -190,7 +188,7 @@ export type EnterAnswer =
 
 export type LinkOutcome = 'done' | ActorLinkReason;
 
-type Method = (...fields: never) => unknown;
+export type Method = (...fields: never) => unknown;
 
 type Message<TMessages> = {
   readonly [Name in keyof TMessages]: TMessages[Name] extends Method
@@ -201,25 +199,3 @@ type Message<TMessages> = {
 export type ServiceSend = Message<ServiceSends>;
 
 export type ServiceAsk = Message<ServiceAsks>;
-
-type Untrusted<TFields extends readonly unknown[]> = { readonly [I in keyof TFields]?: unknown };
-
-/** The fields for a handler. Another node may leave out fields, or send a value of any type. */
-type Received<TMethod> = TMethod extends Method
-  ? readonly [...Untrusted<Parameters<TMethod>>, ...unknown[]]
-  : never;
-
-export type SendHandlers = {
-  readonly [Name in keyof ServiceSends]?: (
-    fields: Received<ServiceSends[Name]>,
-    from: Association,
-  ) => void;
-};
-
-export type AskHandlers = {
-  readonly [Name in keyof ServiceAsks]?: (
-    fields: Received<ServiceAsks[Name]>,
-    replyTo: ReplyTo<ReturnType<ServiceAsks[Name]>>,
-    from: Association,
-  ) => void;
-};

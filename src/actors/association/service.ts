@@ -6,7 +6,29 @@ import type { ActorState, ActorTable, LocalActor } from './actor-table.ts';
 import type { Association, AssociationHost } from './association.ts';
 import type { ReplyTo } from './reply-to.ts';
 import type { RetryQueue } from './retry-queue.ts';
-import type { AskHandlers, SendHandlers } from './service-messages.ts';
+import type { Method, ServiceAsks, ServiceSends } from './service-messages.ts';
+
+type Untrusted<TFields extends readonly unknown[]> = { readonly [I in keyof TFields]?: unknown };
+
+/** The fields for a handler. Another node may leave out fields, or send a value of any type. */
+type Received<TMethod> = TMethod extends Method
+  ? readonly [...Untrusted<Parameters<TMethod>>, ...unknown[]]
+  : never;
+
+export type SendHandlers = {
+  readonly [Name in keyof ServiceSends]?: (
+    fields: Received<ServiceSends[Name]>,
+    from: Association,
+  ) => void;
+};
+
+export type AskHandlers = {
+  readonly [Name in keyof ServiceAsks]?: (
+    fields: Received<ServiceAsks[Name]>,
+    replyTo: ReplyTo<ReturnType<ServiceAsks[Name]>>,
+    from: Association,
+  ) => void;
+};
 
 type Fields = readonly unknown[];
 type SendHandler = (fields: Fields, from: Association) => void;

@@ -9,8 +9,13 @@ import { kept } from '../../wire/payload/byte-strings.ts';
 import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { doneWithin } from '../association/planned.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { AskHandlers, SendHandlers } from '../association/service-messages.ts';
+import {
+  type AskHandlers,
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
 import { isActorName } from '../names/entry.ts';
 import { type Announcement, Announcements } from './announcements.ts';
 

@@ -6,8 +6,13 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';
 import { oncePerTurn, pauseBefore } from '../association/planned.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { SendHandlers, ServiceSend } from '../association/service-messages.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
+import type { ServiceSend } from '../association/service-messages.ts';
 import type { Endpoint, Endpoints } from '../endpoints/endpoints.ts';
 import type { Directory } from '../names/directory.ts';
 import { type Change, chunksOf, pieceBytes, writeChange } from '../names/entry.ts';

@@ -2,8 +2,14 @@
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestPlane } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost, type Service, type ServicePart } from '../association/service.ts';
-import type { SendHandlers, ServiceSend } from '../association/service-messages.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type Service,
+  type ServicePart,
+} from '../association/service.ts';
+import type { ServiceSend } from '../association/service-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
 import { lifeOf } from './guest-news.ts';
 

@@ -6,8 +6,12 @@ import type { NewsSource } from '../../inventory/news.ts';
 import type { StoredInstances, StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { ReplyTo } from '../association/reply-to.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { AskHandlers } from '../association/service-messages.ts';
+import {
+  type AskHandlers,
+  NodePart,
+  type PartHost,
+  type ServicePart,
+} from '../association/service.ts';
 import { readFilter } from './answers.ts';
 
 interface InventoryHost extends Pick<PartHost, 'ports' | 'self'> {

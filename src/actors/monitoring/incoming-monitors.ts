@@ -5,8 +5,13 @@ import { FIXED } from '../../limits.ts';
 import type { EndReason } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { ThrownText } from '../association/message-writing.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { SendHandlers, ServiceSend } from '../association/service-messages.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
+import type { ServiceSend } from '../association/service-messages.ts';
 
 interface IncomingMonitor {
   readonly association: Association;

@@ -7,8 +7,14 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import type { ReplyTo } from '../association/reply-to.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { AskHandlers, LinkOutcome, SendHandlers } from '../association/service-messages.ts';
+import {
+  type AskHandlers,
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
+import type { LinkOutcome } from '../association/service-messages.ts';
 import { Ref } from '../refs/ref.ts';
 import type { DownReason } from './down.ts';
 import type { IncomingMonitors } from './incoming-monitors.ts';

@@ -2,8 +2,12 @@
 import { ActorLimitError } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Association } from '../association/association.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { SendHandlers } from '../association/service-messages.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
 import { type MonitorHandler, readDownReason } from './down.ts';
 
 interface OutgoingMonitor {

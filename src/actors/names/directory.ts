@@ -6,8 +6,8 @@
 import { isActorNumber } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { oncePerTurn, type Pause, pauseBefore } from '../association/planned.ts';
-import type { PartHost, ServicePart } from '../association/service.ts';
-import type { AskHandlers, EnterAnswer, SendHandlers } from '../association/service-messages.ts';
+import type { AskHandlers, PartHost, SendHandlers, ServicePart } from '../association/service.ts';
+import type { EnterAnswer } from '../association/service-messages.ts';
 import type { Ref, RefHost } from '../refs/ref.ts';
 import type { DirectoryWatch, NameLost } from './directory-watch.ts';
 import { changeBytes, type Entry, isActorName, keyOf, readChange } from './entry.ts';

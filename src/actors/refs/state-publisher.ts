@@ -7,8 +7,13 @@ import { type EndReason, isActorNumber, type LocalActor } from '../association/a
 import type { Association } from '../association/association.ts';
 import { ThrownText } from '../association/message-writing.ts';
 import { oncePerTurn, pauseBefore } from '../association/planned.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { AskHandlers, SendHandlers } from '../association/service-messages.ts';
+import {
+  type AskHandlers,
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
 
 /**
  * Time until a message is repeated that a full outbox has refused. An outbox may be full for

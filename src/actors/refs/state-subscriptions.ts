@@ -5,8 +5,8 @@ import { SERVICE } from '../../wire/data.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { type Pause, pauseBefore } from '../association/planned.ts';
 import { isSent, RetryQueue } from '../association/retry-queue.ts';
-import type { ServicePart } from '../association/service.ts';
-import type { SendHandlers, ServiceAsk } from '../association/service-messages.ts';
+import type { SendHandlers, ServicePart } from '../association/service.ts';
+import type { ServiceAsk } from '../association/service-messages.ts';
 import type { Sink } from './observe.ts';
 import { RETRY_MS } from './state-publisher.ts';
 

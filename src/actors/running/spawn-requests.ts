@@ -6,8 +6,12 @@ import { AskError, isSpawnReason, NotSerializableError, SpawnError } from '../..
 import type { NodeId } from '../../membership/node-id.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { SendHandlers } from '../association/service-messages.ts';
+import {
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 
 export interface Spawned {

@@ -11,8 +11,14 @@ import type { ActorHost, EndReason, LocalActor } from '../association/actor-tabl
 import { isActorNumber } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
-import { NodePart, type PartHost, type ServicePart } from '../association/service.ts';
-import type { AskHandlers, SendHandlers, SpawnAnswer } from '../association/service-messages.ts';
+import {
+  type AskHandlers,
+  NodePart,
+  type PartHost,
+  type SendHandlers,
+  type ServicePart,
+} from '../association/service.ts';
+import type { SpawnAnswer } from '../association/service-messages.ts';
 import type { IncomingMonitors } from '../monitoring/incoming-monitors.ts';
 import { type SortedBehavior, sortBehavior } from '../refs/behavior.ts';
 import type { Behaviors } from './behaviors.ts';

@@ -1,18 +1,24 @@
-import type { ClockEvent } from './node-clock.ts';
+/**
+ * An event at a virtual time. Of two events at the same time, the event scheduled first runs first.
+ */
+export interface Due {
+  readonly atMs: number;
+  readonly order: number;
+}
 
 /** A binary heap. Finds the next of tens of thousands of events without visiting all events. */
-export class EventHeap {
-  #events: ClockEvent[] = [];
+export class EventHeap<E extends Due> {
+  #events: E[] = [];
 
   get size(): number {
     return this.#events.length;
   }
 
-  peek(): ClockEvent | undefined {
+  peek(): E | undefined {
     return this.#events[0];
   }
 
-  push(event: ClockEvent): void {
+  push(event: E): void {
     const events = this.#events;
     let hole = events.push(event) - 1;
     while (hole > 0) {
@@ -25,19 +31,21 @@ export class EventHeap {
     events[hole] = event;
   }
 
-  pop(): void {
+  pop(): E | undefined {
+    const first = this.#events[0];
     const last = this.#events.pop();
     if (last && this.#events.length > 0) this.#sink(last);
+    return first;
   }
 
   /** Keeps only the `wanted` events, in their order. */
-  keep(wanted: (event: ClockEvent) => boolean): void {
+  keep(wanted: (event: E) => boolean): void {
     const remaining = this.#events.filter(wanted);
     // A sorted array is a heap.
     this.#events = remaining.sort((a, b) => (before(a, b) ? -1 : 1));
   }
 
-  #sink(event: ClockEvent): void {
+  #sink(event: E): void {
     const events = this.#events;
     let hole = 0;
     for (;;) {
@@ -53,7 +61,6 @@ export class EventHeap {
   }
 }
 
-/** Of two events at the same time, the event scheduled first runs first. */
-function before(a: ClockEvent, b: ClockEvent): boolean {
+function before(a: Due, b: Due): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

@@ -1,25 +1,6 @@
 import type { Clock, Timer } from '../../ports.ts';
+import type { ClockEvent, EventKind, TestClock } from './clock.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
-
-/** After a pause, a process runs its timers before reading its sockets. */
-export type EventKind = 'timer' | 'io';
-
-export interface ClockEvent {
-  atMs: number;
-  order: number;
-  readonly kind: EventKind;
-  readonly node: NodeClock | null;
-  readonly fire: () => void;
-  state: 'waiting' | 'held' | 'over';
-}
-
-/** What a node uses of its `TestClock`. */
-interface SharedClock extends Pick<Clock, 'now' | 'wallNow' | 'clearTimeout'> {
-  schedule(fire: () => void, delayMs: number, kind: EventKind, node: NodeClock): ClockEvent;
-  release(event: ClockEvent): void;
-  disown(count: number): void;
-  queueTurn(run: () => void, node: NodeClock): void;
-}
 
 /**
  * The clock of one node, based on a shared `TestClock`. Can be frozen, thawed and stopped like a
@@ -30,7 +11,7 @@ export class NodeClock implements Clock {
   readonly name: string;
   /** Each node runs on its own machine. */
   readonly machineStartedAt: number;
-  readonly #clock: SharedClock;
+  readonly #clock: TestClock;
   #wallOffsetMs: number;
   #state: 'running' | 'frozen' | 'stopped' = 'running';
   /** Numbers instead of sets, because sets would cost more time than the rest of the clock. */
@@ -41,7 +22,7 @@ export class NodeClock implements Clock {
   #held: ClockEvent[] = [];
   #heldTurns: (() => void)[] = [];
 
-  constructor(clock: SharedClock, wallOffsetMs: number, name: string) {
+  constructor(clock: TestClock, wallOffsetMs: number, name: string) {
     this.#clock = clock;
     this.#wallOffsetMs = wallOffsetMs;
     this.name = name;
@@ -110,7 +91,10 @@ export class NodeClock implements Clock {
    * timers.
    */
   deliver(run: () => void, delayMs = 0): void {
-    if (delayMs > 0) return void this.#schedule(run, delayMs, 'io');
+    if (delayMs > 0) {
+      this.#schedule(run, delayMs, 'io');
+      return;
+    }
     this.#unread += 1;
     const read = () => {
       this.#unread -= 1;

@@ -16,46 +16,28 @@ export const CLUSTER_DEFAULTS = {
 
 /** The limits of a node. The option `limits` changes each of them. */
 export const LIMITS = {
-  /**
-   * The longest handshake, from the first byte to a confirmed session. Ten times a slow
-   * intercontinental round trip.
-   */
+  /** The longest time from first byte to confirmed session: ten intercontinental round trips. */
   handshakeTimeoutMs: 3_000,
-  /**
-   * The longest time from accepting a link to its complete first message. Bounds how long a client
-   * holds a socket by sending slowly.
-   */
+  /** The longest time from accepting a link to its whole first message. Bounds slow senders. */
   helloTimeoutMs: 1_000,
   /** The longest wait for a TCP answer. Linux alone would wait about two minutes. */
   connectTimeoutMs: 5_000,
   /** Handshakes under way, from all addresses. Bounds the memory for peers without a proof. */
   maxPendingHandshakes: 128,
-  /**
-   * Handshakes under way from an address, or from a /64 of IPv6. The nodes of a loopback cluster
-   * share an address, hence not fewer.
-   */
+  /** Handshakes under way from an address or a /64 of IPv6. A loopback cluster needs this many. */
   maxPendingPerAddress: 64,
   /** Links accepted per second after a burst. The node resets more links at once. */
   acceptsPerSecond: 200,
-  /**
-   * Links accepted at once after a quiet time. A quarter is reserved for addresses of known
-   * members.
-   */
+  /** Links accepted at once after a quiet time. A quarter is reserved for members' addresses. */
   acceptBurst: 400,
   /**
    * Failed handshakes of an address, under way or not yet forgiven. At this number the address has
    * to wait. Enough for a few misconfigured nodes behind an address.
    */
   maxFailuresPerAddress: 16,
-  /**
-   * Failures of an address forgiven per second. This leaves a flood from a single address 4
-   * handshakes per second, not 200.
-   */
+  /** Failures of an address forgiven per second. Its flood gets this many handshakes, not 200. */
   failuresForgivenPerSecond: 4,
-  /**
-   * A handshake older than this gives up its place when places are short. A slow round trip takes
-   * 300 ms.
-   */
+  /** An older handshake gives way when places are short. A slow round trip takes 300 ms. */
   yieldAfterMs: 500,
   /**
    * The time a peer has to close a link after this node has closed its side. Then the node resets
@@ -63,25 +45,17 @@ export const LIMITS = {
    */
   closeTimeoutMs: 1_000,
   /**
-   * Dials without a TCP answer at once, counted apart for calls, for nodes known only by hearsay,
-   * and for repeated dials. A repeated dial counts for `FIXED.connectTurnMs` only. Keeps a node
-   * from acting like a port scanner.
+   * Dials without a TCP answer at once, so that a node does not act like a port scanner. Calls,
+   * hearsay and repeated dials count apart; a repeated dial counts for `FIXED.connectTurnMs` only.
    */
   maxDials: 8,
-  /**
-   * Control messages waiting for a peer that does not read. Above this the node resets the link.
-   */
+  /** Control messages waiting for a peer that does not read. Above this the link is reset. */
   maxControlQueueBytes: 262_144,
   /** Data waiting for one peer. The node refuses more with `OverloadedError`. */
   maxDataQueueBytes: 16_777_216,
-  /**
-   * One message of a user on the wire. Give all nodes the same value, and at least
-   * `FIXED.minMessageBytes`.
-   */
+  /** A user's message on the wire. Give all nodes one value, at least `FIXED.minMessageBytes`. */
   maxMessageBytes: 1_048_576,
-  /**
-   * Unanswered asks to a peer, and unanswered asks from a peer. At most `FIXED.maxPendingAsks`.
-   */
+  /** Unanswered asks to a peer, and likewise from a peer. At most `FIXED.maxPendingAsks`. */
   maxPendingAsks: 10_000,
   /** Actors on this node. */
   maxActors: 1_000_000,
@@ -96,18 +70,13 @@ export const LIMITS = {
   maxNames: 10_000,
   /** Names and group memberships known of all peers together. Each takes some 550 bytes. */
   maxNamesInAll: 200_000,
-  /**
-   * Subscriptions of a node to states of actors here. Each change costs a message per subscription.
-   */
+  /** Subscriptions of a node to states of actors here. Each costs a message per change. */
   maxObservers: 10_000,
   /** Nodes in the view, tombstones included. A whole view must fit into the control queue. */
   maxNodes: 2_048,
   /** Guests connected to this node. Each takes some 40 KiB, and a heartbeat per interval. */
   maxGuests: 1_000,
-  /**
-   * The largest view that `hello` tells to every peer. A larger view goes only to new nodes; all
-   * peers compare digests.
-   */
+  /** The largest view that `hello` tells to every peer. A larger view goes only to new nodes. */
   maxHelloEntries: 8,
   /**
    * Entries sent per half a heartbeat interval because digests differ, and at least a whole view.
@@ -118,10 +87,7 @@ export const LIMITS = {
   maxGossipEntries: 256,
   /** Unfinished calls of connect, ping and roundTrip. */
   maxPendingCalls: 1_024,
-  /**
-   * The time after which a node forgets a peer after its goodbye. Long enough for stale gossip to
-   * die out.
-   */
+  /** How long a peer is remembered after its goodbye: long enough for stale gossip to die out. */
   leftRetentionMs: 600_000,
   /** The time after which a node forgets a lost peer, and stops dialling (serf, Pekko: 24 h). */
   downRetentionMs: 86_400_000,
@@ -130,10 +96,7 @@ export const LIMITS = {
    * met is not dialled any longer, either.
    */
   hearsayRetentionMs: 600_000,
-  /**
-   * The interval at which a node sends its whole view to one random peer, in case changes were
-   * lost.
-   */
+  /** How often a node sends its whole view to a random peer, in case changes were lost. */
   fullSyncIntervalMs: 60_000,
   /**
    * The wait before a node dials a peer known only by hearsay, since the peer probably dials first.
@@ -159,10 +122,7 @@ export const FIXED = {
   /** One signed record, without its header and tag. */
   maxRecordBytes: 65_536,
   maxHandshakeExtBytes: 256,
-  /**
-   * The time without any peer until a node warns. Nodes started together need less, and the
-   * operator still looks at the console.
-   */
+  /** The time without any peer until a node warns. Nodes started together meet sooner. */
   aloneAfterMs: 60_000,
   maxSecrets: 4,
   maxSecretLength: 255,
@@ -173,9 +133,7 @@ export const FIXED = {
   maxNodeIdBytes: 330,
   /** The name of an actor or a group, as UTF-8. Every node stores each name. */
   maxActorNameBytes: 255,
-  /**
-   * The depth and the number of values in one record. A million empty maps cost 109 ms to decode.
-   */
+  /** The depth and number of values in a record. A million empty maps cost 109 ms to decode. */
   maxDecodeDepth: 64,
   maxDecodeNodes: 65_536,
   /**
@@ -183,37 +141,26 @@ export const FIXED = {
    * chosen to collide need 5 s, and several members may do so at once.
    */
   maxCollectingMs: 12,
-  /**
-   * Values in one message of a user. The batch around the message needs a few values of its own.
-   */
+  /** Values in one message of a user. The batch around the message needs a few more. */
   maxPayloadValues: 65_000,
   /** The lowest `maxMessageBytes`. Messages between nodes have to fit, such as error texts. */
   minMessageBytes: 4_096,
   /** The highest `maxPendingAsks`, since the number of an ask has so many slots. */
   maxPendingAsks: 65_536,
-  /**
-   * Asks above `maxPendingAsks`, reserved for the nodes themselves, for example to end an actor
-   * which does not answer.
-   */
+  /** Asks above `maxPendingAsks` for the nodes themselves, for example to end a silent actor. */
   maxServiceAsks: 1_000,
-  /**
-   * Data written to a link and not yet taken by the network. A heartbeat may have to wait for it.
-   */
+  /** Data written to a link and not yet taken by the network. A heartbeat may wait behind it. */
   maxDataAheadBytes: 262_144,
   /** The share of `maxDataQueueBytes` above which a peer counts as busy. There is still room. */
   busyShare: 1 / 2,
-  /**
-   * The share of `maxDataQueueBytes` below which a busy peer counts as free again. Far lower than
-   * `busyShare`, so the signal does not flicker.
-   */
+  /** The share below which a busy peer is free again. The gap to `busyShare` avoids flicker. */
   calmShare: 1 / 8,
   recordsPerKey: 2 ** 32,
   /** Node.js fires a longer timer after 1 ms. */
   maxTimerMs: 2 ** 31 - 1,
   /**
-   * The next dial begins at the latest this long after the TCP answer, so a hanging dial stops no
-   * further dial. A handshake with a larger lag counts as slow, and the node then begins fewer at
-   * once.
+   * The next dial begins at most this long after the TCP answer, so a hanging dial blocks no other.
+   * A handshake with a larger lag counts as slow, and the node then begins fewer at once.
    */
   dialTurnMs: 500,
   /**
@@ -227,18 +174,11 @@ export const FIXED = {
   lateTimerMs: 50,
   /** How many times a process with hardly any processor time waits for a handshake. */
   maxLateWaits: 4,
-  /**
-   * The time after which the node forgets how long handshakes took, so only recent speed counts.
-   */
+  /** How long the node remembers the duration of handshakes, so only recent speed counts. */
   paceMemoryMs: 10_000,
-  /**
-   * The largest multiple of `hearsayDialDelayMs`, in a cluster of any size. The peer may not know
-   * of this node.
-   */
+  /** The largest multiple of `hearsayDialDelayMs`, since the peer may not know of this node. */
   maxHearsayDelays: 20,
-  /**
-   * How many times the check of an address waits another `dialBackDelayMs` for quicker handshakes.
-   */
+  /** How often the check of an address waits another `dialBackDelayMs` for quicker handshakes. */
   maxDialBackDelays: 30,
   /** A guest closes a link unused for this time. */
   guestIdleMs: 60_000,
@@ -293,10 +233,7 @@ export const SHARDING = {
   maxKnownKeys: 10_000,
   /** A client hashes a longer key each time, which bounds its memory. */
   maxKnownKeyLength: 256,
-  /**
-   * The idle time after which the actor of a key ends. The next message for the key starts another
-   * actor.
-   */
+  /** The idle time after which the actor of a key ends. The next message starts a new actor. */
   actorIdleMs: 120_000,
   /** The time the handler or the actor of a key has to finish its work when it has to end. */
   actorEndMs: 30_000,
@@ -325,30 +262,22 @@ export const DURABLE = {
   watchMs: 60_000,
   /** Until a statement without a reply counts as unknown: a healthy store answers within 50 ms. */
   statementTimeoutMs: 1_000,
-  /**
-   * Until the server ends a statement and undoes its changes. Shorter than the limit above, so that
-   * this definite answer arrives first.
-   */
+  /** The server undoes a statement after this time, so its answer comes before the limit above. */
   serverTimeoutMs: 900,
   /** To connect to the server: some eight round trips with TLS and a password. */
   connectTimeoutMs: 3_000,
   /** To connect, read the format and create the tables, while another node may do the same. */
   openTimeoutMs: 10_000,
-  /**
-   * Records in one statement: larger statements take longer and are hardly cheaper for each record.
-   */
+  /** Records in one statement: larger statements take longer and are hardly cheaper per record. */
   maxBatch: 500,
   /**
-   * The number of records to send at once when a connection is free. Smaller statements cost the
-   * server more for each record, and larger statements leave the server idle while the node
-   * computes.
+   * The records to send at once when a connection is free. Smaller statements cost the server more
+   * per record, and larger statements leave the server idle while the node computes.
    */
   earlyBatch: 50,
   /** The same for SQLite, which stops the event loop for some 0.05 ms a record. */
   maxBlockingBatch: 100,
-  /**
-   * The bytes of all bodies in a statement. A slow line can carry this size within the time limit.
-   */
+  /** The bytes of all bodies in a statement. A slow line carries this within the time limit. */
   maxBatchBytes: 8_388_608,
   /** Requests of a session without a statement yet. Further requests are refused at once. */
   maxWaiting: 10_000,
@@ -367,8 +296,6 @@ export const DURABLE = {
   maxKindBytes: 255,
   /** The state in lists, as UTF-8: an entry holds it beside the cluster and the kind. */
   maxStateBytes: 2_000,
-  /**
-   * Keys, and ids of `once`, as UTF-8: an entry holds two of these beside the cluster and the kind.
-   */
+  /** Keys, and ids of `once`, as UTF-8: an entry holds two beside the cluster and the kind. */
   maxKeyBytes: 1_024,
 } as const;

@@ -1,9 +1,8 @@
 /**
  * Everything a node gets passed in: time, randomness, keys, names, the network and the logger.
  *
- * Below the facade no code reads a global clock or opens a socket. A whole cluster can therefore
- * run on a virtual clock and a memory network with one seed. All functions here are synchronous or
- * call back; only the facade has promises.
+ * Below the facade no code reads a global clock, opens a socket or uses promises. A whole cluster
+ * can therefore run on a virtual clock and a memory network with one seed.
  */
 
 /** Only the clock that made a timer can read it. */
@@ -38,7 +37,6 @@ export interface KeyPair {
 }
 
 export interface Keys {
-  /** Makes a new key pair. */
   pair(): KeyPair;
   /** Stretches a secret with scrypt to 32 bytes. Remembers the result, which costs 30 ms. */
   stretch(secret: Uint8Array, clusterName: string): Uint8Array;
@@ -49,10 +47,7 @@ export type Resolved =
   | { readonly ok: false; readonly error: Error };
 
 export interface Resolver {
-  /**
-   * Finds all IPv4 and IPv6 addresses of a host. Calls `done` once and later. The returned function
-   * cancels.
-   */
+  /** Finds all addresses of a host. Calls `done` once and later. The returned function cancels. */
   resolve(host: string, done: (result: Resolved) => void): () => void;
 }
 
@@ -108,20 +103,13 @@ export interface Link {
    */
   claimProblem(claim: () => NodeClaim): string | null;
   /**
-   * The peer has proven itself, and the link stays. Small writes leave at once from here on, and
-   * the system checks the link. In a flood of strangers these settings would cost too many system
-   * calls.
+   * The peer has proven itself. From here on small writes leave at once, and the system checks the
+   * link. In a flood of strangers these settings would cost too many system calls.
    */
   keep(): void;
-  /**
-   * The owner calls this once. The link delivers nothing before, and calls no handler inside the
-   * call.
-   */
+  /** The owner calls this once. The link calls no handler before or inside the call. */
   open(handlers: LinkHandlers): void;
-  /**
-   * Writes whole frames. Returns false when the owner should wait for `drain`. The owner must not
-   * change the bytes later.
-   */
+  /** Writes whole frames, which must stay unchanged. False: the owner should wait for `drain`. */
   write(bytes: Uint8Array): boolean;
   /**
    * Like `write`, without a copy into one piece. Not every network has it. With it, the owner may
@@ -154,18 +142,12 @@ export interface Listener {
 export interface ListenHandlers {
   listening(bound: SocketAddress): void;
   link(link: Link): void;
-  /**
-   * Called instead of `listening`, or later when the listener breaks. `code` is the code of the
-   * system.
-   */
+  /** Called instead of `listening`, or later when the listener breaks. `code` is the system's. */
   failed(error: Error & { readonly code?: string | undefined }): void;
 }
 
 export interface Network {
-  /**
-   * Connects to an IP address. Calls `done` once and later. Has no time limit: the caller has a
-   * clock.
-   */
+  /** Connects to an IP address. Calls `done` once and later. The caller sets the time limit. */
   dial(to: SocketAddress, done: (result: Dialled) => void): () => void;
   listen(at: SocketAddress, handlers: ListenHandlers): Listener;
 }
@@ -206,10 +188,7 @@ export type AskTarget = 'actor' | 'entity' | 'shard';
 
 /** Measures a node, and follows traces through it. */
 export interface Probe {
-  /**
-   * Measures an ask. `send` gets the trace for the receiver, or undefined without a trace. `name`:
-   * of the message.
-   */
+  /** Measures an ask of the message `name`. `send` gets the trace for the receiver, if any. */
   ask<T>(to: AskTarget, name: string, send: (trace?: string) => Promise<T>): Promise<T>;
   /** Begins the work on an ask that has brought this trace. */
   begin(to: AskTarget, name: string, trace: string): Work;

@@ -117,7 +117,6 @@ export class ActorNode
     }),
     this,
   );
-  /** Names and groups. */
   readonly directory = new Directory(this);
   readonly placements = new Placements(() => this.ports.random.float());
   readonly stateSubscriptions = new StateSubscriptions(this.ports.clock, () =>

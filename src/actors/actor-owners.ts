@@ -10,9 +10,8 @@ export interface ActorInternals {
 }
 
 /**
- * The base class of the public object `cluster.actors`. Modules of this package get the internals
- * here when they build on actors. The field is private: user code can neither read nor forge the
- * internals.
+ * The base class of `cluster.actors`. Modules that build on actors get the internals here. The
+ * field is private, so user code can neither read nor forge the internals.
  */
 export class ActorsOwner {
   readonly #internals: ActorInternals;

@@ -42,10 +42,7 @@ export class Placements implements ServicePart {
     return [...ids.slice(first), ...ids.slice(0, first)];
   }
 
-  /**
-   * The count of a node arrives with its next heartbeat. Without this correction, all calls with
-   * 'least' would choose the same node until then.
-   */
+  /** Counts arrive only with heartbeats. Until then, 'least' would always choose the same node. */
   starting(node: NodeInfo | undefined): void {
     if (node) this.#add(node, 1);
   }
@@ -61,7 +58,6 @@ export class Placements implements ServicePart {
     else this.#added.delete(node.id);
   }
 
-  /** Forgets a node that is gone. */
   lost({ nodeId }: Pick<Association, 'nodeId'>): void {
     this.#added.delete(nodeId);
   }

@@ -37,9 +37,7 @@ const DEFAULT_TIMEOUT_MS = 5_000;
 
 const NOTHING = (): void => {};
 
-/**
- * Does the work of a call. Returns a function to run at the end of the call, also after an abort.
- */
+/** Does the work of a call. Returns a function to run when the call ends or is aborted. */
 type Work<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void;
 
 export class Calls {
@@ -88,8 +86,7 @@ export class Calls {
     }
     return new Promise((resolve) => {
       sessionLifecycle.afterLastWords(session, () => {
-        // Another link may have replaced the session. If the node was lost meanwhile, stop dialling
-        // it.
+        // Another link may have replaced the session. A node lost meanwhile is dialled no more.
         const present = sessions.with(id);
         present?.send({ type: 'bye' });
         if (present) sessionLifecycle.hangUp(present);

@@ -67,10 +67,7 @@ export interface WhereisOnOptions extends AskOptions {
 }
 
 export interface UnregisterOptions extends RegisterOptions {
-  /**
-   * The node with the name. Default: this node. Only with scope 'node': a name of the cluster is
-   * removed wherever its actor runs.
-   */
+  /** The node with the name, only for scope 'node'. Default: this node. */
   readonly on?: NodeId | undefined;
 }
 
@@ -82,8 +79,7 @@ export class ClusterActors extends ActorsOwner {
   readonly nameLost$: Observable<NameLost>;
   /**
    * Dead letters: messages without a receiver, reported by the node that notices the loss. A failed
-   * ask is no dead letter, since its promise rejects. Dead letters from a subscriber's own call are
-   * counted, but not reported.
+   * ask rejects instead. Dead letters from a subscriber's own call are counted, but not reported.
    */
   readonly deadLetters$: Observable<DeadLetter>;
   /**
@@ -109,8 +105,7 @@ export class ClusterActors extends ActorsOwner {
     this.deadLetters$ = eventsOf((listener) => actors.deadLetters.add(listener));
     this.busy$ = new Observable((subscriber) => {
       const present = [...actors.busyNodes];
-      // Subscribed before the first values: a subscriber that acts on these must see the next
-      // change.
+      // Subscribed first: a subscriber that acts on the first values must see the next change.
       const end = actors.busyChanges.add((change) => subscriber.next(change));
       for (const nodeId of present) {
         if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
@@ -119,10 +114,7 @@ export class ClusterActors extends ActorsOwner {
     });
   }
 
-  /**
-   * The number of dead letters since the process created this object, whether `deadLetters$` has
-   * subscribers or not. A restart of the node does not reset the number.
-   */
+  /** The number of dead letters in all starts of this object, with or without subscribers. */
   get deadLetterCount(): number {
     return this.#counters.get('letters.dead') + this.#counters.get('letters.lost');
   }
@@ -134,10 +126,7 @@ export class ClusterActors extends ActorsOwner {
     return id !== undefined && this.#actors.isBusy(id);
   }
 
-  /**
-   * The behaviors of this node, for actors that any node may start here. A restart of the node
-   * keeps all behaviors.
-   */
+  /** The behaviors for actors that any node may start here. They survive a restart of the node. */
   get behaviors(): Behaviors {
     return this.#actors.behaviors;
   }
@@ -225,10 +214,7 @@ export class ClusterActors extends ActorsOwner {
     throw new InvalidArgumentError("`on` takes a node's own name: say scope 'node', too");
   }
 
-  /**
-   * All names that this node knows, sorted, with their actors. With scope 'node', only the names of
-   * this node alone.
-   */
+  /** All known names, sorted, with their actors. With scope 'node', only those of this node. */
   names(options: WhereisOptions = {}): ReadonlyMap<string, Ref> {
     checkOptions('names', options, options?.on === undefined ? ['scope', 'on'] : ['scope']);
     const { scope = 'cluster' } = options;
@@ -296,10 +282,7 @@ export class ClusterActors extends ActorsOwner {
 
   /** The end of an entity, then completes. */
   down$(ref: EntityRef): Observable<Down<EntityRef>>;
-  /**
-   * The end of an actor, as one value; then the observable completes. Each subscription is a
-   * monitor.
-   */
+  /** The end of an actor as one value, then completion. Each subscription is a monitor. */
   down$(ref: Ref): Observable<Down>;
   down$(ref: Ref | EntityRef): Observable<Down | Down<EntityRef>> {
     return new Observable((subscriber) => {

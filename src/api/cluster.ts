@@ -24,10 +24,7 @@ import { NodeLifecycle } from './node-lifecycle.ts';
 import { type Readiness, readinessOf } from './readiness.ts';
 import { type NodeDown, Reports } from './reports/reports.ts';
 
-/**
- * A node of a cluster. After a stop, the node can be started again: observables and callbacks
- * continue.
- */
+/** A node of a cluster. A stopped node can start again; observables and callbacks continue. */
 export class LocalCluster {
   /** The status of this node: the current status at once, then every change. */
   readonly status$: Observable<ClusterStatus>;
@@ -88,9 +85,8 @@ export class LocalCluster {
   }
 
   /**
-   * Tells whether this node can serve now, and the reason if not. A node can serve while it runs
-   * and is not refused by its peers, and while its entities and shards can answer. False as soon as
-   * `stop` is called. Never throws.
+   * Tells whether this node can serve now, or why not. It can while it runs, its peers accept it,
+   * and its entities and shards can answer. False as soon as `stop` is called. Never throws.
    */
   ready(): Readiness {
     return readinessOf(this.#lifecycle, this.#serving);
@@ -111,9 +107,7 @@ export class LocalCluster {
     return this.#lifecycle.answering().nodes.uptimeMs;
   }
 
-  /**
-   * All known nodes except this node, in any status. The list drops each node after its goodbye.
-   */
+  /** All known nodes except this node, in any status. A node is dropped after its goodbye. */
   getNodes(): readonly NodeInfo[] {
     return this.#lifecycle.answering().nodes.others();
   }
@@ -165,9 +159,7 @@ export class LocalCluster {
     return this.#reports.onStatus.add(handler);
   }
 
-  /**
-   * The info of a node: the current info at once, then every change. Undefined for an unknown node.
-   */
+  /** The current info of a node at once, then every change. Undefined for an unknown node. */
   node$(nodeId: string): Observable<NodeInfo | undefined> {
     checkNodeId(nodeId);
     return this.nodes$.pipe(
@@ -206,8 +198,7 @@ export class LocalCluster {
   }
 
   /**
-   * Measures the time to a node and back, in milliseconds: by a ping if the node is connected, else
-   * by a whole handshake.
+   * Measures a round trip in milliseconds: by a ping if the node is connected, else by a handshake.
    *
    * @throws ConnectError, ClusterNotStartedError, InvalidNodeIdError, or the signal's reason
    */
@@ -226,8 +217,7 @@ export class LocalCluster {
 
   /**
    * Replaces the accepted secrets of the running node. The first secret signs new sessions.
-   * Sessions with a removed secret are renewed within `limits.secretGraceMs`, without an
-   * interruption.
+   * Sessions of a removed secret are renewed within `limits.secretGraceMs`, without interruption.
    *
    * @throws InvalidClusterConfigError, ClusterNotStartedError
    */

@@ -47,10 +47,7 @@ export class Group<TMessage = unknown> {
     );
   }
 
-  /**
-   * The members that this node knows, in the same order on every node. Empty while the node does
-   * not run.
-   */
+  /** The known members, in the same order on every node. Empty while the node does not run. */
   get members(): readonly Ref<TMessage>[] {
     return this.#naming.directory?.groups.members(this.name) ?? [];
   }

@@ -10,10 +10,7 @@ export interface DownEvent<TRef = Ref> extends Down<TRef> {
   readonly type: 'down';
 }
 
-/**
- * Sent to an actor that monitors another actor, when the monitored actor is about to be started
- * again.
- */
+/** Sent to a monitoring actor when the monitored actor is about to be started again. */
 export interface RestartingEvent extends Restarting {
   readonly type: 'restarting';
 }

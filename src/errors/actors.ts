@@ -51,10 +51,7 @@ export class InvalidArgumentError extends ClusterError {
   }
 }
 
-/**
- * Whether a message has reached its target. `maybe`: only the answer could have told, and no answer
- * came.
- */
+/** Whether a message has reached its target. `maybe`: no answer came that could have told. */
 export type Delivered = 'no' | 'maybe' | 'yes';
 
 const SENDABLE_HINT =

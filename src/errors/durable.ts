@@ -42,9 +42,7 @@ export class NotStorableError extends ClusterError {
   }
 }
 
-/**
- * This release, or this version of the machine, cannot read the record. The record stays unchanged.
- */
+/** This release or this version of the machine cannot read the record, which stays unchanged. */
 export class UnreadableRecordError extends ClusterError {
   readonly code = 'UNREADABLE_RECORD';
   readonly hint = 'Run the release that wrote it, or give `migrate` the missing entry.';

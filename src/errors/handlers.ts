@@ -87,9 +87,7 @@ export class UnknownMessageError extends ShardingError {
   }
 }
 
-/**
- * A payload does not fit its schema. `of: 'output'`: the request was handled before that was seen.
- */
+/** A payload does not fit its schema. `of: 'output'`: the request was handled already. */
 export class InvalidPayloadError extends ShardingError {
   readonly code = 'INVALID_PAYLOAD';
   readonly hint = 'Send a value that JSON can hold and that fits the schemas of both sides.';
@@ -137,10 +135,7 @@ export class ActorEndedError extends ShardingError {
   }
 }
 
-/**
- * The handler of a key made a request to the same key, which takes one request at a time, or to a
- * key that waits for this handler.
- */
+/** A handler would wait for itself: it asked its own key, or a key that waits for the handler. */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
   readonly hint =

@@ -124,10 +124,7 @@ export class EnvelopeExpiredError extends ShardingError {
   }
 }
 
-/**
- * The transport was closed. `delivered: 'maybe'`: the request had been sent, and the transport no
- * longer waits for the answer.
- */
+/** The transport was closed. `delivered: 'maybe'`: a sent request was waiting for its answer. */
 export class TransportClosedError extends ShardingError {
   readonly code = 'TRANSPORT_CLOSED';
   readonly hint = 'Open another transport.';

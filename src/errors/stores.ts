@@ -2,9 +2,7 @@
 import { type Cause, ClusterError, ReasonError } from '../errors.ts';
 import { isError, safePreview } from './short-text.ts';
 
-/**
- * `undone`: nothing was changed. `unknown`: no reply came, and the statement may have been done.
- */
+/** `undone`: nothing was changed. `unknown`: no reply came, so the statement may have run. */
 export type StoreOutcome = 'undone' | 'unknown';
 
 const STORE_ADVICE = {
@@ -54,9 +52,7 @@ export class StoreError extends ReasonError<StoreErrorReason> {
 
 export type StoreSetupReason = 'invalid' | 'file' | 'tables' | 'format';
 
-/**
- * The store cannot be used before something is changed: its options, its tables, or this release.
- */
+/** The store is unusable until its options, its tables or this release are changed. */
 export class StoreSetupError extends ClusterError {
   readonly code = 'STORE_SETUP';
   readonly hint: string;

@@ -1,10 +1,7 @@
 /** The advice of an error about an unknown option name. */
 import { preview } from '../errors.ts';
 
-/**
- * Finds the first of `names` missing in `known`. Returns the reason for an error, with the name
- * probably meant, or null when all names are known. `kind` is the word for the names.
- */
+/** The reason for an error about the first unknown name, with the name probably meant, or null. */
 export function unknownName(
   names: readonly string[],
   known: readonly string[],

@@ -1,6 +1,4 @@
-/**
- * Addresses to dial. An address does not prove which node answers there; only the handshake does.
- */
+/** Addresses to dial. Only the handshake proves which node answers at an address. */
 import { InvalidNodeIdError } from '../errors.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
 import type { SocketAddress } from '../ports.ts';
@@ -59,10 +57,7 @@ export function parseSeed(text: string): Seed {
   return { name, ...read, text: name === null ? address : `${name}@${address}` };
 }
 
-/**
- * The target of a call, with the default port behind a `name@host` without a port. Programs without
- * types may pass any value.
- */
+/** Adds the default port to a bare `name@host`. Programs without types may pass any value. */
 export function withPort(target: string): string {
   const isPortless = typeof target === 'string' && /^[^@]+@(?:[^:[\]]+|\[[^\]]+\])$/.test(target);
   return isPortless ? `${target}:${CLUSTER_DEFAULTS.PORT}` : target;

@@ -1,7 +1,4 @@
-/**
- * Decides whether an acceptor admits a peer after its proof. A name belongs to one life, the
- * latest.
- */
+/** Decides whether an acceptor admits a proven peer. A name belongs to its latest life. */
 import type { Seed } from './address.ts';
 import type { NodeId } from './node-id.ts';
 import type { Life, ViewEntry } from './view.ts';
@@ -18,10 +15,7 @@ export type Admission =
     }
   | {
       readonly kind: 'challenge';
-      /**
-       * Ask the old session for a sign of life. If there is one, refuse the peer with this status;
-       * else the peer replaces the old session.
-       */
+      /** The status of the refusal if the old session shows life. Else the peer replaces it. */
       readonly ifAlive: 'duplicate' | 'nameConflict';
     };
 
@@ -30,9 +24,7 @@ export interface AdmissionInput {
   readonly leaving: boolean;
   /** Whether this node may know one more node. */
   readonly hasRoom: boolean;
-  /**
-   * The node the dialer wants: a full id, `name@` for any node of this name, or '' for any node.
-   */
+  /** The wanted node: a full id, `name@` for any node of this name, or '' for any node. */
   readonly expectedPeer: string;
   readonly peer: Life;
   /** The entry of the view for the id of the peer. */
@@ -71,8 +63,7 @@ export function isIntroduction(expectedPeer: string): boolean {
 /** No session has the name. Only a later or a finished life of the peer prevents its admission. */
 function admitNew(peer: Life, known: ViewEntry | undefined): Admission {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
-  // The view says `down`, and the proof shows the mistake. The greeting tells the peer which
-  // incarnation to exceed.
+  // The view wrongly says `down`. The greeting tells the peer which incarnation to exceed.
   const isSameLife = known.uid === peer.uid;
   return isSameLife && known.state !== 'left'
     ? { kind: 'accept' }

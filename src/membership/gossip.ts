@@ -1,8 +1,7 @@
 /**
  * The messages in which nodes tell each other about nodes.
  *
- * A view travels in chunks. Each chunk covers a range of ids, so the receiver sees what is missing
- * in one chunk without the others.
+ * A view travels in chunks. Each covers a range of ids, so one chunk alone shows what is missing.
  */
 import type { Limits } from '../limits.ts';
 import { chunked } from './chunks.ts';
@@ -11,10 +10,7 @@ import { compareClaims, type Retention, retentionMs, type View, type ViewEntry }
 
 export interface GossipEntry extends Pick<ViewEntry, 'incarnation' | 'state' | 'uid'> {
   readonly id: string;
-  /**
-   * The age of the tombstone; 0 while alive. An age, since the clocks of two nodes have no common
-   * zero.
-   */
+  /** The age of the tombstone, 0 while alive. No date, since clocks of nodes share no zero. */
   readonly ageMs: number;
 }
 
@@ -57,8 +53,7 @@ export function answersTo(
     if (entry.id <= chunk.after || (chunk.upTo !== null && entry.id > chunk.upTo)) return false;
     if (!isTellable(entry, now, limits)) return false;
     const other = theirs.get(entry.id);
-    // Ages always differ by the time of travel. If a different age were news, the answers would
-    // never end.
+    // Ages always differ by the time of travel. If ages were news, answers would never end.
     return other === undefined || compareClaims(entry, other) > 0;
   });
   return news.length === 0 ? [] : ranges({ ...chunk, pull: false }, news, now, limits);

@@ -22,10 +22,7 @@ export function hostProblem(host: string): string | null {
   return addressProblem(host) ?? (isIPv6(host) || isIPv4(host) ? null : nameProblem(host));
 }
 
-/**
- * The reason why a node cannot dial a host without brackets, or null. Accepts more names than a
- * node id: names with underscores, and full names with a final dot.
- */
+/** Why a host without brackets cannot be dialled, or null. Allows underscores and a final dot. */
 export function dialledHostProblem(host: string): string | null {
   const problem = addressProblem(host);
   if (problem !== null || isIPv6(host) || isIPv4(host)) return problem;
@@ -45,8 +42,7 @@ function addressProblem(host: string): string | null {
   if (/^[\d.]*\.[\d.]*$/.test(host)) {
     return isIPv4(host) ? null : 'host must be four numbers from 0 to 255 without leading zeros';
   }
-  // The resolver of the system would read the number as an IPv4 address, such as `0` as the
-  // wildcard.
+  // The system's resolver would read a number as an IPv4 address, such as `0` as the wildcard.
   if (/^\d{1,10}$/.test(host)) return 'host must be a name or an IP address, not a number';
   return null;
 }
@@ -87,9 +83,7 @@ const WILDCARD = new BlockList();
 WILDCARD.addAddress('0.0.0.0', 'ipv4');
 WILDCARD.addAddress('::', 'ipv6');
 
-/**
- * Compares by value, so every spelling of an IPv6 address counts, also of mapped IPv4 addresses.
- */
+/** Compares by value, so every spelling of an IPv6 or mapped IPv4 address counts. */
 function listed(list: BlockList, host: string): boolean {
   if (isIPv4(host)) return list.check(host, 'ipv4');
   return isIPv6(host) && list.check(host, 'ipv6');

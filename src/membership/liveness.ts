@@ -1,6 +1,4 @@
-/**
- * The rules of failure detection, as pure functions. The heartbeat loop of the node applies them.
- */
+/** The rules of failure detection, as pure functions for the heartbeat loop. */
 import { FIXED } from '../limits.ts';
 
 /** A heartbeat counts as missed after a tolerance of one fifth. */
@@ -19,10 +17,7 @@ export interface Rhythm {
   readonly silenceLimitMs: number;
 }
 
-/**
- * Whether the silence is too short to matter, with any pauses and any health score. Each look at a
- * session starts with this cheap test, which nearly always succeeds.
- */
+/** A cheap first test: whether the silence is too short to matter with any pauses or health. */
 export function isPlainlyFresh(
   silenceMs: number,
   unheardMs: number,
@@ -68,17 +63,15 @@ export interface Pauses {
 
 /**
  * The time which pauses of this process take off the silence of a peer. One long pause counts in
- * full. Many short pauses count up to 2 T, or a process which is always late would never report a
- * death.
+ * full. Short pauses count up to 2 T, or a process that is always late would never report a death.
  */
 export function creditMs({ longestMs, sumMs }: Pauses, limitMs: number): number {
   return Math.max(longestMs, Math.min(2 * limitMs, sumMs));
 }
 
 /**
- * The silence after which a peer is down: T, plus the pauses of this process, plus T/4 for each
- * point of its health score. The extension is at most 2 T or one full pause, so a real death is
- * reported by 3 T.
+ * The silence after which a peer is down: T, plus the pauses of this process, plus T/4 per health
+ * point. The extension is at most 2 T or one full pause, so a real death is reported by 3 T.
  */
 export function overAfterMs(limitMs: number, pauses: Pauses, score: number): number {
   const doubtMs = (limitMs * score) / 4;

@@ -67,10 +67,7 @@ export const NodeId = {
     return typeof read(value) !== 'string';
   },
 
-  /**
-   * These four accept every text with a valid node id. They throw an InvalidNodeIdError for the
-   * rest.
-   */
+  /** These four accept every valid node id, and throw an InvalidNodeIdError for other texts. */
   components,
   getName: (id: string): string => components(id).name,
   getHost: (id: string): string => components(id).host,

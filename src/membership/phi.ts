@@ -39,10 +39,7 @@ export function phiOf(deviations: number): number {
 
 const known = new Map<number, number>();
 
-/**
- * The inverse of `phiOf`, by bisection. Remembers each result, since a node uses only one
- * threshold.
- */
+/** The inverse of `phiOf`, by bisection. Results are cached, since a node has one threshold. */
 export function deviationsAt(phi: number): number {
   const remembered = known.get(phi);
   if (remembered !== undefined) return remembered;

@@ -35,16 +35,10 @@ const NO_RETRY = change(DEFAULT, { maxAttempts: 1, baseDelayMs: 0, maxDelayMs: 0
 const AGGRESSIVE = change(WITH_JITTER, { maxAttempts: 5, baseDelayMs: 50, maxDelayMs: 3_000 });
 const CONSERVATIVE = change(WITH_JITTER, { maxAttempts: 2, baseDelayMs: 500, maxDelayMs: 10_000 });
 
-/**
- * The delay grows up to this exponent. With a multiplier above 2 it usually reaches the maximum
- * before.
- */
+/** The delay grows up to this exponent. A multiplier above 2 usually reaches the maximum sooner. */
 const MAX_EXPONENT = 8;
 
-/**
- * Presets, builders and queries of retry policies. `random` returns numbers in [0, 1) and is used
- * only for jitter.
- */
+/** Presets, builders and queries of retry policies. `random` gives the jitter, in [0, 1). */
 export function createRetryPolicy(random: () => number) {
   function calculateDelay(policy: RetryPolicy, attempt: number): RetryDelay {
     const baseDelayMs = plainDelayMs(policy, attempt);

@@ -1,7 +1,4 @@
-/**
- * The table of nodes known to this node. A merge keeps the maximum, so the order of news does not
- * matter.
- */
+/** The table of known nodes. A merge keeps the maximum, so the order of news does not matter. */
 import { hash } from 'node:crypto';
 import type { Limits } from '../limits.ts';
 import type { NodeId } from './node-id.ts';
@@ -37,9 +34,7 @@ export function compareClaims(
   return STATE_RANK[a.state] - STATE_RANK[b.state];
 }
 
-/**
- * A total order of the entries about one node: by claim, then by the greater age of a tombstone.
- */
+/** A total order of the entries about a node: by claim, then by the greater tombstone age. */
 export function compareEntries(a: ViewEntry, b: ViewEntry): number {
   const claims = compareClaims(a, b);
   if (claims !== 0 || a.state === 'alive' || a.since === b.since) return claims;
@@ -79,10 +74,7 @@ export class View {
     return known.uid === claim.uid && known.incarnation === claim.incarnation;
   }
 
-  /**
-   * Keeps the newer entry. Returns whether the claim is new: false if at most the age differs, and
-   * when the view has no room.
-   */
+  /** Keeps the newer entry. Returns false if at most the age is new, or the view has no room. */
   merge(entry: ViewEntry): boolean {
     const before = this.#entries.get(entry.id);
     if (before === undefined && this.#entries.size >= this.#maxNodes) return false;
@@ -93,8 +85,7 @@ export class View {
 
   /** Stores first-hand knowledge without a comparison: a proven session outweighs every claim. */
   put(entry: ViewEntry): void {
-    // An entry of a live node has no `since`. One value for all keeps equal views equal in every
-    // field.
+    // A live node has no `since`. One value for all keeps equal views equal in every field.
     const stored = entry.state === 'alive' ? { ...entry, since: 0 } : entry;
     this.#print ^= printOf(this.#entries.get(entry.id)) ^ printOf(stored);
     this.#entries.set(entry.id, stored);

@@ -54,9 +54,7 @@ export interface Core extends NodeParts {
   stop(): void;
 }
 
-/**
- * Functions given to a part may use parts created further below. They are called after the start.
- */
+/** Functions given to a part run after the start, so they may use parts created further below. */
 export function createCore(input: CoreInput): Core {
   const { boundHost, config, createDataPlane, lifecycle, owner, ports, secrets, self } = input;
   const { clock } = ports;

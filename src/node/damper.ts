@@ -1,7 +1,4 @@
-/**
- * Delays the nodeUp of a node which comes and goes too often. Stands between the charts and the
- * user.
- */
+/** Stands between the charts and the user, and delays the nodeUp of a flapping node. */
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeDownReason, NodeInfo } from '../membership/node-info.ts';
 import type { Timer } from '../ports.ts';
@@ -32,10 +29,7 @@ const MAX_TRANSITIONS = 5;
 const FIRST_HOLD_MS = 1_000;
 const MAX_HOLD_MS = 60_000;
 
-/**
- * Adds an up or a down. The delay doubles with each up while the node flaps, and ends with the
- * flapping.
- */
+/** Adds an up or a down. The delay doubles with each up, and ends with the flapping. */
 export function flapped(before: Flapping, now: number, isUp: boolean): Flapping {
   const recent = before.at.filter((at) => now - at < FLAP_WINDOW_MS);
   const at = [...recent, now].slice(-(MAX_TRANSITIONS + 1));

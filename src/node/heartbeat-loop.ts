@@ -70,8 +70,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     const now = this.#clock.now();
     const wasPaused = this.#creditIfPaused(now - this.#dueAt);
     if (now >= this.#beatAt) this.#beat(now, wasPaused);
-    // Heartbeats to hundreds of peers take time. This is work of the node, and no delay of the next
-    // step.
+    // Heartbeats to hundreds of peers take time. This is work, not a delay of the next step.
     const spokenAt = this.#clock.now();
     const mustLook = this.#creditIfPaused(spokenAt - now) || wasPaused;
     // Mostly no session is near a verdict, so no read has to come first.
@@ -86,8 +85,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     for (const session of probe ? sessions.ofNodes : []) {
       pings.send(session, config.silenceLimitMs, (ms) => ms !== null && probe?.heartbeat(ms));
     }
-    // A pause does not count as an interval without trouble, and its trouble counts for the next
-    // one.
+    // A pause is no interval without trouble, and its trouble counts for the next interval.
     if (!wasPaused) this.#setHealth(intervalPassed(this.#health));
     // Heartbeats missed in a pause are not sent later.
     this.#beatAt += this.#intervalMs * Math.ceil((now - this.#beatAt + 1) / this.#intervalMs);
@@ -138,8 +136,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     // A callback may have stopped the node meanwhile.
     if (!this.#isRunning) return;
     const next = Math.min(now + this.#tickMs, this.#beatAt, judgeAt);
-    // Rounding can put a deadline at this moment without reaching it, so at least `MIN_SWEEP_MS`
-    // passes.
+    // Rounding can put a deadline at this moment without reaching it, hence `MIN_SWEEP_MS`.
     this.#dueAt = Math.max(now + MIN_SWEEP_MS, next);
     this.#timer = this.#clock.setTimeout(() => this.#wake(), this.#dueAt - now);
   }

@@ -8,7 +8,6 @@ type Parts = Pick<
   'config' | 'corroboration' | 'damper' | 'event' | 'members' | 'sessionLifecycle'
 >;
 
-/** Acts on the news of a peer's chart. */
 export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted): void {
   const { damper, event, sessionLifecycle } = parts;
   switch (emitted.type) {
@@ -36,9 +35,8 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
 }
 
 /**
- * A broken link says nothing about a peer that other nodes still hear. This node asks other nodes
- * only during silence. Without silence a link ends because the process of the peer has ended, or
- * says so.
+ * A broken link says nothing about a peer that other nodes still hear. Those nodes are asked only
+ * during silence. Otherwise a link ends because the peer's process has ended, or says so.
  */
 function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
   const { config, members, corroboration, event, sessionLifecycle } = parts;

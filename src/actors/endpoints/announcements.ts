@@ -1,7 +1,4 @@
-/**
- * Tells one life of another node about the endpoints of this node. Each message leaves when the
- * last is confirmed.
- */
+/** Tells a life of a peer about local endpoints. A message leaves when the last is confirmed. */
 import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
@@ -54,10 +51,7 @@ export class Announcements extends NodePart<Host> {
     this.flush();
   }
 
-  /**
-   * Calls back once the peer knows all endpoints, or is gone. The returned function cancels the
-   * callback.
-   */
+  /** Calls back once the peer knows all endpoints or is gone. The returned function cancels. */
   whenDone(done: () => void): () => void {
     if (this.#association.isClosed || (!this.#isSending && this.#changed.size === 0)) done();
     else this.#waiting.add(done);

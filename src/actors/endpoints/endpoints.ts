@@ -64,7 +64,6 @@ export interface LocalEndpoint {
 }
 
 interface EndpointsHost extends Pick<PartHost, 'self' | 'ports' | 'table' | 'limits'> {
-  /** This node is a guest. */
   readonly isGuest: boolean;
 }
 
@@ -215,9 +214,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     );
   }
 
-  /**
-   * Calls `wait` for each connected node. Resolves when all have resolved, or after a time limit.
-   */
+  /** Calls `wait` for each connected node. Resolves after all calls, or after a time limit. */
   async #waitForNodes(
     wait: (association: Association, announcements: Announcements) => Promise<unknown>,
   ): Promise<void> {
@@ -226,10 +223,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     await doneWithin(KNOWN_WITHIN_MS, Promise.all(waits), this.node.ports.clock);
   }
 
-  /**
-   * Guests hear a little later than nodes that an endpoint has closed. The handler refuses their
-   * last requests, which would be lost otherwise.
-   */
+  /** Guests hear of a closed endpoint later. The handler stays to refuse their last requests. */
   #end(number: number): void {
     const { ports, table } = this.node;
     const hasGuests = [...this.#known.keys()].some(({ isGuest }) => isGuest);

@@ -1,7 +1,4 @@
-/**
- * Tells guests about all nodes. The home of a guest, a single node, reports the names, groups and
- * endpoints of every node, so the guest needs no further link.
- */
+/** A guest needs one link: its home node reports the names, groups and endpoints of all nodes. */
 import type { NodeId } from '../../membership/node-id.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';

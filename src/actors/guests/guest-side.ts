@@ -31,7 +31,6 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
   linked(): Iterable<Association>;
   /** The association with a life of a node; null while there is a link to another life. */
   introduced(nodeId: NodeId, uid: string): Association | null;
-  /** That life of the node is over. */
   forget(association: Association): void;
   /** Gives up the messages and asks that wait for the node. */
   unlink(association: Association, delivered: 'no'): void;
@@ -72,7 +71,6 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     this.askAgain();
   }
 
-  /** Asks for all news. */
   askAgain(): void {
     if (this.#home) this.node.retryQueue.tellService(this.#home, ['news']);
   }

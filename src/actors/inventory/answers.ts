@@ -90,7 +90,6 @@ const filter = v.object({
   ),
 });
 
-/** Makes a function that reads a dated answer. */
 function dated<T>(value: v.GenericSchema<unknown, T>): (answer: unknown) => Dated<T> {
   const schema = v.looseTuple([v.number(), value]);
   return (answer) => {

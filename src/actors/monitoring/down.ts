@@ -15,9 +15,7 @@ export interface Down<TRef = Ref> {
   readonly reason: DownReason;
   /** For the reason `error`: the name, message, code and cause of the error. */
   readonly error?: unknown;
-  /**
-   * For the reason `normal`: the output of XState logic, if there is an output that can be sent.
-   */
+  /** For the reason `normal`: the output of XState logic, if the output can be sent. */
   readonly output?: unknown;
 }
 

@@ -32,7 +32,6 @@ interface Repetition {
   readonly last: number;
   /** Known monitors that the node has not repeated yet. */
   readonly doubtful: Set<number>;
-  /** The number of repeated monitors. */
   count: number;
 }
 
@@ -170,10 +169,7 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   }
 }
 
-/**
- * The last ends that a node was told, by token. As many are kept as a replaced link can have taken
- * before the network did.
- */
+/** The last ends told to a node, by token: as many as a replaced link can have held back. */
 function toldEnds(): ToldEnds {
   return new LRUCache({
     maxSize: FIXED.maxDataAheadBytes,

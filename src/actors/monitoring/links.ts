@@ -78,10 +78,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     for (const number of [...this.#links.keys()]) this.ended(number);
   }
 
-  /**
-   * The answer of the peer arrives after its own message `watch`. From then on, each node monitors
-   * the actor of the other.
-   */
+  /** The peer answers after its own `watch`. From then on, each node monitors the other actor. */
   async #link(number: number, other: Ref, { from, timeoutMs }: ReplyTo): Promise<LinkOutcome> {
     const association = this.node.openAssociation(other);
     if (!association) return 'node_down';
@@ -143,16 +140,12 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     return association !== undefined && this.node.retryQueue.count(association) > 0;
   }
 
-  /**
-   * Makes the local half of a link. The monitor counts for `payer`, the node that asked for the
-   * link.
-   */
+  /** Makes the local half of a link. The monitor counts for `payer`, the requesting node. */
   #join(number: number, other: Ref, payer: NodeId, isConfirmed: boolean): LinkOutcome {
     const { outgoingMonitors, retryQueue, table } = this.node;
     const association = this.node.openAssociation(other);
     if (!association) return 'node_down';
-    // The queue may hold the end of an earlier link of the two actors, which would end the new
-    // link.
+    // The queue may hold the end of an earlier link, which would end the new link.
     if (retryQueue.count(association) > 0) return 'overloaded';
     const localActor = table.get(number);
     // The actor has ended. The peer will hear of the end, and act.
@@ -177,9 +170,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     }
   }
 
-  /**
-   * The peer has removed the link. A call that is making the same link fails, and may be repeated.
-   */
+  /** The peer has removed the link. A call still making this link fails, and may be repeated. */
   #otherLeft(number: number, other: Ref): LinkOutcome {
     const link = this.#take(number, other);
     if (link) link.fault = 'overloaded';

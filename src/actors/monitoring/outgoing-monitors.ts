@@ -49,8 +49,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   }
 
   /**
-   * Returns a function to end the monitor: the handler is not called any more. `payer` is the node
-   * behind the request.
+   * Returns a function to end the monitor and its calls. `payer` is the node behind the request.
    *
    * @throws ActorLimitError, OverloadedError
    */
@@ -84,9 +83,8 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   }
 
   /**
-   * The peer ignores known monitors, reports their ends again, and removes monitors without a
-   * repetition. New monitors may overtake these messages, and are recognised by their higher
-   * tokens.
+   * The peer ignores known monitors, reports their ends again, and removes monitors not repeated.
+   * New monitors may overtake these messages, and are recognised by their higher tokens.
    */
   resync(association: Association): void {
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
@@ -114,9 +112,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     for (const association of [...this.#monitors.keys()]) this.lost(association);
   }
 
-  /**
-   * Called at the end of the turn: the user's code must not run while an association is closing.
-   */
+  /** Called at the end of the turn: user code must not run while an association is closing. */
   #tellNodeDown(monitors: ReadonlyMap<number, OutgoingMonitor>): void {
     if (monitors.size === 0) return;
     this.node.ports.clock.endOfTurn(() => {

@@ -3,10 +3,7 @@
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
-/**
- * Chooses the same member for a key on every node (rendezvous hashing). When a member joins or
- * leaves, only the keys of that member get a new choice.
- */
+/** Rendezvous hashing: all nodes choose alike. A member's join or leave moves only its own keys. */
 export function memberFor<T extends { readonly id: string }>(
   key: string,
   members: readonly T[],
@@ -49,10 +46,7 @@ function fnv1a(hash: number, text: string): number {
   return value;
 }
 
-/**
- * The last step of MurmurHash3. FNV alone hardly changes the high bits for texts with different
- * ends.
- */
+/** The last step of MurmurHash3. In FNV alone, the end of a text hardly changes the high bits. */
 function mixed(hash: number): number {
   let value = hash ^ (hash >>> 16);
   value = Math.imul(value, 0x85ebca6b);

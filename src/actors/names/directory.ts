@@ -32,10 +32,7 @@ interface Peer extends Owner {
   repetition: Repetition | null;
 }
 
-/**
- * The pause between two requests to repeat refused entries. All entries of a node are a large
- * message, which must not be sent all the time where the room is short.
- */
+/** The pause between two requests to repeat refused entries, as the answer is a large message. */
 const REFUSAL_PAUSE_MS = 5_000;
 
 /** The message `entries` without its single entry: its name, and the heads of lists. */
@@ -50,10 +47,7 @@ export class Directory extends Registry implements ServicePart {
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
   readonly #lost: NameLost[] = [];
-  /**
-   * Tells of groups at the end of the turn. Their listeners read whole lists, and thousands of
-   * members may go in one turn.
-   */
+  /** Tells of groups once per turn: listeners read whole lists, and thousands may leave at once. */
   readonly #planGroups: () => void;
 
   constructor(node: DirectoryHost) {
@@ -117,7 +111,6 @@ export class Directory extends Registry implements ServicePart {
     return owner?.entries.values() ?? [];
   }
 
-  /** An actor of this node has ended. */
   ended(number: number): void {
     if (this.#ownEntries.removeOf(number)) this.#flush();
   }
@@ -201,10 +194,7 @@ export class Directory extends Registry implements ServicePart {
     this.#giveWay(key, entry.name);
   }
 
-  /**
-   * Two nodes have given the same name. Both choose the same winner, and the loser's node removes
-   * its entry.
-   */
+  /** Two nodes gave the same name. Both choose the same winner; the loser removes its entry. */
   #giveWay(key: string, name: string): void {
     const winner = this.names.holder(name);
     if (!winner || this.#isOwn(winner)) return;

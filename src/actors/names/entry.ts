@@ -7,7 +7,6 @@ export interface Entry {
   readonly kind: 'name' | 'local' | 'member';
   /** The name of the actor, or of the group. */
   readonly name: string;
-  /** The number of the actor. */
   readonly number: number;
   /** The time when the actor got the name. 0 for the other kinds. */
   readonly stamp: number;

@@ -10,10 +10,7 @@ const RETRY_MS = 100;
 
 type OwnHost = Pick<PartHost, 'self' | 'ports' | 'limits'> & { readonly registry: Registry };
 
-/**
- * The names and groups of the actors of this node. Tells them to all other nodes: every entry when
- * a node connects, then each change.
- */
+/** Tells peers the names and groups of local actors: all on connecting, then each change. */
 export class OwnEntries extends NodePart<OwnHost> implements Owner {
   readonly nodeId = this.node.self.id;
   readonly uid = this.node.self.uid;
@@ -69,9 +66,8 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
   }
 
   /**
-   * Tells other nodes the changes at once, as far as there is room: the node that has asked for a
-   * change must hear of the change before the answer. An outbox without room for the change has no
-   * room for the answer, either.
+   * Sends the changes at once, since a requesting node must hear of its change before the answer.
+   * An outbox without room for the change has no room for the answer, either.
    */
   flush(): void {
     for (const peer of this.#peers.values()) if (!peer.flush()) this.#retry.plan();
@@ -102,9 +98,7 @@ export class DirectorySync {
    */
   readonly #present = new Map<string, Untold>();
   readonly #removed = new Map<string, Entry>();
-  /**
-   * A repetition of all entries. At its end, the peer removes the entries that were not repeated.
-   */
+  /** A repetition of all entries. At its end, the peer removes the entries not repeated. */
   #repetition: 'no' | 'to begin' | 'begun' = 'no';
   /** The number of messages in the repetition. */
   #pieces = 0;
@@ -114,7 +108,6 @@ export class DirectorySync {
     this.#chunkBytes = pieceBytes(maxMessageBytes);
   }
 
-  /** Tells a new entry. */
   put(key: string, entry: Entry): void {
     const isKnown = this.#removed.delete(key) || (this.#present.get(key)?.isKnown ?? false);
     this.#present.set(key, { entry, isKnown });

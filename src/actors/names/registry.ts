@@ -139,9 +139,7 @@ export class GroupTable {
     this.changed.add(group);
   }
 
-  /**
-   * The members in the same order on every node. Returns the same list until the members change.
-   */
+  /** The members in the same order on every node. The list is reused until the members change. */
   members(group: string): readonly Ref[] {
     const members = this.#groups.get(group);
     if (!members) return NOBODY;
@@ -167,37 +165,30 @@ export class GroupTable {
 }
 
 /**
- * Several nodes may give the same name without a connection between them. The actor with the oldest
- * registration keeps the name, as users have found this actor already. A node that is new or was
- * cut off takes no name from an actor in use.
+ * Unconnected nodes may give the same name. The oldest registration wins, as users have found its
+ * actor already. So a node that is new or was cut off takes no name from an actor in use.
  */
 export interface Claim<TActor extends ActorId = ActorId> {
   readonly ref: TActor;
-  /** The time of the registration, by `HybridClock`. */
   readonly stamp: number;
 }
 
-/**
- * Orders two claims in the same way on every node. With equal stamps, the order of the actors
- * decides.
- */
+/** Orders two claims alike on every node. With equal stamps, the order of the actors decides. */
 export function precedes(a: Claim, b: Claim): boolean {
   if (a.stamp !== b.stamp) return a.stamp < b.stamp;
   return compareActors(a.ref, b.ref) < 0;
 }
 
 /**
- * The time of registrations: milliseconds since 1970, but always later than every stamp from other
- * nodes (a hybrid logical clock). A node that knows a registration always gives a later stamp. The
- * difference between two clocks matters only for nodes that had not met.
+ * The time of registrations: milliseconds since 1970, but later than every stamp from other nodes
+ * (a hybrid logical clock). So differing clocks matter only for nodes that had not met.
  */
 export class HybridClock {
   #last = 0;
 
   next(wallMs: number): number {
     const next = Math.max(this.#last + 1, Math.floor(wallMs));
-    // A node may send the highest possible stamp. All nodes then stay at this stamp, and the order
-    // of actors decides.
+    // After the highest possible stamp, all nodes stay at that stamp, and the actors decide.
     this.#last = Math.min(next, Number.MAX_SAFE_INTEGER);
     return this.#last;
   }

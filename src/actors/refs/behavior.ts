@@ -14,10 +14,7 @@ export interface Server<State = unknown, Call = unknown, Cast = unknown> {
   ): readonly [unknown, State] | PromiseLike<readonly [unknown, State]>;
   /** Handles a message without an answer. Returns the state. */
   handleCast(message: Cast, state: State): State | PromiseLike<State>;
-  /**
-   * Handles the events `down` and `restarting` of monitors. Without this function, `handleCast`
-   * gets the events.
-   */
+  /** Handles the events `down` and `restarting` of monitors. Default: `handleCast` gets them. */
   handleInfo?(message: unknown, state: State): State | PromiseLike<State>;
   terminate?(reason: string, state: State): unknown;
 }

@@ -85,8 +85,7 @@ export class EntityRef<TMessage = unknown, TState = unknown> extends ActorRefBas
   }
 
   /**
-   * The stored state, a `LogicSnapshot`; undefined when the entity has never had an event. Does not
-   * start the entity.
+   * The stored state, a `LogicSnapshot`; undefined before any event. Does not start the entity.
    *
    * @throws EntityError
    */

@@ -19,10 +19,7 @@ type Answered<TMessage, TReply> = unknown extends TMessage
       ? TMessage
       : TMessage & { readonly [ANSWER]?: () => TReply };
 
-/**
- * A call of a server, as a type. No value has this type, so `send` accepts no call; `ask` accepts
- * the message inside.
- */
+/** A call of a server. No value has this type, so only `ask` accepts the message inside. */
 interface Call<TMessage, TReply> {
   readonly [CALL]: TMessage;
   readonly [ANSWER]?: () => TReply;
@@ -46,10 +43,7 @@ export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
 
 type FirstOf<TList> = TList extends readonly [infer TFirst, unknown] ? TFirst : unknown;
 
-/**
- * A message for `ask`: without `replyTo`, which is added on the way. For a server, one of its
- * calls.
- */
+/** A message for `ask`, without `replyTo`, which is added on the way. For a server, a call. */
 export type Question<TMessage> = [Called<TMessage>] extends [never]
   ? WithoutReplyTo<TMessage>
   : Called<TMessage>;

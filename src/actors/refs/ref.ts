@@ -29,10 +29,7 @@ export interface LocalNode {
   numberOfEntity(ref: EntityRef): number;
 }
 
-/**
- * Writes and reads references in messages: node, life and number. A local XState actor and a
- * `replyTo` become references, too.
- */
+/** Writes and reads references in messages. XState actors and a `replyTo` become references. */
 export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
   const localUid = Buffer.from(localNode.uid, 'hex');
   return {
@@ -83,8 +80,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
   }
 
   /**
-   * Sends a message. The actor gets the message at most once, in order with earlier messages from
-   * this node.
+   * Sends a message. It arrives at most once, in order with earlier messages from this node.
    *
    * @throws NotSerializableError, OverloadedError
    */
@@ -113,8 +109,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
   /**
    * The current state of the actor: a `LogicSnapshot` for XState logic, the state of a server, or
    * undefined for a function. Child actors in the state are references. Rejects with the reason
-   * `not_serializable` when the state holds unsendable values, such as functions. Rejects with
-   * `busy` while the actor is being restarted.
+   * `not_serializable` for unsendable values such as functions, and with `busy` during a restart.
    *
    * @throws AskError, OverloadedError
    */

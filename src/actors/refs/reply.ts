@@ -34,8 +34,7 @@ export function reply<TContext, TEvent extends { readonly type: string }>(
   const action = ({ context, event }: Args<TContext, TEvent>): void => {
     if (!('replyTo' in event)) return;
     const { replyTo } = event;
-    // A sender may put any value into `replyTo`. An ask that was passed on from another node has a
-    // reference.
+    // A sender may put any value into `replyTo`. An ask passed on by a peer has a reference.
     const isKnown = replyTo instanceof ReplyTo || replyTo instanceof Ref;
     if (isKnown) sendTo(replyTo, answer({ context, event }));
   };

@@ -1,7 +1,4 @@
-/**
- * Sends the states of local actors to observing nodes. An observer gets the current state at once,
- * and the latest state after each confirmation. The states in between are skipped.
- */
+/** Sends observing nodes the state of a local actor, then the latest after each confirmation. */
 import { NotSerializableError, OverloadedError } from '../../errors/actors.ts';
 import { type EndReason, isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
@@ -15,10 +12,7 @@ import {
   type ServicePart,
 } from '../association/service.ts';
 
-/**
- * Time until a message is repeated that a full outbox has refused. An outbox may be full for
- * seconds.
- */
+/** The time until a refused message is repeated. An outbox may be full for seconds. */
 export const RETRY_MS = 100;
 
 /** Why no state follows. */

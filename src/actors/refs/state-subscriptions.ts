@@ -165,10 +165,7 @@ export class StateSubscriptions implements ServicePart {
   }
 }
 
-/**
- * Asks the service about an actor. Rejects with OverloadedError, or with an AskError that names the
- * actor in place of the service.
- */
+/** Asks the service about an actor. An AskError names the actor in place of the service. */
 export async function askAboutActor(
   association: Association,
   number: number,

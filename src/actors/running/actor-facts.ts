@@ -13,9 +13,7 @@ import { isPlanning } from '../../xstate/systems.ts';
 
 type Event = Parameters<AnyMachineSnapshot['can']>[0];
 
-/**
- * Whether the message is an event for an actor. Only its owner and `ref.stop()` may stop the actor.
- */
+/** Whether the message is an event for an actor. Only the owner or `ref.stop()` stops an actor. */
 export function isEvent(message: unknown): message is { readonly type: string; replyTo?: unknown } {
   const type: unknown =
     typeof message === 'object' && message !== null && Reflect.get(message, 'type');
@@ -24,8 +22,7 @@ export function isEvent(message: unknown): message is { readonly type: string; r
 
 /**
  * Returns an error if a machine has dropped an event, so that an ask fails at once, and null if an
- * answer may still come. Call this after `actor.send(event)`. `before` is the snapshot from before
- * that call.
+ * answer may still come. Call this after `actor.send(event)`, with the snapshot from `before`.
  *
  * An event that found a transition may have been passed on, or its `replyTo` kept. Logic of other
  * kinds may keep any event. Guards are evaluated again, and must be pure, as XState demands.

@@ -5,10 +5,7 @@ import { Ref } from '../refs/ref.ts';
 import type { Launch } from './launch.ts';
 import { type Checked, check, type StandardSchema } from './standard-schema.ts';
 
-/**
- * Adds a schema to a launch; null adds nothing. `passes` tells which messages are not checked, such
- * as the events of monitors.
- */
+/** Adds a schema, if any, to a launch. `passes` exempts messages such as events of monitors. */
 export function checked(
   launch: Launch,
   schema: StandardSchema | null,
@@ -67,10 +64,7 @@ function replyToOf(message: unknown): object | null {
   return replyTo instanceof ReplyTo || replyTo instanceof Ref ? replyTo : null;
 }
 
-/**
- * Copies a plain object, since `replyTo` will be added, and a schema may return a frozen or a
- * shared object.
- */
+/** Copies a plain object to add `replyTo`: a schema may return a frozen or shared object. */
 function ownCopy(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return isPlainPrototype(Object.getPrototypeOf(value)) ? { ...value } : value;

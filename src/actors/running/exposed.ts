@@ -10,10 +10,7 @@ import { hasMethods } from '../refs/behavior.ts';
 import { LogicActor } from './logic-actor.ts';
 import type { ActorServices } from './spawn-service.ts';
 
-/**
- * The time between two checks of actors that were not started. XState reports no stop of such an
- * actor.
- */
+/** The time between two checks of unstarted actors, since XState does not report their stop. */
 const UNSTARTED_CHECK_MS = 500;
 
 export class ExposedActors extends NodePart<ActorServices> implements ServicePart {
@@ -134,8 +131,7 @@ export class ExposedActor extends LogicActor {
   override error(error: unknown): void {
     const isUnheard = !this.isChild && observersOf(this.actor) === this.#subscriptions;
     this.end('error', error);
-    // XState throws the error of a root actor without observers. This node observes the actor, and
-    // must not hide the error.
+    // XState throws the error of an unobserved root actor. This observer must not hide it.
     if (isUnheard) throw error;
   }
 

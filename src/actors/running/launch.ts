@@ -8,10 +8,7 @@ import { HandlerActor } from './handler-actor.ts';
 import { LogicActor } from './logic-actor.ts';
 import { ServerActor } from './server-actor.ts';
 
-/**
- * Starts one actor. `ready` is called once the actor runs, possibly at once. If the start fails,
- * only `host.ended` is called.
- */
+/** Starts one actor and calls `ready`, possibly at once. A failed start calls only `host.ended`. */
 export type Launch = (host: ActorHost, ready: (localActor: LocalActor) => void) => void;
 
 /** Gets the inspection events of XState actors. Never throws. */

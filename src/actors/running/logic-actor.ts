@@ -5,7 +5,6 @@ import type { ActorHost, ActorState, EndReason, LocalActor } from '../associatio
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import { actsOn, droppedEvent, hasPendingWork, isEvent } from './actor-facts.ts';
 
-/** An XState actor of any logic. */
 export class LogicActor implements LocalActor {
   protected readonly actor: AnyActorRef;
   readonly #host: ActorHost;
@@ -25,13 +24,11 @@ export class LogicActor implements LocalActor {
   /** Returns false when the actor has ended already. */
   start(): boolean {
     try {
-      // Subscribes this object itself. An extra object with two functions would take 17 MB for
-      // 100,000 actors.
+      // A separate observer with two functions would take 17 MB for 100,000 actors.
       this.actor.subscribe(this);
       this.actor.start();
     } catch (error) {
-      // XState reports errors of the logic to observers, but throws when the initial state is
-      // missing.
+      // XState reports errors to observers, but throws when the initial state is missing.
       this.end('error', error);
     }
     return !this.#isOver;
@@ -118,9 +115,7 @@ export class LogicActor implements LocalActor {
   }
 }
 
-/**
- * Every message is a copy, on the same node, too. But a schema may have made it a frozen object.
- */
+/** Every message is a copy, even on the same node. But a schema may have frozen the copy. */
 function writable<T extends object>(event: T): T {
   if (Object.isExtensible(event)) return event;
   return Object.assign(Object.create(Object.getPrototypeOf(event)), event);

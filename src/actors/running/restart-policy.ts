@@ -4,10 +4,7 @@ import type { EndReason } from '../association/actor-table.ts';
 export interface RestartPolicy {
   /** `always` includes a normal end. A stopped actor is never started again. */
   readonly when: 'never' | 'onError' | 'always';
-  /**
-   * The number of restarts within `withinMs`. After one more end, the actor is not started again. 1
-   * to 1,000, default 5.
-   */
+  /** The most restarts within `withinMs`; one more end is final. 1 to 1,000, default 5. */
   readonly maxRestarts: number;
   /** The period for `maxRestarts`, up to a day. Default 30,000. */
   readonly withinMs: number;
@@ -73,8 +70,7 @@ export function judgeEnd(
   const counted = past.filter((at) => now - at < withinMs);
   if (counted.length >= maxRestarts) return { does: 'give_up' };
   const longestMs = Math.min(maxDelayMs, minDelayMs * 2 ** (counted.length + 1));
-  // The delay is random over the whole range: actors that failed together must not restart
-  // together.
+  // The whole range is random: actors that failed together must not restart together.
   const delayMs = Math.floor(minDelayMs + random01 * (longestMs - minDelayMs));
   return { does: 'restart', delayMs, restarts: [...counted, now] };
 }

@@ -13,10 +13,7 @@ interface Job {
   readonly from: Sender;
 }
 
-/**
- * Runs a `Server`. Messages wait in a mailbox while the server works. The server ends when one of
- * its functions throws.
- */
+/** Runs a `Server` with a mailbox. The server ends when one of its functions throws. */
 export class ServerActor implements LocalActor {
   readonly isSerial = true;
   readonly #server: Server;
@@ -59,10 +56,7 @@ export class ServerActor implements LocalActor {
     return { state: this.#state };
   }
 
-  /**
-   * The actor notices no change when a function modifies the state object and returns the same
-   * object.
-   */
+  /** The actor notices no change when a function modifies the state object in place. */
   observe(changed: () => void): () => void {
     this.#onChange = changed;
     return () => {

@@ -1,7 +1,4 @@
-/**
- * Spawns actors on any node. Both nodes remember a request until they know its outcome: an actor
- * ends if its spawner has given up, and continues otherwise.
- */
+/** Spawns actors on any node. A new actor ends if its spawner has given up the request. */
 import { AskError, isSpawnReason, NotSerializableError, SpawnError } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { isActorNumber } from '../association/actor-table.ts';
@@ -15,7 +12,6 @@ import {
 import { Ref, type RefHost } from '../refs/ref.ts';
 
 export interface Spawned {
-  /** The name of the behavior. */
   readonly name: string;
   readonly input: unknown;
   readonly id: string | undefined;
@@ -94,9 +90,7 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
     this.node.retryQueue.tellService(association, ['keepOthers', this.#lastToken, ...open]);
   }
 
-  /**
-   * Keeps the given-up requests: the peer may not have noticed a loss, and may still start actors.
-   */
+  /** Keeps given-up requests: the peer may not have noticed a loss, and may still start actors. */
   lost(association: Association): void {
     const requests = this.#requestsTo(association);
     if (requests === undefined) return;

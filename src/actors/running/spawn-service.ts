@@ -35,15 +35,9 @@ type Options = Pick<LaunchOptions, 'id' | 'input'>;
 export class SpawnService extends NodePart<ActorServices> implements ServicePart {
   /** One clock for all actors. */
   readonly #chartClock = chartClock(this.node.ports.clock);
-  /**
-   * Started actors without a confirmation of the spawner, by association and token. No other node
-   * knows these actors, so they end when the spawner gives up or is gone.
-   */
+  /** Actors not yet confirmed, by association and token. They end if the spawner gives up. */
   readonly #unconfirmed = new Map<Association, Map<unknown, number>>();
-  /**
-   * Tokens of actors that do not run yet, by association. A token is removed when the spawner gives
-   * up.
-   */
+  /** Tokens of actors that do not run yet, by association, until the spawner gives up. */
   readonly #starting = new Map<Association, Set<number>>();
 
   readonly sends = {
@@ -153,10 +147,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
   }
 }
 
-/**
- * Returns a function to copy the input for each start, as the last actor may have changed its copy.
- * The input is kept in the form of a message, since it may hold references.
- */
+/** Copies the input for each start, as actors may change it. The wire form keeps references. */
 function copiesOf(input: unknown, foreign: Foreign): () => unknown {
   if (typeof input !== 'object' || input === null) return () => input;
   const writer = new Writer(foreign, true);
@@ -190,10 +181,7 @@ export interface Starting {
   failed(error: unknown): void;
 }
 
-/**
- * Connects a running actor with its node. Each actor has its own object for as long as it runs, so
- * the object keeps nothing of the request to start the actor.
- */
+/** Connects an actor with its node. Lives as long as the actor, so keeps nothing of the request. */
 class ActorLifecycle implements ActorHost {
   readonly #services: ActorServices;
   readonly #behavior: string;

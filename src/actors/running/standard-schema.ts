@@ -1,7 +1,4 @@
-/**
- * The part of Standard Schema v1 (https://standardschema.dev) that this package uses. Valibot, zod,
- * arktype and more implement the standard.
- */
+/** The used part of Standard Schema v1 (https://standardschema.dev): valibot, zod, arktype. */
 import { shortened, textOf } from '../../errors/short-text.ts';
 import { isThenable } from '../../wire/payload/realm.ts';
 

@@ -4,10 +4,7 @@ import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Launch } from './launch.ts';
 import { judgeEnd, type RestartPolicy } from './restart-policy.ts';
 
-/**
- * The longest wait for the last work of an ended actor. After this time, the next actor starts
- * beside the old actor.
- */
+/** The longest wait for the last work of an ended actor. Then the next actor starts anyway. */
 const MAX_END_MS = 30_000;
 
 export interface Supervision {
@@ -21,16 +18,12 @@ export interface Supervision {
   restarted(error: unknown): void;
 }
 
-/** Adds restarts to a launch, as the policy says. */
 export function supervised(supervision: Supervision): Launch {
   if (supervision.policy.when === 'never') return supervision.launch;
   return (host, ready) => new SupervisedActor(supervision, host).start(ready);
 }
 
-/**
- * Runs one actor after another in the same place. In between, asks fail as `busy`, and messages are
- * dead letters. The host hears of the last end only.
- */
+/** Runs one actor after another in the same place. The host hears of the last end only. */
 class SupervisedActor implements LocalActor {
   readonly #supervision: Supervision;
   readonly #host: ActorHost;

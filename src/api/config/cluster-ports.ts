@@ -20,9 +20,7 @@ import { tcpNetwork } from '../../transport/tcp.ts';
 import { tlsNetwork } from '../../transport/tls.ts';
 import type { EncryptionPorts } from './encryption.ts';
 
-/**
- * The outside world of a Cluster object: the machine's for a process, a simulated world for a test.
- */
+/** The outside world of a Cluster object: the machine, or a simulated world in a test. */
 export interface ClusterPorts extends Ports, EncryptionPorts {
   /** Belongs to one Cluster object. */
   readonly actors: Actors;
@@ -30,15 +28,12 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   /** Prints a warning of the process. The same warnings are also in `events$`. */
   readonly warn: (message: string, code: string) => void;
   readonly allowPortZero: boolean;
-  /** The object joins clusters as a guest. */
   readonly isGuest?: boolean | undefined;
   /** The address to bind to without the option `host`. Undefined: the default of the option. */
   readonly defaultHost?: (() => string) | undefined;
 }
 
-/**
- * Limits the search for the own address: the node must start even when the name server is silent.
- */
+/** Limits the search for the own address: the node must start even with a silent name server. */
 const MAX_ADVERTISE_MS = 1_000;
 
 /** Received bytes may wait for the read scheduler. `afterPoll` waits until they are handled. */
@@ -63,10 +58,7 @@ const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, do
   advertisedHost({ bindHost, advertiseHost, seeds, lastResort }, systemSources, finish);
 };
 
-/**
- * A link carries the messages of many callers. So no link may belong to the context of the request
- * behind `connect` or `start`.
- */
+/** A link serves many callers, so it must not keep the context of a `connect` or `start` call. */
 function apart<TNetwork extends Network>(network: TNetwork): TNetwork {
   return {
     ...network,

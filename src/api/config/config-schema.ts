@@ -1,7 +1,4 @@
-/**
- * The rule of every option. A message holds the rule only: `parseConfig` adds the name and the
- * value.
- */
+/** The rule of every option. `parseConfig` adds the name and the value to each message. */
 
 import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';

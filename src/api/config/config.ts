@@ -41,14 +41,9 @@ export interface ClusterConfig {
    * multiplied by `heartbeatMissThreshold`.
    */
   readonly heartbeatIntervalMs?: number | undefined;
-  /**
-   * Heartbeats that may be missing. Default 3. With 1, a single late heartbeat takes a node down.
-   */
+  /** Heartbeats that may be missing. Default 3. With 1, one late heartbeat takes a node down. */
   readonly heartbeatMissThreshold?: number | undefined;
-  /**
-   * The longest pause before the second dial. The pause doubles with each further dial. Default
-   * 1,000.
-   */
+  /** The longest pause before the second dial, doubled for each further dial. Default 1,000. */
   readonly reconnectBaseDelayMs?: number | undefined;
   /** The longest pause between two dials. Default 30,000. */
   readonly reconnectMaxDelayMs?: number | undefined;
@@ -111,7 +106,6 @@ export interface ParseOptions {
   readonly allowPortZero?: boolean;
   /** The address to bind to without the option `host`. */
   readonly defaultHost?: string | undefined;
-  /** The configuration of a guest. */
   readonly isGuest?: boolean | undefined;
 }
 

@@ -11,10 +11,7 @@ import type { ResolvedConfig } from './config.ts';
 
 export interface EncryptionPorts {
   readonly network: Network;
-  /**
-   * Adds TLS to a network. Returns null for a network that cannot carry TLS. Undefined: no TLS at
-   * all.
-   */
+  /** Adds TLS to a network, or returns null if the network cannot carry TLS. Undefined: no TLS. */
   readonly secure?: ((network: Network, tls: TlsSettings) => SecureNetwork | null) | undefined;
 }
 
@@ -50,10 +47,7 @@ export class Encryption {
     this.#settings = settings;
   }
 
-  /**
-   * Warnings about the node's certificate, if peers will refuse it, and about its list of revoked
-   * certificates, if the node will refuse all peers because of this list.
-   */
+  /** Warns if peers will refuse the certificate, or the revocation list will refuse all peers. */
   warnings(self: NodeId, wallNowMs: number): readonly Warning[] {
     if (this.#settings?.kind !== 'certificates') return [];
     const { name, host } = NodeId.components(self);

@@ -12,15 +12,11 @@ export interface TlsOptions {
   /** The node's private key, as PEM. */
   readonly key: Pem;
   /**
-   * The node's certificate, as PEM, for servers and clients alike. Intermediate certificates
-   * follow. The certificate names the node's host, or has the URI
-   * `chartmesh://<clusterName>/<nodeName>`.
+   * The node's certificate as PEM, for servers and clients alike, followed by intermediates. It
+   * names the node's host, or has the URI `chartmesh://<clusterName>/<nodeName>`.
    */
   readonly cert: Pem;
-  /**
-   * The CA that signs the certificates of all nodes. While a CA is being replaced: the old and the
-   * new.
-   */
+  /** The CA that signs the certificates of all nodes. During a change: the old and the new CA. */
   readonly ca: Pem | readonly Pem[];
   /** The passphrase of an encrypted key. */
   readonly passphrase?: string | undefined;

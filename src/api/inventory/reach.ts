@@ -36,10 +36,7 @@ export class Reach {
     return this.#cluster.getNodeIds().filter((id) => !this.#cluster.isNodeConnected(id));
   }
 
-  /**
-   * Nodes out of reach, which may still run actors unknown to the rest. Each call notes which nodes
-   * the cluster has.
-   */
+  /** Nodes out of reach, which may still run actors. Each call notes the nodes of the cluster. */
   findUnheard(): readonly NodeId[] {
     const now = this.#host.clock.now();
     for (const id of this.#cluster.getNodeIds()) if (this.#lifeOf(id)) this.#present.set(id, now);

@@ -105,10 +105,7 @@ export class InventoryReader {
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
   }
 
-  /**
-   * The states and edges of a machine, which this object asks for once. `total`: one of `counts`.
-   * Undefined when no node runs the machine any more.
-   */
+  /** The states and edges of a machine in `counts`, cached. Undefined when no node runs it. */
   async chart(
     { machine, chart, nodes }: Pick<MachineTotal, 'machine' | 'chart' | 'nodes'>,
     options?: AskOptions,

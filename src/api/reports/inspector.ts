@@ -12,9 +12,7 @@ export class InspectorBridge {
   readonly #prefix: string;
   readonly #failed: (error: unknown) => void;
   readonly #renamed = new WeakMap<ActorRefLike, ActorRefLike>();
-  /**
-   * Null without an inspector: XState makes an event of every step as soon as there is an observer.
-   */
+  /** Null without an inspector: with any observer, XState makes an event of every step. */
   #watch: Subscription | null = null;
   #inspect: Inspect | null = null;
   #hasFailed = false;
@@ -24,9 +22,7 @@ export class InspectorBridge {
     this.#failed = failed;
   }
 
-  /**
-   * Shows the root actor and its children to this inspector, in place of the previous inspector.
-   */
+  /** Shows the root actor and its children to this inspector instead of the previous one. */
   attach(root: AnyActorRef, inspector: Inspector | undefined): void {
     this.#watch?.unsubscribe();
     this.#watch = null;

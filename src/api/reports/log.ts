@@ -112,10 +112,7 @@ const ALARMING_AT_SEED: ReadonlyMap<ConnectReason, string> = new Map([
   ['protocol', '; if this lasts, correct the port of the seed'],
 ]);
 
-/**
- * Prints a warning when a peer refuses this node for a lasting reason. Each reason is printed once
- * per start; `events$` and the logger have every refusal.
- */
+/** Warns of a lasting refusal by a peer, once per reason and start. `events$` has every refusal. */
 export class Alarms {
   readonly #warn: (message: string, code: string) => void;
   readonly #reported = new Set<ConnectReason>();

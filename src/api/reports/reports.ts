@@ -1,12 +1,11 @@
 /**
  * Reports to the user of a Cluster object: observables, callbacks, log and warnings.
  *
- * The user hears of nodes always in the same order: first the queries give the new answer, then
- * the observables of state emit, then `nodeUp$` or `nodeDown$`, then the callbacks run.
+ * The user hears of nodes always in the same order: first the queries give the new answer, then the
+ * observables of state emit, then `nodeUp$` or `nodeDown$`, then the callbacks run.
  *
- * While the node starts, nodeUp and nodeDown wait until `start` has resolved. Each announcement
- * ends before the next begins: all observers see the same order, even when a callback causes the
- * next change.
+ * nodeUp and nodeDown wait until `start` has resolved. Each announcement ends before the next
+ * begins, so all observers see the same order, even when a callback causes the next change.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { BehaviorSubject } from 'rxjs/internal/BehaviorSubject';
@@ -97,10 +96,7 @@ export class Reports implements CoreOwner {
     return lists$.pipe(distinctUntilChanged(isSame));
   }
 
-  /**
-   * A new life of the node begins: announcements wait until `release`. `chart`: the lifecycle
-   * chart, which the inspector sees.
-   */
+  /** Begins a life of the node: announcements wait until `release`. The inspector sees `chart`. */
   begin(chart: AnyActorRef, { logger, inspect }: Pick<ResolvedConfig, 'inspect' | 'logger'>): void {
     this.#logger = logger;
     this.inspector.attach(chart, inspect);

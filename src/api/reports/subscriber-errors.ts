@@ -4,9 +4,7 @@
  */
 import { timeoutProvider } from 'rxjs/internal/scheduler/timeoutProvider';
 
-/**
- * The hook is global: `run` must be synchronous, since other code of the process uses RxJS, too.
- */
+/** The hook is global, and other code uses RxJS, too. So `run` must be synchronous. */
 export function catchingSubscribers<T>(failed: (error: unknown) => void, run: () => T): T {
   const { delegate } = timeoutProvider;
   timeoutProvider.delegate = {

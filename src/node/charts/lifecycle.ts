@@ -23,10 +23,7 @@ export interface DialEffects {
   readonly sessionLifecycle: { release(session: number): void };
 }
 
-/**
- * The effects of the charts. Each returns a function which ends or undoes the effect. None may
- * throw.
- */
+/** The effects of the charts. Each returns a function to end or undo the effect. None may throw. */
 export interface Effects {
   listen(report: (event: LifecycleEvent) => void): Cleanup;
   sayGoodbye(report: (event: LifecycleEvent) => void): Cleanup;
@@ -91,10 +88,7 @@ export function longestDelayMs(config: BackoffConfig, attempt: number): number {
   return Math.min(maxMs, baseMs * 2 ** attempt);
 }
 
-/**
- * The delays between the dials of a peer chart or a seed chart. Full jitter spreads the dials of
- * many nodes which lost the same peer at the same moment.
- */
+/** The delays between a chart's dials. Full jitter spreads the nodes that lost the same peer. */
 export function backoffOf(config: NodeConfig, random: Random): (attempt: number) => number {
   return (attempt) => Math.floor(random.float() * longestDelayMs(config, attempt));
 }

@@ -1,7 +1,4 @@
-/**
- * Warns the operator when other machines cannot dial this node. Each kind of warning comes once per
- * start, with a remedy.
- */
+/** Warns when other machines cannot dial this node: each kind once per start, with a remedy. */
 import { formatAddress, isLoopback } from '../../membership/address.ts';
 import { bracketed } from '../../membership/host.ts';
 import type { SocketAddress } from '../../ports.ts';

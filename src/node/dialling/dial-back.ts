@@ -106,10 +106,7 @@ export class DialBack extends Part<Parts> {
     });
   }
 
-  /**
-   * Begins the check anew after another wait: a machine too busy to answer in time says nothing
-   * about its address. Returns false after too many delays.
-   */
+  /** Restarts the check later, as a busy machine proves nothing. False after too many delays. */
   #mayDelay(check: Check): boolean {
     if (check.delays >= FIXED.maxDialBackDelays) return false;
     check.delays += 1;
@@ -177,10 +174,7 @@ export class DialBack extends Part<Parts> {
   }
 }
 
-/**
- * Where the peer has come from, with the port at which it should answer. The port of an accepted
- * link is good for one link.
- */
+/** The host that the peer came from, with its own port: an accepted link has a one-time port. */
 function seenAt({ address, initiator, peerId }: Session): SocketAddress {
   const seen = readAddress(address);
   const { port } = NodeId.components(peerId);

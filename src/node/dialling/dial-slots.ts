@@ -54,8 +54,7 @@ export class DialSlots {
   }
 
   #handOn(): void {
-    // A dial which ends during its turn frees its place in this loop. Recursion would fail with
-    // thousands of waiting dials.
+    // A loop, since recursion would fail when thousands of waiting dials end in their turn.
     if (this.#isHandingOn) return;
     this.#isHandingOn = true;
     try {

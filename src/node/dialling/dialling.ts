@@ -59,9 +59,8 @@ export class Dialling {
   }
 
   /**
-   * Whether the address certainly belongs to this node. A configured address may belong to another
-   * node, and so may the address in the id once this node answers elsewhere. The handshake will
-   * tell.
+   * Whether the address certainly belongs to this node. A configured address may be another node's,
+   * and so may the address in the id once this node answers elsewhere. The handshake will tell.
    */
   isOwn(address: SocketAddress): boolean {
     const { config, dialAddresses, members } = this.#parts;
@@ -99,9 +98,8 @@ export class Dialling {
   }
 
   /**
-   * A dial that joins a node succeeds at the first heartbeat of the session, which another
-   * handshake may have opened. The dial fails if the session ends before, or does not begin within
-   * the time limit of a handshake.
+   * A joining dial succeeds at the first heartbeat of the session, which another handshake may have
+   * opened. The dial fails if the session ends before, or misses the time limit of a handshake.
    */
   #greeted(dialOnce: Dial): Dial {
     const { clock, config, sessionLifecycle, sessions } = this.#parts;

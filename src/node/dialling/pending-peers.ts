@@ -1,7 +1,6 @@
 /**
- * Nodes known by hearsay, before their chart and their first dial. Handled in small groups, so a
- * long list, honest or not, never takes a whole turn. A node without urgency has some time to dial
- * this node first, and probably does.
+ * Nodes known by hearsay, before their chart and first dial. Small groups keep a long list from
+ * taking a whole turn. A node without urgency has some time to dial first, and probably does.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import { hearsayDelays } from '../../membership/precedence.ts';
@@ -17,9 +16,7 @@ type Parts = Pick<
 /** The number of dials at once. Further charts would only wait. */
 const PER_TURN = 8;
 
-/**
- * `heard`: the node may still dial first. `due`: its time is up. `urgent`: this node is joining.
- */
+/** `heard`: the node may still dial first. `due`: its time is up. `urgent`: this node joins. */
 type Stage = 'heard' | 'due' | 'urgent';
 
 export class PendingPeers extends Part<Parts> {

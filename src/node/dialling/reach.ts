@@ -35,9 +35,7 @@ export interface Reached {
   readonly details: readonly string[];
 }
 
-/**
- * The most addresses dialled for one name, so a name server cannot use this node as a port scanner.
- */
+/** The most addresses dialled for a name, so a name server cannot make this node scan ports. */
 const MAX_ADDRESSES = 64;
 
 /** The addresses of `localhost`. A node is often bound to only one of them. */
@@ -48,10 +46,7 @@ interface Answer {
   readonly result: DialResult;
 }
 
-/**
- * Dials every address of the name, and calls `done` once all have answered. A failed address never
- * hides a working one. Returns a function which aborts.
- */
+/** Dials all addresses of the name, and calls `done` after the last. Returns an abort function. */
 export function reach(
   ports: ReachPorts,
   request: ReachRequest,
@@ -136,10 +131,7 @@ function summaryOf(answers: readonly Answer[]): Reached {
   return { met: [...met], failures, details };
 }
 
-/**
- * Reaches the first of several targets where a node is met. Tries one after the other, while the
- * dial is wanted.
- */
+/** Tries the targets one after the other until a node is met, while the dial is wanted. */
 export function reachFirst(
   ports: ReachPorts,
   [target, ...others]: readonly [SocketAddress, ...SocketAddress[]],

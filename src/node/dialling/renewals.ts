@@ -1,7 +1,4 @@
-/**
- * Replaces the link of a session by a new link to the same life, and users notice nothing. Each
- * session has at most one renewal, which ends with the session.
- */
+/** Moves a session to a new link, unnoticed by users. A session has one renewal at a time. */
 
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';

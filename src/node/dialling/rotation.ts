@@ -27,10 +27,7 @@ type RotationParts = Pick<
 export class Rotation extends Part<RotationParts> {
   /** When this node renews the link of a session with an older secret. */
   #renewAt = new WeakMap<Session, number>();
-  /**
-   * When sessions with a retired secret are closed. A further change of secrets does not extend
-   * this time.
-   */
+  /** When sessions with a retired secret are closed. Further changes do not extend this time. */
   readonly #closeAt = new WeakMap<Session, number>();
   #endAt = 0;
 
@@ -43,7 +40,6 @@ export class Rotation extends Part<RotationParts> {
     this.sweep(clock.now());
   }
 
-  /** How many sessions use each secret. */
   use(): readonly SecretUse[] {
     return this.parts.secrets.use(this.parts.sessions);
   }

@@ -21,9 +21,7 @@ type Parts = Pick<
   | ('random' | 'reporter' | 'sessions' | 'warn')
 >;
 
-/**
- * Failures without a warning of their own. `busy` stands for a proxy without a node behind it, too.
- */
+/** Failures without a warning of their own. `busy` also stands for a proxy without a node. */
 const UNTOLD: ReadonlySet<ConnectReason> = new Set(['refused', 'timeout', 'unreachable', 'busy']);
 
 /** The failure of a round that has met nobody except nodes that were hung up on. */
@@ -121,10 +119,9 @@ export class Seeds extends Part<Parts> {
   /**
    * Searches for further nodes behind the address of a seed at which this node has met a node.
    *
-   * The address may belong to a load balancer, or its name to several nodes. Nodes that start at
-   * the same moment may then meet in separate groups, and no gossip connects the groups. A search
-   * resolves the name again and dials the addresses: the answer of a connected node ends the search
-   * early.
+   * The address may belong to a load balancer, or its name to several nodes. Nodes that start
+   * together may then meet in separate groups, which no gossip connects. A search resolves the name
+   * again and dials the addresses. The answer of a connected node ends the search early.
    */
   search(text: string, report: (event: SeedEvent) => void): () => void {
     const { clock, config } = this.parts;

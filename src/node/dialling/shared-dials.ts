@@ -21,10 +21,7 @@ export class SharedDials extends Part<Parts> {
   /** By address and dialled name, since a session remembers this name. */
   readonly #underWay = new Map<string, Set<Waiter>>();
 
-  /**
-   * Calls `done` once and later. The returned function aborts, and never ends the dial of another
-   * caller.
-   */
+  /** Calls `done` once and later. The returned function aborts for this caller only. */
   dial(request: DialRequest, done: (result: DialResult) => void): () => void {
     const key = `${formatAddress(request.endpoint)} ${request.dialled}`;
     const waiters = this.#underWay.get(key);
@@ -61,8 +58,7 @@ export class SharedDials extends Part<Parts> {
     request.yielded?.();
     const { clock } = this.parts;
     let abort = () => {};
-    // Always later: a stopping node gives up its dials one after the other, and starts none
-    // afterwards.
+    // Always later: a stopping node gives up its dials one by one, and must start no new dial.
     const waiter: Waiter = (result) => {
       const timer = clock.setTimeout(() => {
         if (result !== null && isAnswer(result, request)) done(result);

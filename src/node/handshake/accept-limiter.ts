@@ -1,9 +1,8 @@
 /**
  * Limits the handshakes of strangers, who have proven nothing yet.
  *
- * In a flood, addresses with many failed handshakes lose their places first, then handshakes which
- * take longer than an honest one. An address from which members have come always finds a place. A
- * new address finds one unless the flood also comes from new addresses.
+ * In a flood, addresses with many failures lose their places first, then slow handshakes. A
+ * member's address always finds a place, and a new address unless the flood uses new addresses.
  */
 import type { Limits } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -11,7 +10,6 @@ import type { Clock } from '../../ports.ts';
 /** The number of remembered networks with a proof. The oldest is forgotten first. */
 const MAX_KNOWN = 1_024;
 
-/** The place of one handshake. */
 export interface HandshakeSlot {
   readonly host: string;
   readonly since: number;
@@ -26,9 +24,7 @@ export class AcceptLimiter {
   readonly #pending = new Set<HandshakeSlot>();
   readonly #unproven = new Set<HandshakeSlot>();
   readonly #pendingOf = new Map<string, number>();
-  /**
-   * Failed handshakes by network. The latest failure last, so forgiven failures are at the front.
-   */
+  /** Failed handshakes by network, the latest last, so forgiven failures are at the front. */
   readonly #failing = new Map<string, { readonly failures: number; readonly at: number }>();
   /** Networks from which a member has proven itself. Further members may share the network. */
   readonly #known = new Set<string>();
@@ -76,10 +72,7 @@ export class AcceptLimiter {
     this.#trust(networkOf(address));
   }
 
-  /**
-   * Addresses with failures leave half of the burst to others. New addresses leave a quarter to
-   * members.
-   */
+  /** Failing addresses leave half of the burst free. New addresses leave a quarter to members. */
   #reserved(host: string, failures: number): number {
     const { acceptBurst } = this.#limits;
     if (failures > 0) return acceptBurst / 2;
@@ -140,10 +133,7 @@ export class AcceptLimiter {
   }
 }
 
-/**
- * The first half of an IPv6 address, since the owner of one address can use all 2^64 addresses of
- * its network.
- */
+/** The first half of an IPv6 address, since one owner can use all 2^64 addresses of a network. */
 function networkOf(host: string): string {
   if (!host.includes(':')) return host;
   const [head = '', tail] = host.split('::');

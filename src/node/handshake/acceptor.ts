@@ -120,8 +120,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     if (problem) return this.#refuse('certificate', problem, refused('certificate').send);
     this.#greeting = greeted;
     const { handshakeTimeoutMs, helloTimeoutMs } = config.limits;
-    // A greeting may have waited here for longer, on a busy node. Counting this time would waste
-    // the work done for the handshake.
+    // On a busy node a greeting may have waited longer. Counting that would waste the handshake.
     const spentMs = Math.min(clock.now() - this.#acceptedAt, helloTimeoutMs);
     this.#awaitEnd(Math.max(0, handshakeTimeoutMs - spentMs));
     this.#phase = 'prove';
@@ -163,8 +162,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     const peer = this.#peer;
     if (!peer) return;
     this.#phase = 'answering';
-    // This node has dialled the peer meanwhile. Each side would take a different link for the
-    // later.
+    // This node has dialled the peer meanwhile. The sides would disagree on the later link.
     const isOutdated = this.#host.parts.sessions.with(peer.id)?.number !== this.#renewed;
     if (this.#greeting.renew && isOutdated) return this.#answer('stale');
     const admission = this.#host.admit(peer, this.#greeting);
@@ -176,8 +174,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#host.challenge(peer, (isAlive) => {
       if (!this.#isUnderWay()) return;
       if (sessionLifecycle.isLeaving) return this.#answer('leaving');
-      // A dial of this node may have met the same life meanwhile. Then there is no conflict, but
-      // one link too many.
+      // A dial of this node may have met the same life meanwhile: no conflict, but a spare link.
       const isHere = sessions.with(peer.id)?.peerUid === peer.uid;
       if (isAlive) this.#answer(isHere ? 'duplicate' : admission.ifAlive);
       else this.#accept(peer);

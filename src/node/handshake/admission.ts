@@ -1,7 +1,4 @@
-/**
- * The services of the node for both sides of a handshake. Decides which peers are admitted, and
- * opens their sessions.
- */
+/** Serves both sides of a handshake: decides which peers are admitted, and opens their sessions. */
 import { FIXED } from '../../limits.ts';
 import { admit, type Admission as Decision } from '../../membership/admission.ts';
 import { challengeTimeoutMs } from '../../membership/liveness.ts';
@@ -43,10 +40,7 @@ type AdmissionParts = Pick<
 export interface NewSession
   extends Omit<SessionInput, 'number' | 'peerId' | 'peerUid' | 'secretId'> {
   readonly peer: Life;
-  /**
-   * For an accepted session: called once, after its first record, or with false if the session
-   * ended before.
-   */
+  /** Called once for an accepted session: after its first record, or with false at an early end. */
   readonly confirmed?: (isOpen: boolean) => void;
 }
 
@@ -132,9 +126,8 @@ export class Admission {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
     if (renew && !sessionLifecycle.isLeaving) {
-      // A session which has ended here cannot be renewed. A dial of this node may be under way, and
-      // each side would take a different session for the later one. The same holds for two
-      // renewals.
+      // An ended session cannot be renewed: a dial of this node may be under way, and the sides
+      // would disagree on the later session. The same holds for two renewals.
       const isRenewed = [...this.acceptances].some((other) => other.awaits(peer.uid));
       return session?.peerUid === peer.uid && !isRenewed
         ? { kind: 'accept' }
@@ -174,10 +167,7 @@ export class Admission {
     });
   }
 
-  /**
-   * Looks for a sign of life over the session with the node. Calls `done` with false without a
-   * session.
-   */
+  /** Looks for a sign of life over the session with the node. No session counts as no sign. */
   askForLife(peer: NodeId, done: (isAlive: boolean) => void): void {
     const { clock, config, pings, sessions } = this.parts;
     const asked = sessions.with(peer);
@@ -205,8 +195,7 @@ export class Admission {
         number: this.#sessionCount,
         peerId: peer.id,
         peerUid: peer.uid,
-        // The secret of the proof counts, even if the secrets have changed since the handshake
-        // began.
+        // The secret of the proof counts, even if the secrets have changed meanwhile.
         secretId: input.keys.psk && secretIdOf(input.keys.psk),
       },
       channel,

@@ -1,11 +1,10 @@
 /**
  * Decides which handshake goes first when two nodes dial each other at once.
  *
- * Of two crossing connections, the one dialled by the node with the smaller id wins. Only this node
- * decides, so both sides agree without a question. While its own dial cannot be stopped any more,
- * it lets the proof of the peer wait. Once the dial has won, it answers `lost`. The node with the
- * larger id never lets a proof wait. The losing connection never carries data, so no data has to
- * move.
+ * The connection dialled by the node with the smaller id wins. Only this node decides, so both
+ * sides agree without a question. While its own dial cannot be stopped, it lets the proof of the
+ * peer wait, and answers `lost` once the dial has won. The node with the larger id never lets a
+ * proof wait. The losing connection never carries data, so no data has to move.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Timer } from '../../ports.ts';
@@ -74,10 +73,7 @@ export class Arbiter {
     this.#tidy(peer, contest);
   }
 
-  /**
-   * A dial under way has seen no proof of the peer. A proof which has waited long enough goes
-   * first.
-   */
+  /** A dial under way has seen no proof of the peer. A proof that waited long enough goes first. */
   #expire(peer: NodeId, contest: Contest, contender: Contender): void {
     contest.parked.delete(contender);
     const dials = contest.committed.filter(({ role }) => role === 'dial');

@@ -35,10 +35,7 @@ export interface DialRequest {
   readonly connectTimeoutMs?: number | undefined;
   /** How long the dial may keep its place without a TCP answer. Default: until its end. */
   readonly connectTurnMs?: number | undefined;
-  /**
-   * The dial has ended or has had its turn, so the next one may begin. May be called more than
-   * once.
-   */
+  /** The dial has ended or had its turn, so the next may begin. May be called more than once. */
   readonly yielded?: (() => void) | undefined;
 }
 
@@ -65,10 +62,7 @@ const REFUSALS: ReadonlyMap<number, ConnectReason> = new Map([
   [STATUS.wrongPeer, 'wrong_peer'],
 ]);
 
-/**
- * Dials once, and again if the peer knows a later life of this node. Returns a function which
- * aborts.
- */
+/** Dials once, and again if the peer knows a later life of this node. Returns an abort function. */
 export function dial(
   host: Admission,
   request: DialRequest,
@@ -215,8 +209,7 @@ class DialAttempt implements Contender, ChannelOwner {
     if (purpose !== 'join') {
       this.go();
     } else if (isConnected && isIntroduction(expectedPeer) && !isSearch) {
-      // Before the dialer takes a known node for the node at this address, the node has to prove
-      // itself here.
+      // Even a known node has to prove itself before the dialer believes in this address.
       this.#prove();
     } else if (isConnected || (!isCall && sessionLifecycle.isHungUp(id, challenged.peer.uid))) {
       this.lost();

@@ -2,9 +2,8 @@
  * The time limit of a handshake. After a pause of this process, timers run before sockets are read.
  * So the handshake is given up only after all arrived data was read.
  *
- * A late timer shows a process with hardly any processor time, and its peers on the same machine
- * have as little. The timer then waits longer: if all nodes gave up in time and began again, no
- * handshake would ever finish.
+ * A late timer shows a machine short of processor time. The timer then waits longer: if all nodes
+ * there gave up in time and began again, no handshake would ever finish.
  */
 import { FIXED } from '../../limits.ts';
 import type { Clock, Link, Timer } from '../../ports.ts';

@@ -36,10 +36,7 @@ export class SecretRing {
     return id === (this.#ids[0] ?? null);
   }
 
-  /**
-   * Returns one row per accepted secret, in order, and one more row while sessions use retired
-   * secrets.
-   */
+  /** Returns a row per accepted secret, in order, and one more while retired secrets are in use. */
   use(sessions: Iterable<{ readonly secretId: string | null }>): readonly SecretUse[] {
     const used = Array.from(sessions, ({ secretId }) => secretId);
     const countOf = (id: string) => used.filter((one) => one === id).length;

@@ -1,8 +1,7 @@
 /**
  * Follows each session from its proof to its end, and keeps the table of sessions.
  *
- * The table changes before the chart of a peer hears of a new or ended session. Handlers of `up`
- * and `down` therefore find the table correct.
+ * The table changes before the chart of a peer hears, so handlers of `up` and `down` can trust it.
  */
 import type { SessionCause } from '../../inspect/events.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
@@ -26,15 +25,11 @@ export interface SessionLifecycleParts
 const LAST_WORDS_SHARE = 0.6;
 
 export class SessionLifecycle extends Part<SessionLifecycleParts> {
-  /**
-   * Lives after a hang-up by either side. They are not dialled until either side connects again.
-   * Only the latest `maxNodes` hang-ups are remembered.
-   */
+  /** The latest `maxNodes` lives after a hang-up. They are not dialled until a side connects. */
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
   readonly #retiring = new Set<Session>();
   #goodbyeHeard: ((session: Session) => void) | null = null;
-  /** Whether this node has begun to say goodbye. */
   isLeaving = false;
 
   /** Without `uid`: whether any life of the node was hung up on. */
@@ -100,20 +95,14 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.parts.sessions.greeted(session);
   }
 
-  /**
-   * Ends a session after silence, a goodbye or a hang-up. The chart gets `verdict` instead of the
-   * loss of a link.
-   */
+  /** Ends a session after silence, goodbye or hang-up. The chart gets `verdict`, not a loss. */
   lose(session: Session, cause: SessionCause, verdict: PeerEvent): void {
     this.#remove(session, cause, verdict);
     if (cause === 'silent') session.cut();
     else session.close();
   }
 
-  /**
-   * Ends a session for now. This life of the peer is not dialled again, and does not count as
-   * `down` in the view.
-   */
+  /** Ends a session. This life of the peer is not dialled again, nor `down` in the view. */
   hangUp(session: Session): void {
     this.#hungUp.set(session.peerId, session.peerUid);
     const [oldest] = this.#hungUp.keys();
@@ -177,8 +166,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
    * once all peers have answered or gone, unless the returned function is called before.
    */
   sayGoodbye(done: () => void): () => void {
-    // Copied before the first goodbye, since some sessions end meanwhile. A silent guest delays
-    // nobody.
+    // A copy, since some sessions end during the goodbyes. A silent guest delays nobody.
     const waiting = new Set(this.parts.sessions.ofNodes);
     const { all } = this.parts.sessions;
     this.isLeaving = true;
@@ -203,10 +191,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.#goodbyeHeard?.(session);
   }
 
-  /**
-   * Closes a session that is not in the table. Its peer may be `up` already, and learns the
-   * reason.
-   */
+  /** Closes a session outside the table. Its peer may be `up` already, and learns the reason. */
   turnAway(session: Session): void {
     this.#sayLeave(session);
     session.close();

@@ -20,10 +20,7 @@ export function vouchProblem(
 /** No certificate names this node. */
 const UNNAMED = { clusterName: '', nodeName: '', host: '' };
 
-/**
- * The reason why the certificate of the peer proves nothing at all, or null. Such a peer learns
- * nothing else about this node.
- */
+/** Why the peer's certificate proves nothing, or null. An untrusted peer learns nothing else. */
 export function distrustOf(link: Link): string | null {
   // A trusted peer has a binding on an encrypted link. Every claim is fine on a plain link.
   return link.channelBinding === null ? link.claimProblem(() => UNNAMED) : null;

@@ -13,20 +13,14 @@ type Parts = Pick<BaseParts, 'clock' | 'config' | 'pings' | 'random' | 'sessions
 interface Inquiry {
   readonly uid: string;
   readonly askedAt: number;
-  /**
-   * Only their answers count. Otherwise a hostile member could vouch for a dead node without a
-   * question.
-   */
+  /** Only their answers count, or a hostile member could vouch for a dead node unasked. */
   readonly asked: ReadonlySet<NodeId>;
   readonly witnesses: Set<NodeId>;
 }
 
 /** The number of peers asked. One of them may share the broken path, but hardly ever all three. */
 const ASKED = 3;
-/**
- * Pings sent at once for the questions of one peer. For further questions this node answers with
- * its present knowledge.
- */
+/** Pings at once for the questions of one peer. Further answers use the present knowledge. */
 const MAX_ASKED_BY_PEER = 32;
 
 export class Corroboration extends Part<Parts> {
@@ -34,7 +28,6 @@ export class Corroboration extends Part<Parts> {
   readonly #inquiries = new Map<NodeId, Inquiry>();
   readonly #askedBy = new WeakMap<Session, number>();
 
-  /** Asks some peers about a life of a node. */
   inquire(id: NodeId, uid: string): void {
     const { clock } = this.parts;
     const chosen = this.#chosen(id);
@@ -50,14 +43,11 @@ export class Corroboration extends Part<Parts> {
     }
   }
 
-  /** Whether an inquiry about the node is open. */
   isAsking(id: NodeId): boolean {
     return this.#inquiries.has(id);
   }
 
-  /**
-   * Ends the inquiry. Returns the peers which have heard this life of the node since the question.
-   */
+  /** Ends the inquiry. Returns the peers that have heard this life since the question. */
   conclude(id: NodeId, uid: string): readonly NodeId[] {
     const inquiry = this.#inquiries.get(id);
     this.#inquiries.delete(id);

@@ -52,9 +52,7 @@ export class DialAddresses extends Part<Parts> {
     this.#tell(session, id);
   }
 
-  /**
-   * A node has moved, by its own word or by hearsay. Returns its id if it is to be dialled there.
-   */
+  /** A node has moved, by its own word or by hearsay. Returns its id if a dial is due there. */
   heard(news: Moved): NodeId | null {
     const id = NodeId.tryParse(news.id);
     const { members, sessions } = this.parts;
@@ -92,10 +90,7 @@ export class DialAddresses extends Part<Parts> {
     this.#untold.add(news.id);
   }
 
-  /**
-   * Passes on new news, at most once per half interval: a hostile member could otherwise keep all
-   * nodes busy.
-   */
+  /** Passes on news at most once per half interval, or a hostile member could flood nodes. */
   spread(now: number): void {
     const { config, sessions } = this.parts;
     if (this.#untold.size === 0 || now < this.#toldAt + config.heartbeatIntervalMs / 2) return;

@@ -141,10 +141,7 @@ export class GossipExchange extends Part<Parts> {
     return session.pullCost < config.limits.maxNodes;
   }
 
-  /**
-   * Runs after each sweep, and serves the waiting peers. Now and then it also forgets old
-   * tombstones, and sends the whole view to a random peer.
-   */
+  /** Serves the waiting peers. At times also forgets old tombstones, and syncs a random peer. */
   sweep(now: number): void {
     this.#serve(now);
     if (now >= this.#doubtAt) {
@@ -167,9 +164,8 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * A node alive only by hearsay must be heard by a peer. Otherwise it counts as down. Each look
-   * judges the answers since the look before. The peers are asked before the time is up, too: the
-   * dials to a confirmed node go on without a pause.
+   * A node alive only by hearsay counts as down unless a peer has heard it since the last look. The
+   * peers are asked before the time is up, too, so the dials to a confirmed node never pause.
    */
   #doubtUnmet(): void {
     const { members, corroboration, config } = this.parts;

@@ -54,8 +54,7 @@ export class KnownNodes extends Part<Parts> {
   /** A known node by its id, or by the name and address through which it was dialled. */
   find(text: string): NodeId | undefined {
     const { members, sessions } = this.parts;
-    // Most targets are ids returned by this node, and parsing an id costs as much as a whole
-    // message.
+    // Most targets are ids from this node, and parsing an id costs as much as a whole message.
     const known = members.view.get(text as NodeId);
     if (known) return known.id;
     const target = withPort(text);

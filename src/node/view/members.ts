@@ -12,10 +12,7 @@ import type { Session } from '../session/session.ts';
 type Parts = Pick<BaseParts, 'changed' | 'clock' | 'config' | 'peers' | 'reporter' | 'sessions'>;
 
 const YEAR_MS = 31_557_600_000;
-/**
- * An incarnation starts as a date in milliseconds. This node ignores incarnations further in the
- * future.
- */
+/** An incarnation starts as a date in milliseconds. Incarnations further ahead are ignored. */
 const MAX_AHEAD_MS = 10 * YEAR_MS;
 /** No correct clock is earlier. */
 const OLDEST_DATE = Date.UTC(2026, 0);
@@ -45,15 +42,9 @@ export class Members extends Part<Parts> {
   /** Others only read it. */
   readonly view = new View(this.parts.config.limits.maxNodes);
   #self: Life;
-  /**
-   * Nodes alive only by hearsay, or whose link has ended while their peers still hear them, with
-   * the start of this state.
-   */
+  /** Nodes alive only by hearsay, or heard only by their peers after a lost link; since when. */
   readonly #unmet = new Map<NodeId, number>();
-  /**
-   * Nodes without any session so far, with the time at which their names are worth no more dials.
-   * Their names may be invented.
-   */
+  /** Nodes never met, whose names may be invented, with the time at which their dials end. */
   readonly #strangers = new Map<NodeId, number>();
   #evictions = 0;
   #evictingSince = Number.NEGATIVE_INFINITY;
@@ -69,10 +60,7 @@ export class Members extends Part<Parts> {
     return this.#self;
   }
 
-  /**
-   * Whether this node begins an exchange or a renewal with the peer. Of two nodes the one with the
-   * smaller id does. Nobody dials a guest, so the guest does.
-   */
+  /** Whether this node begins an exchange or a renewal. A guest does, else the smaller id. */
   begins({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
     return !isGuest && (this.parts.config.isGuest || this.#self.id < peerId);
   }
@@ -184,8 +172,7 @@ export class Members extends Part<Parts> {
    * while.
    */
   makeRoomFor(id: NodeId, isMet: boolean): boolean {
-    // Several handshakes at the same moment may have seen the same free place. Then more than one
-    // node goes.
+    // Simultaneous handshakes may have seen the same free place. Then several nodes go.
     while (!this.#hasRoomFor(id)) {
       const goes = this.#oldestTombstone() ?? (isMet ? this.#oldestHearsay() : null);
       if (goes === null) return false;
@@ -262,10 +249,7 @@ export class Members extends Part<Parts> {
     } else if (entry.state === 'left') this.parts.peers.tell(entry.id, { type: 'leave' });
   }
 
-  /**
-   * Limits evictions, so a list of invented names cannot keep this node busy. Gossip repeats the
-   * real ones.
-   */
+  /** Limits evictions, so invented names cannot keep this node busy. Gossip repeats real names. */
   #makeRoom(id: NodeId): void {
     const now = this.parts.clock.now();
     if (now - this.#evictingSince >= EVICTIONS_MS) {

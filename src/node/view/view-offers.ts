@@ -1,11 +1,10 @@
 /**
- * Chooses the peers that get the whole view because their digest differs. Each peer gets the view
- * at most once per round, and all peers together a limited number of entries, but at least one
- * view. The rest wait in a queue, so a peer whose digest always differs cannot block them.
+ * Chooses the peers that get the whole view because their digest differs. In a round, each peer
+ * gets the view at most once, and all together a limited number of entries, but at least one view.
+ * The rest wait in a queue, so a peer whose digest always differs cannot block them.
  *
  * While many nodes join, all digests differ, and each view is outdated at once. Without the limit,
- * a hundred nodes that each sent their view to eight peers had time for nothing else, and took
- * each other for dead.
+ * a hundred nodes had time only for sending views, and took each other for dead.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { View } from '../../membership/view.ts';
@@ -23,15 +22,11 @@ export class ViewOffers {
     this.#maxEntries = maxEntries;
   }
 
-  /** Whether a peer waits. */
   get isWanted(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /**
-   * The digest of a peer differs. The peer gets the view when its turn comes, at most once per
-   * round.
-   */
+  /** A peer's digest differs. The peer gets the view in its turn, at most once per round. */
   want(now: number, id: NodeId, digest: string): void {
     this.#beginIfDue(now);
     if (!this.#told.has(id)) this.#waiting.set(id, digest);

@@ -1,9 +1,8 @@
 /**
  * Decides the order in which links are read in one turn of the event loop.
  *
- * Links of members are read at once, until this has taken too long. Then the turn ends for all
- * links, and timers run before the next turn. This prevents a long stall when many members send
- * expensive messages.
+ * Links of members are read at once. If this takes too long, the turn ends for all links, and
+ * timers run. So expensive messages of many members cause no long stall.
  *
  * Links of strangers are read after the members, and mostly one in each turn. A member then waits
  * for at most one greeting, even in a flood. In long turns more strangers are read, since honest

@@ -62,10 +62,7 @@ export class SocketReader implements ScheduledReader {
     scheduleRead(this);
   }
 
-  /**
-   * Lets timers and other links run. Otherwise Node.js would read up to 2 MiB from one link
-   * first.
-   */
+  /** Lets timers and other links run, or Node.js would read up to 2 MiB from one link first. */
   yieldTurn(): void {
     this.#stream.pause();
     setImmediate(() => this.#resume());

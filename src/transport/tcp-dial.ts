@@ -52,10 +52,7 @@ function connected(socket: Socket, makeLink: MakeLink): Dialled {
   return failed(new Error('closed while connecting'));
 }
 
-/**
- * A dial to a local port in the ephemeral range can reach itself: the kernel may choose the same
- * port as the source, and TCP then connects the socket to itself.
- */
+/** A dial to a local ephemeral port reaches itself if the kernel picks that port as the source. */
 function isSelfConnect(socket: Socket): boolean {
   return socket.localPort === socket.remotePort && socket.localAddress === socket.remoteAddress;
 }

@@ -147,10 +147,7 @@ export function endpoint(host: string | undefined, port: number | undefined): So
   return host === undefined || port === undefined ? null : { host: plainHost(host), port };
 }
 
-/**
- * A dual-stack listener sees IPv4 callers as `::ffff:1.2.3.4`. Each machine should have only one
- * address.
- */
+/** Gives a machine one address: a dual-stack listener sees IPv4 callers as `::ffff:1.2.3.4`. */
 export function plainHost(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   return mapped?.[1] ?? address;

@@ -1,7 +1,4 @@
-/**
- * A link over TLS. Early writes wait here until both sides have agreed, so no data reaches an
- * untrusted peer.
- */
+/** A link over TLS. Early writes wait until both sides agree, so an untrusted peer gets no data. */
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
@@ -185,10 +182,7 @@ export class TlsLink implements Link, TlsEnd {
     stream.on('drain', () => this.#drained());
   }
 
-  /**
-   * Counts the bytes of a turn, as the length of a read does for plain TCP. TLS cuts the data into
-   * records of up to 16 KiB.
-   */
+  /** Counts the bytes of a turn, since TLS cuts each read into records of up to 16 KiB. */
   #isFullTurn(length: number): boolean {
     const turn = currentTurn();
     if (turn !== this.#turn) this.#turnBytes = 0;

@@ -34,10 +34,7 @@ export function listsEndAt(texts: readonly string[]): number {
   return known.length === 0 ? Number.NaN : Math.min(...known);
 }
 
-/**
- * Reads a list by hand, since node:crypto cannot. RFC 5280, 5.1: version, signature, issuer, this
- * and next update.
- */
+/** Reads version, signature, issuer and both updates (RFC 5280, 5.1), as node:crypto cannot. */
 function termsOf(list: string): { issuer: string; endsAt: number } {
   const der = Buffer.from(list.replace(PEM_LIST, '$1'), 'base64');
   const fieldAt = (at: number) => derField(der, at);

@@ -24,9 +24,8 @@ export type TlsSettings =
   | { readonly kind: 'anonymous' };
 
 /**
- * A public key on purpose. TLS without certificates needs a pre-shared key, which only starts the
- * exchange of ephemeral keys. A key derived from the secret would let an eavesdropper guess the
- * secret.
+ * A public key on purpose. TLS without certificates needs a pre-shared key to start the exchange of
+ * ephemeral keys. A key derived from the secret would let an eavesdropper guess the secret.
  */
 const PUBLIC_PSK = Buffer.from('chartmesh/1 public key of no one');
 const PUBLIC_IDENTITY = 'chartmesh/1';

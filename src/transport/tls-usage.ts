@@ -5,8 +5,7 @@ const CLIENT_AUTH = '1.3.6.1.5.5.7.3.2';
 
 /**
  * The missing uses, or null. Every node is a server and a client, but OpenSSL checks only the
- * current role. With a certificate for servers only, a node would join or be refused depending on
- * which side dials.
+ * current role. With a certificate for servers only, a join would depend on which side dials.
  */
 export function missingUsage(usages: readonly string[] | undefined): string | null {
   if (!usages || usages.length === 0) return null;

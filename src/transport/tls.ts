@@ -7,9 +7,7 @@ import { TlsTerminator } from './tls-server.ts';
 import { secureContext, type TlsSettings } from './tls-settings.ts';
 
 export interface SecureNetwork extends Network {
-  /**
-   * Replaces the settings of later links. Existing links keep theirs. The kind must stay the same.
-   */
+  /** Replaces the settings of later links, not of existing links. The kind must stay the same. */
   replace(settings: TlsSettings): void;
 }
 

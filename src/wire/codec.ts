@@ -1,7 +1,6 @@
 /**
  * Converts control messages to bytes and back. msgpackr writes them, since this node made the
- * values. The reader for messages of users reads them, since a hostile peer may have written the
- * bytes.
+ * values. The reader of user messages reads them, since a hostile peer may have made the bytes.
  */
 // This entry of msgpackr loads neither the optional native addon nor streams. Neither is used.
 import { Packr } from 'msgpackr/pack';

@@ -1,7 +1,4 @@
-/**
- * Encodes and checks the fields of control messages. Checked by hand, since every heartbeat of
- * every peer passes here, and a schema takes ten times as long.
- */
+/** Encodes and checks control fields by hand: a schema takes ten times as long per heartbeat. */
 import { FIXED } from '../limits.ts';
 import type { WireEntry } from './control-message.ts';
 

@@ -53,9 +53,7 @@ export type ControlMessage =
   | { readonly type: 'bye' }
   /** The receiver did not answer at its advertised address. */
   | { readonly type: 'unreachable'; readonly address: string; readonly failure: string }
-  /**
-   * Asks when the receiver last heard this life of a node. Sent before silence counts as a death.
-   */
+  /** Asks when the receiver last heard this life of a node, before silence counts as a death. */
   | { readonly type: 'contactAsked'; readonly id: string; readonly uid: string }
   /** The answer to `contactAsked`; `ageMs` is -1 without a session with this life. */
   | {

@@ -16,10 +16,7 @@ export const DATA = {
   reply: 3,
   fail: 4,
   cancel: 5,
-  /**
-   * The number of messages sent before. Sent after a change of links, so the receiver notices a
-   * gap.
-   */
+  /** The number of earlier messages. Sent after a change of links, so that a gap shows. */
   tally: 6,
 } as const;
 

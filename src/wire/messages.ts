@@ -1,7 +1,6 @@
 /**
- * Converts control messages to records and back. The body of a record is `[type, fields, type,
- * fields, ...]`. `fields` is an array to which later releases may append; a receiver ignores fields
- * unknown to it.
+ * Converts control messages to records and back. A record's body is `[type, fields, ...]`. Later
+ * releases may append to the array `fields`; a receiver ignores fields unknown to it.
  */
 import { decode, encode } from './codec.ts';
 import {
@@ -26,10 +25,7 @@ export type DecodedControl =
   | { readonly ok: true; readonly messages: ControlMessage[]; readonly unknown: number }
   | { readonly ok: false; readonly reason: 'protocol' | 'version'; readonly detail: string };
 
-/**
- * A receiver which does not know a code below 128 must close the session. It may skip codes from
- * 128 on.
- */
+/** An unknown code below 128 closes the session. A receiver may skip unknown codes from 128 on. */
 const FIRST_OPTIONAL_CODE = 128;
 const LAST_CODE = 255;
 

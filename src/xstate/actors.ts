@@ -25,10 +25,7 @@ export function observersOf(actor: AnyActorRef): number {
   return observers instanceof Set ? observers.size : 0;
 }
 
-/**
- * XState forgets the listeners of an actor at its end, when the emits of its last transition still
- * wait for the record.
- */
+/** XState forgets an actor's listeners at its end, while its last emits still await the record. */
 export function keepListeners({ self }: Pick<AnyActorScope, 'self'>): void {
   const listeners: unknown = Reflect.get(self, 'eventListeners');
   if (!(listeners instanceof Map)) throw unsupported('an actor without eventListeners');

@@ -13,10 +13,7 @@ export const AFTER_PREFIX = 'xstate.after.';
 /** Begins the `src` of logic that is written into a state. */
 export const INLINE_PREFIX = 'xstate.invoke.';
 
-/**
- * Two logics of one creator share the text of their transition, which is the only mark that XState
- * leaves on them.
- */
+/** The text of the transition is the only mark that XState leaves on the logics of a creator. */
 export function isMadeLike(logic: AnyActorLogic, sample: AnyActorLogic): boolean {
   return String(logic.transition) === String(sample.transition);
 }

@@ -1,7 +1,4 @@
-/**
- * Lets machines take quick steps, if the installed version of XState takes the same. A small
- * machine shows that before the first use.
- */
+/** Allows quick steps if a small machine shows that the installed XState takes the same steps. */
 import { isDeepStrictEqual } from 'node:util';
 import {
   type AnyActor,

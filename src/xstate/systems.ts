@@ -8,10 +8,7 @@ type Relay = (source: AnyActorRef | undefined, target: AnyActorRef, event: Event
 
 const RELAY = '_relay';
 
-/**
- * Delivers an event between two actors of a system. `target.send` would leave out the sender, which
- * inspectors show.
- */
+/** Delivers an event between two actors. `target.send` would hide the sender from inspectors. */
 export function relay(system: System, ...message: Parameters<Relay>): void {
   relayOf(system)(...message);
 }

@@ -1,10 +1,7 @@
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
 import type { ReplyTo, Sender } from './reply-to.ts';
 
-/**
- * Whether other nodes may use the number for an actor. Number 0 is the service of each node, and no
- * reference leads there.
- */
+/** Whether other nodes may use the number for an actor. Number 0 is the service of each node. */
 export function isActorNumber(number: unknown): number is number {
   return Number.isSafeInteger(number) && typeof number === 'number' && number > 0;
 }
@@ -17,17 +14,12 @@ export class ActorTable extends Map<number, LocalActor> {
   /** Actors with a reserved place that do not run yet. */
   #starting = 0;
 
-  /**
-   * Whether `maxActors` actors run or are being started. The service of the node does not count.
-   */
+  /** Whether `maxActors` actors run or are being started, not counting the service. */
   isFull(maxActors: number): boolean {
     return this.size + this.#starting > maxActors;
   }
 
-  /**
-   * Reserves a place for an actor. Call the returned function once the actor runs or its start has
-   * failed.
-   */
+  /** Reserves a place for an actor. Call the result once the start has succeeded or failed. */
   reserve(): () => void {
     this.#starting += 1;
     return () => {
@@ -58,10 +50,7 @@ export class ActorTable extends Map<number, LocalActor> {
   }
 }
 
-/**
- * Receives the answer to an ask that was passed on to another node. The first message is the
- * answer.
- */
+/** Receives the answer to an ask that was passed on to another node: the first message. */
 function answererOf(replyTo: ReplyTo): LocalActor {
   const text = 'a replyTo takes the answer to an ask, and cannot be asked itself';
   return {
@@ -93,10 +82,7 @@ export interface LocalActor {
   observe?(changed: () => void): () => void;
   /** Ends the actor for good. With an error, the actor counts as failed. Open asks fail. */
   stop(error?: unknown): void;
-  /**
-   * Resolves once the actor has handled its messages; after its end, once its last work is done.
-   * Undefined for an actor that never works asynchronously.
-   */
+  /** Resolves when an asynchronous actor has handled its messages, or finished its last work. */
   settled?(): Promise<void>;
   /** True while a planned event or a promise of the actor is pending. */
   isWaiting?(): boolean;
@@ -109,9 +95,7 @@ export interface LocalActor {
 export interface ActorHost {
   /** Called exactly once. `detail`: the error, or after a normal end the output. */
   ended(reason: EndReason, detail?: unknown): void;
-  /**
-   * A sent message was not delivered, or the actor threw. `error` belongs to the reason `threw`.
-   */
+  /** A sent message was not delivered, or the actor threw `error` (reason `threw`). */
   deadLetter(reason: DeadLetterReason, message: unknown, from: Sender, error?: unknown): void;
   /** A function of the user threw while it handled no message. */
   threw(error: unknown): void;

@@ -1,7 +1,6 @@
 /**
  * Messages to and from one life of a node: a peer, or this node itself. Outgoing messages are
- * checked, counted and written into the outbox. Incoming messages go to the actor with the given
- * number.
+ * checked, counted and put into the outbox. Incoming messages go to their actors by number.
  */
 import { AskError, type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
@@ -30,10 +29,7 @@ export interface AssociationHost extends AnswerHost {
 }
 
 export interface AskOptions {
-  /**
-   * Time limit for the answer in milliseconds. Default 5,000. Longer limits than 24 days, the
-   * longest timer, count as 24 days.
-   */
+  /** Time limit for the answer in milliseconds. Default 5,000. Cut to 24 days if longer. */
   readonly timeoutMs?: number | undefined;
   /** Cancels the ask when the signal is aborted. */
   readonly signal?: AbortSignal | undefined;
@@ -213,10 +209,7 @@ export class Association implements DataSink {
     pending.reject(this.failure(reason, 'maybe', pending.target, cause));
   }
 
-  /**
-   * The service takes some asks beyond the limit: actors that never answer could not be stopped
-   * otherwise.
-   */
+  /** The service takes asks beyond the limit, so that silent actors can still be stopped. */
   #mostAsks(target: number): number {
     return this.#host.limits.maxPendingAsks + (target === SERVICE ? FIXED.maxServiceAsks : 0);
   }
@@ -305,9 +298,7 @@ export class Association implements DataSink {
     return Math.min(earliest, this.incomingAsks.expire(now));
   }
 
-  /**
-   * That life of the node is over. Pending asks fail, and no message is sent or received any more.
-   */
+  /** That life of the node is over. Pending asks fail, and no further message passes. */
   close(): void {
     if (this.outbox === null) return;
     this.outbox = null;

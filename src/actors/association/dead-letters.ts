@@ -24,9 +24,7 @@ export class DeadLetters {
     this.#tell = tell;
   }
 
-  /**
-   * A message from this node to an actor elsewhere. `error` tells why the message cannot be sent.
-   */
+  /** A message from this node to an actor elsewhere. `error` tells why it cannot be sent. */
   unsent(
     to: Life,
     number: number,
@@ -40,9 +38,7 @@ export class DeadLetters {
     this.#dead({ target, from: this.#self.nodeId, reason }, message, error);
   }
 
-  /**
-   * A message to an actor of this node. `error` is the error of the actor, for the reason `threw`.
-   */
+  /** A message to an actor of this node. For the reason `threw`, `error` is the actor's error. */
   undelivered(
     reason: DeadLetterReason,
     number: number,

@@ -5,9 +5,7 @@ import { preview } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
 
-/**
- * The shortest time between two sweeps. A sweep over thousands of asks takes a fraction of this.
- */
+/** The shortest time between sweeps. A sweep over thousands of asks takes a fraction of this. */
 const MIN_SWEEP_MS = 10;
 
 const DEFAULT_TIMEOUT_MS = 5_000;
@@ -80,8 +78,7 @@ export class Deadlines {
     this.#clock.clearTimeout(this.#timer);
     this.#sweepAt = at;
     const delayMs = at - this.#clock.now();
-    // The sweep waits for the next poll: after a pause of the process, answers may have arrived but
-    // not been read.
+    // The sweep waits for a poll: after a pause of the process, answers may still be unread.
     this.#timer = this.#clock.setTimeout(() => this.#clock.afterPoll(() => this.#sweep()), delayMs);
   }
 

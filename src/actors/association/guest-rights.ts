@@ -1,6 +1,4 @@
-/**
- * The rights of guests on a node. Every guest may read, and send messages to actors and entities.
- */
+/** The rights of guests on a node. Every guest may read, and send to actors and entities. */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import type { Refusal } from './service.ts';
 import type { ServiceAsks, ServiceSends } from './service-messages.ts';

@@ -1,7 +1,4 @@
-/**
- * Reads the messages of one life of a peer in their order, while a new session replaces an old
- * session.
- */
+/** Reads the messages of one life of a peer in order, even while its session is replaced. */
 import type { Limits } from '../../limits.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes } from '../../ports.ts';
@@ -9,10 +6,7 @@ import { runWithoutContext } from '../../system/no-context.ts';
 import { joined } from '../../wire/payload/bytes.ts';
 import type { Association } from './association.ts';
 
-/**
- * Counted for each waiting record, besides its bytes. Otherwise many tiny records would take a
- * multiple of the limit.
- */
+/** Added to the bytes of each waiting record, or tiny records would far exceed the limit. */
 const HELD_RECORD_BYTES = 256;
 
 /** The members of a session that `Inbound` uses. */
@@ -25,10 +19,7 @@ export class Inbound implements DataReceiver {
   /** The peer has gone. Its life ends when the previous link has been read to its end. */
   isGone = false;
   #session: InboundSession;
-  /**
-   * The previous session, until its link has ended. Its messages were sent before those of the new
-   * session.
-   */
+  /** The previous session, until its link has ended. Its messages come before all newer ones. */
   #formerSession: InboundSession | null = null;
   #held: Uint8Array[] = [];
   #heldBytes = 0;
@@ -76,10 +67,7 @@ export class Inbound implements DataReceiver {
     return null;
   }
 
-  /**
-   * The life of the peer is over. Its goodbye may have come over the new link while earlier
-   * messages are still on the previous link.
-   */
+  /** The peer's life is over. Its goodbye may have overtaken messages on the previous link. */
   gone(): void {
     this.isGone = true;
     if (this.#formerSession === null) this.#ended();

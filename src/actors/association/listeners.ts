@@ -6,10 +6,7 @@ export class Listeners<T> {
     return this.#listeners.size;
   }
 
-  /**
-   * Returns a function to remove the listener. A function can be added twice, and is then called
-   * twice.
-   */
+  /** Returns a function to remove the listener. A function added twice is called twice. */
   add(listener: (value: T) => void): () => void {
     const entry = { call: listener };
     this.#listeners.add(entry);

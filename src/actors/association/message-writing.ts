@@ -26,8 +26,7 @@ export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {
 }
 
 /**
- * Ends the message that `openMessage` began with its payload. Messages with the same `target` keep
- * their order; with null the message has no order to keep.
+ * Adds the payload after `openMessage`. Messages with the same non-null `target` keep their order.
  *
  * @throws NotSerializableError
  */

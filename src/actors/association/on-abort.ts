@@ -7,9 +7,8 @@ interface Waiting {
 const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls back once the signal is aborted, or at once if it is, unless the returned function is
- * called before. All callbacks of a signal share one listener: Node.js warns of a leak from eleven
- * on.
+ * Calls back once the signal is aborted, or at once if it is. The returned function cancels. All
+ * callbacks of a signal share one listener: Node.js warns of a leak from eleven on.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
   if (signal.aborted) {
@@ -39,10 +38,7 @@ function listen(signal: AbortSignal): Waiting {
   return present;
 }
 
-/**
- * Passes the awaited value to `use`. If the signal aborts first, rejects with the reason of the
- * signal and never calls `use`.
- */
+/** Passes the awaited value to `use`, or rejects with the signal's reason if it aborts first. */
 export function unlessAborted<T, R>(
   awaited: Promise<T>,
   signal: AbortSignal,

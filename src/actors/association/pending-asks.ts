@@ -13,9 +13,7 @@ export interface PendingAsk extends Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/**
- * More than the asks of one association, service asks included: each pending ask has its own slot.
- */
+/** More than the asks of an association, service asks included: each pending ask has a slot. */
 const SLOTS = 2 * FIXED.maxPendingAsks;
 const MAX_ROUND = 2 ** 31 - 1;
 
@@ -24,10 +22,7 @@ function slotOf(ask: number): number {
   return ask & (SLOTS - 1);
 }
 
-/**
- * Part of the ask numbers. All associations of a node share the rounds, so an answer to one
- * association never fits an ask of another.
- */
+/** Part of the ask numbers. Associations share the rounds, so no answer fits a foreign ask. */
 export class Rounds {
   #last: number;
 
@@ -87,10 +82,7 @@ export class AskTable<T> {
     }
   }
 
-  /**
-   * A copy of all entries. Reads the keys only, since a remote node may use a high slot alone, and
-   * visiting the empty slots before this slot takes time.
-   */
+  /** A copy of all entries. Reads only the keys, since a peer may use a high slot alone. */
   entries(): readonly (readonly [ask: number, value: T])[] {
     return Object.keys(this.#values).flatMap((key) => {
       const value = this.#values[Number(key)];

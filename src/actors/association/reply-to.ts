@@ -31,10 +31,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   /** The number of the asked actor. */
   readonly by: number;
   readonly #ask: number;
-  /**
-   * The time limit of the ask in milliseconds, as set by the asker. The time on the way is not
-   * subtracted.
-   */
+  /** The asker's time limit in milliseconds. The time on the way is not subtracted. */
   readonly timeoutMs: number;
   #isDone = false;
   /** The ask ended without an answer. */
@@ -65,10 +62,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     return this.#isDone;
   }
 
-  /**
-   * Aborted when the asker has given up, or when the actor has ended. Created on the first access,
-   * since few actors use the signal.
-   */
+  /** Aborted when the asker has given up or the actor has ended. Created on the first access. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
@@ -77,10 +71,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     return this.#controller.signal;
   }
 
-  /**
-   * Answers the ask. Later answers are dropped. An answer with values that cannot be sent fails the
-   * ask.
-   */
+  /** Answers the ask. Later answers are dropped. An unsendable answer fails the ask. */
   send(value: TReply): void {
     if (this.#isDone) return;
     this.#finish();

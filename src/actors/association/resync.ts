@@ -1,7 +1,6 @@
 /**
- * Repeats names, monitors and observed states, which nodes tell each other only once. A replaced
- * link may have lost messages. The node with the loss asks the peer to repeat, and repeats its own
- * part, too.
+ * Repeats names, monitors and observed states, which nodes tell only once and a replaced link may
+ * have lost. The node with the loss asks the peer to repeat, and repeats its own part, too.
  */
 import type { Association } from './association.ts';
 import { pauseBefore } from './planned.ts';

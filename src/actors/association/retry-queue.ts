@@ -1,7 +1,4 @@
-/**
- * Messages with guaranteed delivery to another node, such as the end of a monitored actor. While
- * the node's outbox is full, they wait here and are sent later, in order.
- */
+/** Holds messages that must arrive, such as the end of an actor, in order until there is room. */
 import { OverloadedError } from '../../errors/actors.ts';
 import { ReentryError } from '../../node/session/outbox.ts';
 import type { Clock } from '../../ports.ts';

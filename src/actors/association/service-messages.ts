@@ -1,5 +1,5 @@
 /**
- * Messages to the service of a node, actor 0: nodes use them to tell and ask each other about
+ * Messages to the service of a node, actor 0, with which nodes tell and ask each other about
  * actors.
  *
  * Each method here is a message, which travels as `[name, ...parameters]`. Names, order and types
@@ -8,8 +8,7 @@
  * property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
  * fails an unknown ask with the reason `failed`.
  *
- * A `token` is a number from the sender of the first message. Both nodes use the token from then
- * on.
+ * A `token` is a number from the sender of the first message. Both nodes then use the token.
  */
 import type { ActorLinkReason } from '../../errors/actors.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
@@ -167,9 +166,7 @@ export interface ServiceAsks {
     machine: string | null,
     key: string,
   ): readonly [now: number, found: readonly (readonly [machine: string, view: InstanceView])[]];
-  /**
-   * Answers the present time there, in milliseconds since 1970, and the last events of the node.
-   */
+  /** Answers the node's present time, in milliseconds since 1970, and its last events. */
   news(): readonly [now: number, items: readonly NewsItem[]];
 }
 

@@ -34,9 +34,7 @@ type Fields = readonly unknown[];
 type SendHandler = (fields: Fields, from: Association) => void;
 type AskHandler = (fields: Fields, replyTo: ReplyTo, from: Association) => void;
 
-/**
- * One life of this node, for the parts of its service. Each part names the members that it uses.
- */
+/** One life of this node, for the parts of its service. Each part picks the members it uses. */
 export interface PartHost extends AssociationHost {
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Pick<Ports, 'clock' | 'random' | 'counters'>;
@@ -54,16 +52,11 @@ export interface ServicePart {
   met?(association: Association): void;
   /** That life of the node is gone. */
   lost?(association: Association): void;
-  /**
-   * On a guest: its link to the node is gone, and may come back. By default `lost`, and then `met`.
-   */
+  /** On a guest: the link to the node is gone, and may come back. Default: `lost`, then `met`. */
   unlinked?(association: Association): void;
   /** On a guest: whether the part needs the link to the node. */
   needs?(association: Association): boolean;
-  /**
-   * A link to the node was replaced, and may have lost messages. Repeats all current facts for the
-   * node, and the ends of earlier ones.
-   */
+  /** A replaced link may have lost messages. Repeats all facts, and the ends of former facts. */
   resync?(association: Association): void;
   /** This node stops. */
   stopped?(): void;

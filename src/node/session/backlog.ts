@@ -11,10 +11,7 @@ import type { Slab } from '../../wire/payload/slabs.ts';
 import { Fifo } from './fifo.ts';
 
 const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;
-/**
- * The memory of an entry besides its bytes. Without it, a queue of tiny entries would exceed its
- * limit many times.
- */
+/** The memory of an entry besides its bytes, or tiny entries would far exceed the queue's limit. */
 const ENTRY_BYTES = 256;
 
 interface Entry {
@@ -79,9 +76,7 @@ export class Backlog {
     this.#bytes += cost(roomy);
   }
 
-  /**
-   * Adds a whole message: one to be sent in parts, or one to an actor with a message in `#large`.
-   */
+  /** Adds a whole message that leaves in parts, or goes to an actor with a message in `#large`. */
   putLarge(roomy: Buffer, letters: number, slab: Slab | null, target: number | null): void {
     this.#large.push({ roomy, letters, slab, target, after: this.#put, writtenBytes: 0 });
     this.#bytes += cost(roomy);

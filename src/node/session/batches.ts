@@ -3,10 +3,7 @@ import type { ControlMessage } from '../../wire/messages.ts';
 /** The number of small messages in one record. Even with ids of the greatest length they fit. */
 const MAX_SMALL = 128;
 
-/**
- * Groups messages into records, in order. Each list of nodes gets its own record, and small
- * messages share one.
- */
+/** Groups messages into records, in order. Small messages share one; a list of nodes does not. */
 export function batches(messages: readonly ControlMessage[]): readonly ControlMessage[][] {
   const records: ControlMessage[][] = [];
   let open: ControlMessage[] | null = null;

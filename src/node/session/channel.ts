@@ -113,10 +113,7 @@ export class Channel implements LinkHandlers {
     else this.link.write(joined(bytes));
   }
 
-  /**
-   * Joins all writes of `run` to one, since each write wakes up both sides. Nothing is written if
-   * the link closes meanwhile.
-   */
+  /** Joins the writes of `run`, as each wakes both sides. A link closed meanwhile gets nothing. */
   writeTogether(run: () => void): void {
     const pieces: Uint8Array[] = [];
     this.#together = pieces;

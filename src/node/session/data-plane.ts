@@ -9,10 +9,7 @@ import type { Session } from './session.ts';
 /** Carries users' messages over the sessions of a node. The charts know nothing of them. */
 export interface DataPlane {
   readonly foreign: Foreign;
-  /**
-   * The session is now the one with its peer. It may replace another session of the same life. Sets
-   * the receiver of the session.
-   */
+  /** Sets the receiver of the peer's new session, which may replace a session of the same life. */
   opened(session: Session): void;
   /** The life of the peer is over for this node. */
   gone(session: Session): void;

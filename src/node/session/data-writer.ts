@@ -1,7 +1,4 @@
-/**
- * Writes signed data records to a channel. The records of one flush leave in few calls of the
- * system, since each call wakes the peer.
- */
+/** Writes signed data records to a channel in few system calls, since each call wakes the peer. */
 import { FIXED } from '../../limits.ts';
 import type { Bytes, Link } from '../../ports.ts';
 import { HEADER_BYTES } from '../../wire/framing/frame.ts';

@@ -37,8 +37,7 @@ export class Inflow {
     read: (whole: Bytes) => TFault | null,
   ): TFault | 'too_large' | 'too_small' | null {
     if (type === FRAME.data) return read(body);
-    // All parts except the last have the size of a full record. Otherwise empty parts could pile
-    // up.
+    // All parts except the last fill a record. Otherwise empty parts could pile up.
     if (type === FRAME.part && body.length < FIXED.maxRecordBytes) return 'too_small';
     const bytes = this.#around.length + this.#filledBytes;
     const isTooLarge = bytes + body.length > this.#maxBytes;

@@ -13,10 +13,7 @@ export class LinkSet {
     if (this.#links.delete(link) && this.#links.size === 0) this.#emptied?.();
   }
 
-  /**
-   * Calls `done` each time the last link has closed, and at once if there is no link. Serves one
-   * caller at a time.
-   */
+  /** Calls `done` whenever no link is left, possibly at once. Serves one caller at a time. */
   whenEmpty(done: () => void): () => void {
     this.#emptied = done;
     if (this.#links.size === 0) done();

@@ -1,7 +1,6 @@
 /**
- * The data messages on their way to one peer. Each message is written directly into a record. The
- * record leaves at the end of the turn, after the control messages. The link never gets more data
- * than a heartbeat can wait for.
+ * The data messages for one peer, written directly into a record. Records leave at the end of the
+ * turn, after control messages. The link gets no more data than a heartbeat can wait for.
  */
 import { FIXED } from '../../limits.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
@@ -15,10 +14,7 @@ const MAX_LEAVING = 4;
 export interface OutboxHost {
   /** The bytes not yet taken by the network. */
   queuedBytes(): number;
-  /**
-   * Whether nobody reads the written bytes any more, so that new messages may take their memory.
-   * Missing: somebody may read them later.
-   */
+  /** Whether the written bytes have no reader left, so their memory is free. Default: false. */
   readonly hasLeft?: (() => boolean) | undefined;
   /** Calls `flush` at the end of the turn. */
   plan(): void;
@@ -51,9 +47,7 @@ export class Outbox {
   #isWriting = false;
   /** The length of the record before the current message. */
   #mark = 0;
-  /**
-   * The number of letters in the open record: messages whose sender would not learn of their loss.
-   */
+  /** The letters in the open record: messages whose sender would not learn of their loss. */
   #letters = 0;
   readonly #waiting = new Backlog();
   /** The memory of written messages that may still be in the link. */
@@ -142,9 +136,7 @@ export class Outbox {
     this.#writer.truncate(this.#mark);
   }
 
-  /**
-   * Writes as much as the link may hold, and at most `maxBytes`. With `isLast`, writes everything.
-   */
+  /** Writes as much as the link may hold, up to `maxBytes`. With `isLast`, writes everything. */
   flush(isLast = false, maxBytes = Number.POSITIVE_INFINITY): void {
     this.#release();
     this.#cut();

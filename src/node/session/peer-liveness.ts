@@ -56,10 +56,7 @@ export class PeerLiveness {
     this.#unheardMs = now - unheardMs > this.#awakeSince ? unheardMs : 0;
   }
 
-  /**
-   * This process stood still for `pauseMs`. It sent no heartbeat and read none, so the silence
-   * counts against no peer.
-   */
+  /** This process stood still for `pauseMs`, so this silence counts against no peer. */
   paused(pauseMs: number, now: number): void {
     const { longestMs, sumMs } = this.#pauses;
     this.#pauses = { longestMs: Math.max(longestMs, pauseMs), sumMs: sumMs + pauseMs };
@@ -74,9 +71,7 @@ export class PeerLiveness {
     return Math.max(0, silenceMs - creditMs(this.#pauses, this.#rules.silenceLimitMs));
   }
 
-  /**
-   * A cheap test, true for nearly every look at a session. It does not work with a learned limit.
-   */
+  /** A cheap test, true for nearly every look at a session. Not usable with a learned limit. */
   isPlainlyFresh(now: number): boolean {
     if (this.#rules.phi || this.verdict !== 'fresh') return false;
     return isPlainlyFresh(now - this.#lastHeardAt, this.#unheardMs, this.#rules);

@@ -27,8 +27,7 @@ export class Pings {
   send(session: Session, timeoutMs: number, done: (roundTripMs: number | null) => void): boolean {
     if (this.#pending.size >= this.#maxPending) return false;
     const nonce = ++this.#nonce;
-    // Not in the turn of the timer: after a pause the answer may have arrived without having been
-    // read.
+    // Not in the turn of the timer: after a pause the answer may still be unread.
     const timer = this.#clock.setTimeout(
       () => this.#clock.afterPoll(() => this.#settle(nonce, null)),
       timeoutMs,

@@ -1,10 +1,7 @@
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Session } from './session.ts';
 
-/**
- * The published sessions, at most one per peer. Found by the id of the peer or by the number of the
- * session.
- */
+/** The published sessions, at most one per peer, by the id of the peer or by their number. */
 export class SessionTable {
   readonly #byPeer = new Map<NodeId, Session>();
   readonly #byNumber = new Map<number, Session>();
@@ -76,10 +73,7 @@ export class SessionTable {
     this.#tellWaiting(session.peerId, true);
   }
 
-  /**
-   * Calls `done` at most once: with true at the first heartbeat, with false if the session ends
-   * before.
-   */
+  /** Calls `done` once: with true at the first heartbeat, or false if the session ends before. */
   whenGreeted(peer: NodeId, done: (isGreeted: boolean) => void): () => void {
     if (this.#byPeer.get(peer)?.hasGreeted) {
       done(true);

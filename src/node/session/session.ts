@@ -211,10 +211,7 @@ export class Session {
     this.#plan();
   }
 
-  /**
-   * Sends a message at once. If a turn sends to hundreds of peers, this saves a planned flush for
-   * each.
-   */
+  /** Sends a message at once, which saves a planned flush for each of hundreds of peers. */
   sendNow(message: ControlMessage): void {
     if (!this.#isOpen) return;
     this.#queue.push(message);
@@ -227,10 +224,7 @@ export class Session {
     this.#ports.clock.endOfTurn(this.#flushLater);
   }
 
-  /**
-   * Writes the queued messages now instead of at the end of the turn. With `isLast`, writes all
-   * data, too.
-   */
+  /** Writes the queued messages before the end of the turn. With `isLast`, all data, too. */
   flush(isLast = false): void {
     this.#isFlushPlanned = false;
     if (!this.#isOpen || !this.#flushControl()) return;
@@ -331,10 +325,7 @@ export class Session {
     this.#owner.ended(this, cause);
   }
 
-  /**
-   * Another link replaces this session. It sends nothing more, but accepts the data which the peer
-   * sent before it knew.
-   */
+  /** Another link replaces this session, which stops sending but still accepts data in flight. */
   retire(): void {
     if (!this.#isOpen) return;
     this.flush();

@@ -68,10 +68,7 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
-/**
- * HKDF (RFC 5869) in its two steps. The first step serves all keys, and the function of Node.js
- * would repeat it for each.
- */
+/** HKDF (RFC 5869) in two steps: Node.js would repeat the first step, which serves all keys. */
 function extract(salt: Uint8Array, ...material: readonly Uint8Array[]): Uint8Array {
   return mac(salt, ...material);
 }

@@ -19,10 +19,7 @@ const PIECE_COST_BYTES = 128;
 /** Pieces that may be of any size, even empty. */
 const FREE_PIECES = 64;
 
-/**
- * Puts one message at a time together. Its pieces arrive in order, but some may be missing after a
- * link was lost.
- */
+/** Assembles one message at a time. Pieces arrive in order, but a lost link may leave gaps. */
 export class Pieces {
   readonly #maxBytes: number;
   /** Bounds the memory for tiny pieces: together they may cost as much as the message. */

@@ -56,9 +56,8 @@ export class Sealer {
   }
 
   /**
-   * Signs a body with `RECORD_HEAD_BYTES` free before it and `TAG_BYTES` after it, and returns the
-   * whole frame. The sequence number is written before the frame, so all signed bytes are one
-   * piece.
+   * Signs a body with `RECORD_HEAD_BYTES` free before it and `TAG_BYTES` after it. Returns the
+   * frame. The sequence number stands before the frame, so all signed bytes are one piece.
    */
   sealInPlace(type: number, roomy: Buffer): Uint8Array {
     const end = roomy.length - TAG_BYTES;

@@ -1,7 +1,4 @@
-/**
- * Fields of fixed formats for messages before the proof. No bytes of a stranger reach a general
- * decoder.
- */
+/** Fixed fields for messages before the proof: no bytes of a stranger reach a general decoder. */
 import { FIXED } from '../../limits.ts';
 
 /** The buffer of all writers, larger than the longest message. */

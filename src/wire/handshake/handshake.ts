@@ -133,9 +133,7 @@ export class DialerHandshake {
     return frame(FRAME.prove, this.#agreed.proof);
   }
 
-  /**
-   * Reads H4 or a refusal. `ok` means: the acceptor has proven itself. `status` has its decision.
-   */
+  /** Reads H4 or a refusal. With `ok` the acceptor is proven, and `status` has its decision. */
   accepted(
     type: number,
     body: Uint8Array,
@@ -286,10 +284,7 @@ export class AcceptorHandshake {
   }
 }
 
-/**
- * The dialer refuses a certificate in the handshake, since a refusal inside TLS would lose the
- * reason.
- */
+/** The dialer refuses a certificate in the handshake, since TLS would lose the reason. */
 function isMistrust(type: number, body: Uint8Array): boolean {
   return type === FRAME.reject && rejectedFor(body) === 'certificate';
 }

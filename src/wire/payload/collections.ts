@@ -8,10 +8,7 @@ import { FIXED } from '../../limits.ts';
 import { MalformedError } from './malformed.ts';
 import { isNumbered } from './numbered-keys.ts';
 
-/**
- * The number of insertions between two looks at the clock. A record has room for at most 250 times
- * as many.
- */
+/** The insertions between two looks at the clock. A record holds at most 250 times as many. */
 const STEP = 256;
 /** The time allowed for `STEP` insertions, on a slow and busy machine. */
 const FAIR_STEP_MS = 0.25;

@@ -30,10 +30,7 @@ type Part = readonly [step: string, value: unknown];
 class Search {
   readonly #foreign: Foreign;
   readonly #takesBrokenText: boolean;
-  /**
-   * The value itself, and as many values inside as the writer accepts. If none is left, the value
-   * holds too many.
-   */
+  /** The value itself, and as many values inside as the writer accepts. At 0 there are too many. */
   #left: number = FIXED.maxPayloadValues + 1;
 
   constructor(foreign: Foreign, takesBrokenText: boolean) {

@@ -35,9 +35,8 @@ export class Reader {
   #left = 0;
 
   /**
-   * With `foreign` null, the reader accepts plain values and `undefined`, and no further extension.
-   * `now` returns milliseconds, as `Clock.now`: the reader refuses sets and maps which take too
-   * long.
+   * With `foreign` null, the reader accepts only plain values and `undefined`. `now` returns
+   * milliseconds, as `Clock.now`: the reader refuses sets and maps which take too long.
    */
   constructor(foreign: Foreign | null, now: () => number) {
     this.#foreign = foreign;

@@ -1,7 +1,4 @@
-/**
- * Recognises plain data. A `vm` context, as each test file of Jest has one, is another realm with
- * classes of its own, for which `instanceof` fails.
- */
+/** Recognises plain data, also from a `vm` context such as Jest's, where `instanceof` fails. */
 import { types } from 'node:util';
 
 /** Whether the prototype belongs to plain objects, of this realm or of another. */

@@ -42,10 +42,7 @@ export class RecordMemory {
     this.at += reservedBytes;
   }
 
-  /**
-   * Returns the record with `reservedBytes` free at its end. Its bytes do not change before the
-   * reader of the record has released `slab`.
-   */
+  /** Returns the record with `reservedBytes` free at its end, valid until `slab` is released. */
   finish(reservedBytes: number): Buffer {
     this.ensure(reservedBytes);
     this.at += reservedBytes;

@@ -1,7 +1,6 @@
 /**
- * Memory for messages on their way, shared by all links. A slab serves again once nobody reads its
- * records. New memory would cost more than the copy into it: V8 marks the whole heap after some
- * megabytes of new buffers.
+ * Memory for messages in transit, shared by all links. A slab is reused once its records have no
+ * reader. A copy costs less than new buffers: V8 marks the whole heap after some megabytes of them.
  */
 
 const MAX_FREE_BYTES = 8_388_608;

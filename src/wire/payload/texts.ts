@@ -1,7 +1,4 @@
-/**
- * Texts and keys out of bytes. Keys, types of events and names of states repeat, so the last ones
- * are remembered: equal bytes then need no new text.
- */
+/** Texts and keys out of bytes. The last texts are cached, since keys, types and states repeat. */
 import { MalformedError } from './malformed.ts';
 
 /** Shorter ASCII texts are built here, which is faster than a call of the system. */

@@ -35,9 +35,7 @@ export class Writer extends RecordMemory {
     this.#number(value);
   }
 
-  /**
-   * Writes a value of a user. Throws `REFUSED` if it cannot be sent, and leaves the bytes so far.
-   */
+  /** Writes a user's value. Throws `REFUSED` for an unsendable value, and leaves partial bytes. */
   payload(value: unknown): void {
     this.#values = 0;
     this.#value(value, 0);

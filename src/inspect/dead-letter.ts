@@ -5,9 +5,8 @@ export type DeadLetterReason =
   /** The life of the node in the reference is over or unknown. Nothing was sent. */
   | 'node_down'
   /**
-   * The message still waited when the node was lost, or was on a link that another link replaced,
-   * and never arrived. In the second case the receiver reports the loss, and `count` includes
-   * messages of every kind.
+   * The message still waited when the node was lost, or never arrived over a replaced link. In the
+   * second case the receiver reports the loss, and `count` includes messages of every kind.
    */
   | 'lost'
   /** The actor no longer exists. */
@@ -24,10 +23,7 @@ export type DeadLetterReason =
   | 'invalid'
   /** The actor threw while it handled the message: see `error`. */
   | 'threw'
-  /**
-   * The queue had no room for an answer, or for a message a machine sent by `sendTo`, which must
-   * not throw.
-   */
+  /** The queue had no room for an answer, or for a machine's `sendTo`, which must not throw. */
   | 'overloaded'
   /** An event for an entity failed: see `error`. */
   | 'entity'

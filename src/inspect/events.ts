@@ -31,9 +31,7 @@ export type SessionCause =
   /** This node is stopping. */
   | 'stopped';
 
-/**
- * Dead letters. Each sender, receiver and reason gets a single event per `limits.reportIntervalMs`.
- */
+/** Dead letters: one event per sender, receiver, reason and `limits.reportIntervalMs`. */
 export interface DeadLetterEvent extends DeadLetter {
   readonly type: 'letter.dead';
   /** Events of the same kind left out since the last event. */
@@ -76,19 +74,14 @@ export type ClusterEvent =
       readonly suppressed: number;
     }
   | {
-      /**
-       * The node reset a link without reading it, since too many handshakes were under way or had
-       * failed from its address.
-       */
+      /** A link was reset unread: too many handshakes of its address were under way or failed. */
       readonly type: 'link.reset';
       readonly host: string;
       /** Events of this type left out since the last event, for all hosts. */
       readonly suppressed: number;
     }
   | {
-      /**
-       * A known node could not be reached. The node reports this once per outage and keeps trying.
-       */
+      /** A known node could not be reached. Reported once per outage; the node keeps trying. */
       readonly type: 'peer.unreachable';
       readonly nodeId: NodeId;
       readonly reason: 'connection_refused';

@@ -17,10 +17,7 @@ export interface DialFailure {
   readonly peer: NodeId | null;
 }
 
-/**
- * Reasons that need no report: the network failed, or the peer refused in the course of normal
- * work.
- */
+/** Reasons that need no report: a failed network, or a refusal in the course of normal work. */
 const UNREMARKABLE: ReadonlySet<ConnectReason> = new Set([
   'timeout',
   'refused',

@@ -57,9 +57,7 @@ export interface LifecycleContext {
   readonly failure: StartFailure | null;
 }
 
-/**
- * An effect of the node. Runs from its creation to its stop, reports by events, and never throws.
- */
+/** An effect of the node. Runs until its stop, reports by events, and never throws. */
 export type NodeEffect = CallbackActorLogic<EventObject>;
 
 const unprovided: NodeEffect = fromCallback(() => {

@@ -1,9 +1,8 @@
 import type { AnyActorRef } from 'xstate';
 
 /**
- * An effect which lasts from the entry of a state to its exit, as two actions. The effect also ends
- * with its actor. An invoked actor does the same and is easier to read, but takes a quarter of the
- * time of the charts of a hundred peers.
+ * An effect from the entry of a state to its exit or the end of the actor, as two actions. An
+ * invoked actor is easier to read, but takes a quarter of the charts' time with a hundred peers.
  */
 export function lasting<Args extends { readonly self: AnyActorRef }>(
   begin: (args: Args) => (() => void) | undefined,

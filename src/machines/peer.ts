@@ -19,10 +19,7 @@ import type { NodeDownReason } from '../membership/node-info.ts';
 export type PeerEvent =
   /** Dial now, also after the peer has left or after a hang-up. */
   | { readonly type: 'dial' }
-  /**
-   * The peer is known by hearsay and has not dialled this node. Dial, unless the chart already
-   * waits for its next try.
-   */
+  /** A peer known by hearsay has not dialled. Dial, unless the chart awaits its next try. */
   | { readonly type: 'introduced' }
   | { readonly type: 'dial.failed'; readonly failure: ConnectReason }
   /** An authenticated session with a life of the peer exists. It replaces the current session. */
@@ -175,8 +172,7 @@ export const peerMachine = setup({
           entry: 'beginDial',
           exit: 'endDial',
           on: {
-            // Also after a dial which led back to this node: the address may lead to another node
-            // next time.
+            // Also after a dial which led back to this node: the address may lead elsewhere later.
             'dial.failed': {
               target: '#peer.disconnected.waiting',
               actions: { type: 'failDial', params: ({ event }) => event },

@@ -82,8 +82,7 @@ function ownAddress(interfaces: readonly Interface[], acceptsIpv6: boolean): str
 
 /**
  * A loopback address for the id of a node that starts before its network. Several machines may
- * start so, with the same node name, and their ids must differ. Nodes of one machine keep
- * 127.0.0.1.
+ * start so with the same node name, and need different ids. Nodes of one machine keep 127.0.0.1.
  */
 export function lastResortFor(seeds: readonly SocketAddress[], random: Random): string {
   if (seeds.every(({ host }) => isLoopback(host))) return '127.0.0.1';
@@ -102,10 +101,7 @@ export function defaultBindHost(interfaces: readonly Interface[]): string {
   return !hasIpv4 && interfaces.some(({ family }) => family === 'IPv6') ? '::' : '0.0.0.0';
 }
 
-/**
- * Whether other machines can reach the address. A link-local address means nothing without the
- * name of an interface.
- */
+/** Whether other machines can reach the address. A link-local address needs an interface name. */
 function isReachable(address: string): boolean {
   const linkLocal = /^(169\.254\.|fe[89ab])/i.test(address);
   return !linkLocal && !isLoopback(address) && !isWildcard(address);

@@ -16,8 +16,7 @@ const NS_PER_MS = 1e6;
  */
 export const systemClock: Clock = {
   now: () => monotonicMs(),
-  // `performance.now` counts from the start of the process, and `hrtime` from the start of the
-  // machine.
+  // `performance.now` counts from the start of the process, `hrtime` from that of the machine.
   machineStartedAt: monotonicMs() - Number(process.hrtime.bigint()) / NS_PER_MS,
   wallNow: () => wallMs(),
   setTimeout: (fire, delayMs) => new SystemTimer(fire, delayMs),
@@ -25,8 +24,7 @@ export const systemClock: Clock = {
     if (timer instanceof SystemTimer) timer.clear();
   },
   endOfTurn: (run) => withoutContext(nextTick, run),
-  // The poll phase may queue reads for one more round, so the second `setImmediate` comes after all
-  // of them.
+  // The poll phase may queue reads for one more round; a second `setImmediate` follows them all.
   afterPoll: (run) => {
     withoutContext(setImmediate, () => setImmediate(run));
   },

@@ -14,9 +14,8 @@ const KEY_BYTES = 32;
 const MAX_REMEMBERED = 32;
 
 /**
- * Makes key pairs, and encodes the public key in the same step. Node.js locks a key during a later
- * export. If the garbage collector runs at this moment, the process waits for the lock for ever.
- * Seen on Node.js 20.20 when a hundred nodes joined at once.
+ * Makes key pairs, and encodes the public key in the same step. A later export locks the key, and a
+ * garbage collection at this moment hangs the process (Node.js 20.20, a hundred nodes joining).
  */
 export const systemKeys: Keys = {
   pair: () => {

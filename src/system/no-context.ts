@@ -22,9 +22,7 @@ export function withoutContext<TArgs extends readonly unknown[], TResult>(
   return none.runInAsyncScope(start, undefined, ...args);
 }
 
-/**
- * Runs code of the user without any context, at once. A context that the code enters ends with it.
- */
+/** Runs user code at once, without any context. A context entered by the code ends with it. */
 export function runWithoutContext<T>(run: () => T): T {
   return withoutContext(() => new AsyncResource('CHARTMESH')).runInAsyncScope(run);
 }

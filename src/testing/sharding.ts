@@ -10,9 +10,8 @@ import type {
 import type { ServerHandler, ServerTransport } from '../sharding/transport/transport.ts';
 
 /**
- * A memory transport for one test, closed immediately at the end of the test. `cleanUp` registers
- * the closing function with the test runner: `onTestFinished` in Vitest, `(end) => t.after(end)` in
- * `node:test`.
+ * A memory transport that closes as soon as its test ends. `cleanUp` registers the closing
+ * function: `onTestFinished` in Vitest, `(end) => t.after(end)` in `node:test`.
  */
 export function createMemoryTransport(
   cleanUp: (end: () => Promise<void>) => void,
@@ -30,10 +29,7 @@ export interface TestNodes {
   stop(): Promise<void>;
 }
 
-/**
- * Starts nodes on one transport and divides the shards among the nodes. Resolves once all nodes
- * run.
- */
+/** Starts nodes on one transport and divides the shards among them. Resolves once all run. */
 export async function createTestCluster(
   transport: ServerTransport,
   numNodes: number,

@@ -103,10 +103,7 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
     return () => void serving.delete(served);
   }
 
-  /**
-   * Leaves all services first. The remaining nodes take over the shards while the handlers of this
-   * node finish.
-   */
+  /** Leaves all services first, so other nodes take the shards while the handlers finish. */
   override close(options: CloseOptions = {}): Promise<void> {
     this.#actors.beforeDraining.delete(this.#handOver);
     this.#carrier.leaveServices();

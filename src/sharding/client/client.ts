@@ -40,10 +40,7 @@ export interface ClientOptions {
 export class Client {
   readonly numShards: number;
   readonly seed: string;
-  /**
-   * Emits each notify with a late failure, from the subscription on. Includes all notifies of the
-   * transport.
-   */
+  /** Emits each notify of the whole transport that fails late, from the subscription on. */
   readonly failures$: Observable<NotifyFailure>;
   readonly #transport: ClientTransport;
   readonly #options: readonly ClientOption[];
@@ -83,10 +80,7 @@ export class Client {
     return this.#keyShards.shardOf(key);
   }
 
-  /**
-   * Sends a request to a shard, and resolves to the bytes of the answer. Always settles. Rejects
-   * with a `ShardingError`.
-   */
+  /** Asks a shard, and resolves to the bytes of the answer or rejects with a `ShardingError`. */
   requestShard(
     shard: number,
     type: string,
@@ -115,10 +109,7 @@ export class Client {
     );
   }
 
-  /**
-   * Sends a request to the shard of a key, and resolves to the bytes of the answer. Always settles.
-   * Rejects with a `ShardingError`.
-   */
+  /** Asks a key's shard. Resolves to the bytes of the answer or rejects with a `ShardingError`. */
   requestKey(
     key: string,
     type: string,

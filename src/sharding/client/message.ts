@@ -137,8 +137,7 @@ export function on<Sent, Received, Given, Answer>(
 }
 
 /**
- * A handler for the message types of all `routes`. Messages of other types fail with
- * `UnknownMessageError`.
+ * A handler for the message types of all `routes`. Other types fail with `UnknownMessageError`.
  *
  * @throws InvalidShardingOptionError
  */

@@ -8,10 +8,7 @@ import { markSendErrors } from '../transport/send-errors.ts';
 import type { RequestOptions } from '../transport/transport.ts';
 import { checkMessage, isMessage, type Message, messageTypeOf } from './message.ts';
 
-/**
- * `withHeader`, `withTtl`, or an object of `RequestOptions`. Later options override earlier
- * options.
- */
+/** `withHeader`, `withTtl`, or an object of `RequestOptions`. The later option wins. */
 export type ClientOption = EnvelopeOption | RequestOptions;
 
 /** The target of a `ScopedClient`, and the options of all its messages. */

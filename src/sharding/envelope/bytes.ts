@@ -25,10 +25,7 @@ export function jsonIn(text: string): unknown {
   }
 }
 
-/**
- * True when the buffer was transferred to another thread. A detached array has length 0, and
- * copying throws.
- */
+/** True when the buffer has moved to another thread. Then the length is 0, and copying throws. */
 export function isDetached(bytes: Uint8Array): boolean {
   if (bytes.length > 0) return false;
   try {
@@ -40,9 +37,7 @@ export function isDetached(bytes: Uint8Array): boolean {
   }
 }
 
-/**
- * The bytes of the answer. Throws for a value that cannot be sent, since the handler is at fault.
- */
+/** The bytes of the answer. Throws for an unsendable value, since the handler is at fault. */
 export function answerBytes(value: unknown): Uint8Array {
   if (value !== undefined && typeof value !== 'string' && !isBytes(value)) {
     throw new TypeError('a handler must return bytes, a string or nothing');

@@ -99,18 +99,12 @@ export class Envelope {
     return Object.hasOwn(this.headers, name) ? this.headers[name] : undefined;
   }
 
-  /**
-   * True after the end of the TTL. False without a TTL, and before the sender has set the creation
-   * time.
-   */
+  /** True after the end of the TTL. False without a TTL or without a creation time. */
   expired(): boolean {
     return this.#expiresAt !== Number.POSITIVE_INFINITY && this.#clock.now() > this.#expiresAt;
   }
 
-  /**
-   * The rest of the TTL in milliseconds. 0 after its end, without a TTL, and before the sender has
-   * set the creation time.
-   */
+  /** The rest of the TTL in milliseconds. 0 after its end, or without a TTL or a creation time. */
   ttl(): number {
     if (this.#expiresAt === Number.POSITIVE_INFINITY) return 0;
     return Math.max(0, this.#expiresAt - this.#clock.now());

@@ -18,9 +18,7 @@ export interface WireFailure {
   readonly cause?: WireCause | undefined;
 }
 
-/**
- * The cause of an error: an error of this package, or the name, text and code of a foreign error.
- */
+/** The cause of an error: an error of this package, or a foreign error's name, text and code. */
 export type WireCause =
   | WireFailure
   | {
@@ -100,10 +98,7 @@ const READERS: readonly Reader[] = [
   (f) => new sharding.SubscribeError(f.number('shard'), f),
 ];
 
-/**
- * The readers by error code. Each reader creates one error without fields here, to find its code
- * and the names of its fields.
- */
+/** The readers by error code. An error without fields shows each reader's code and field names. */
 const FAILURES = new Map<unknown, { readonly fields: ReadonlySet<string>; readonly read: Reader }>(
   READERS.map((read) => {
     const fields = new Set<string>();

@@ -4,10 +4,7 @@ import { SHARDING } from '../../limits.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 
-/**
- * The header with the key of a request. All other names with the prefix `x-clstr-` are reserved
- * and refused.
- */
+/** The header with the key of a request. All other names with the prefix `x-clstr-` are refused. */
 export const KEY_HEADER = 'x-clstr-key';
 
 /** The most UTF-8 bytes for one UTF-16 unit. */
@@ -27,10 +24,7 @@ Object.freeze(Object.setPrototypeOf(OwnHeaders.prototype, null));
 
 const NONE: Headers = Object.freeze(new OwnHeaders());
 
-/**
- * Frozen headers with a key only, as in nearly all requests, by key. Reusing an object saves its
- * creation, freezing and checks.
- */
+/** Frozen headers with only a key, as in most requests. Reuse saves freezing and checking them. */
 const keyHeadersCache = new Map<string, Headers>();
 
 function keyHeaders(key: string): Headers {
@@ -112,8 +106,7 @@ export function checkHeaders(headers: Headers): void {
 }
 
 /**
- * Refuses a key that no envelope can carry, before the key is hashed: hashing takes a hundred times
- * as long.
+ * Refuses a key that no envelope can carry, before hashing, which takes a hundred times as long.
  *
  * @throws InvalidEnvelopeError
  */

@@ -26,10 +26,7 @@ import type { HandlerLease } from './key-slot.ts';
 export type KeyBehavior = AnyActorLogic | AnyActor | Server | Handler;
 
 export interface ActorHandlerOptions extends KeyHandlerOptions {
-  /**
-   * An actor ends after this time without a message, in milliseconds. `Infinity`: never. Default
-   * 120,000.
-   */
+  /** An actor ends after this many ms without a message. `Infinity`: never. Default 120,000. */
   readonly idleMs?: number | undefined;
   /** The input of a key's actor at its start. Default: `{ key }`. */
   readonly input?: ((key: string) => unknown) | undefined;
@@ -53,8 +50,7 @@ const OPTIONS = [...KEY_HANDLER_OPTIONS, 'input', 'toEvent', 'schema'];
  * An actor answers through `replyTo`. A function or a server answers with its return value. Bytes
  * are sent unchanged, and other values as JSON.
  *
- * When an actor fails or ends, its waiting requests fail, and the next message of the key starts a
- * new actor.
+ * When an actor fails or ends, its waiting requests fail. The next message starts a new actor.
  *
  * @throws InvalidShardingOptionError
  */

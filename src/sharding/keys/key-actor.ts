@@ -76,8 +76,7 @@ export class KeyActor implements KeyHandling, ActorHost {
     const message = toEvent(envelope, context);
     const actor = this.#actor;
     if (actor === null || this.#endError) throw new ActorEndedError('stopped', 'no');
-    // `remainingMs` comes first because reading `signal` creates a signal, which most messages
-    // never need.
+    // `remainingMs` comes first: reading `signal` creates a signal, which is rarely needed.
     if (context.remainingMs() === 0) context.signal.throwIfAborted();
     if (actor.isSerial && context instanceof Call) context.heldKey = key;
     if (context.isNotify) return this.#send(actor, message, envelope);

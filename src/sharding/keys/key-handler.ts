@@ -10,16 +10,12 @@ export interface KeyHandler extends ServerHandler {
   readonly size: number;
   /** Number of ending handlers. */
   readonly ending: number;
-  /**
-   * Refuses new messages. Resolves once all handlers have ended. Repeated calls return the same
-   * promise.
-   */
+  /** Refuses new messages. All calls share a promise, resolved once all handlers end. */
   close(): Promise<void>;
 }
 
 /**
- * Creates a handler for each key at its first message. Later messages of the key go to the same
- * handler.
+ * Creates a handler for each key at its first message, and uses it for later messages, too.
  *
  * @throws InvalidShardingOptionError
  */

@@ -15,9 +15,8 @@ export type CreateForKey = (
 
 export interface KeyHandlerOptions {
   /**
-   * Number of keys with a kept handler. The least recently used handler ends first; charts with a
-   * pending delay or promise end last, and `onError` is told. `Infinity` keeps all handlers.
-   * Default 1,024.
+   * The number of keys with a kept handler. Default 1,024; `Infinity` keeps all. The least recently
+   * used handler ends first; charts with a pending delay or promise end last, and tell `onError`.
    */
   readonly cacheSize?: number | undefined;
   /**
@@ -33,9 +32,8 @@ export interface KeyHandlerOptions {
   /** Finds the key of a message. Default: the header `x-clstr-key`. */
   readonly extract?: ((envelope: Envelope) => string) | undefined;
   /**
-   * Called with each error of a handler's `close`, and with an `ActorEndedError` when an actor
-   * fails by itself, or `cacheSize` ends a chart with a pending delay or promise. Default: a
-   * process warning.
+   * Gets each error of a handler's `close`, and an `ActorEndedError` when an actor fails by itself
+   * or `cacheSize` ends a chart with a pending delay or promise. Default: a process warning.
    */
   readonly onError?: ((failure: KeyFailure) => void) | undefined;
   readonly clock?: Clock | undefined;

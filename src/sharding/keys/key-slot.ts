@@ -12,10 +12,7 @@ export interface KeyHandling {
   close?(): unknown;
 }
 
-/**
- * The place of one key's handler, from creation to end. The handler is created once for all waiting
- * messages, and ends after its last message.
- */
+/** The place of a key's handler: created once for all waiting messages, ended after the last. */
 export class KeySlot {
   readonly key: string;
   /** The subscription that has brought the last message. */
@@ -75,10 +72,7 @@ export class KeySlot {
     if (this.#calls === 0) this.#onIdle?.();
   }
 
-  /**
-   * Returns false when an earlier message has ended the new handler. Then the waiting message needs
-   * another handler.
-   */
+  /** Returns false when an earlier message has ended the new handler, so another is needed. */
   claimForWaiting(): boolean {
     const isSpent = this.#isClaimed && this.#remainingWork !== null;
     this.#isClaimed = true;
@@ -91,8 +85,7 @@ export class KeySlot {
   }
 
   /**
-   * Closes the handler after its current messages, or after a time limit. Resolves once the handler
-   * has ended.
+   * Closes the handler after its current messages or a time limit. Resolves once it has ended.
    *
    * @throws errors of the handler's `close`
    */

@@ -41,10 +41,7 @@ export class KeyTable {
   readonly #slots: KeyCache;
   /** The queues of serial keys; null without the option `serial`. */
   readonly #queues: PerKey | null;
-  /**
-   * Busy handlers removed from the cache. Such a handler returns to the cache with the next message
-   * of its key, or ends after its last message.
-   */
+  /** Busy handlers removed from the cache. Each returns with its key's next message, or ends. */
   readonly #evicted = new Map<string, KeySlot>();
   /** Keys with an ending handler. A new handler waits for the end. */
   readonly #closing = new Map<string, Promise<void>>();
@@ -52,10 +49,7 @@ export class KeyTable {
   readonly #planSweep: () => void;
   #hasWarnedOfRoom = false;
   #closed: Promise<void> | null = null;
-  /**
-   * True after the queues of serial keys are empty. Until then, queued messages may still create a
-   * handler.
-   */
+  /** True once the queues of serial keys are empty, since queued messages may create a handler. */
   #isClosed = false;
 
   constructor(create: CreateForKey, options: KeyHandlerOptions) {
@@ -221,10 +215,7 @@ export class KeyTable {
     throw new TypeError(`create must return a handler, got ${preview(created)}`);
   }
 
-  /**
-   * A serial key counts as in use between two messages, since the next message needs the state of
-   * the same handler.
-   */
+  /** A serial key is in use between two messages, since the next needs the same handler. */
   #isInUse(slot: KeySlot): boolean {
     return slot.isBusy || this.#queues?.has(slot.key) === true;
   }
@@ -237,9 +228,7 @@ export class KeyTable {
     else this.#retire(slot);
   }
 
-  /**
-   * Returns a busy handler to the cache. A new handler would have to wait for the end of the old.
-   */
+  /** Returns a busy handler to the cache. A new handler would have to wait for its end. */
   #restore(key: string): KeySlot | undefined {
     const slot = this.#evicted.get(key);
     if (slot === undefined) return undefined;

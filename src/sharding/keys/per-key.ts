@@ -20,10 +20,7 @@ interface Job {
   refuse(error: unknown): void;
 }
 
-/**
- * Runs the tasks of each key one at a time, in the order of their arrival. Tasks of different keys
- * run at the same time.
- */
+/** Runs the tasks of each key one at a time, in order. Different keys run at the same time. */
 export class PerKey {
   readonly #maxWaiting: number;
   readonly #emptied: (key: string) => void;
@@ -92,10 +89,7 @@ export class PerKey {
     for (const job of waiting) job.refuse(error);
   }
 
-  /**
-   * Refuses new tasks. Resolves once all accepted tasks have ended. Repeated calls return the same
-   * promise.
-   */
+  /** Refuses new tasks. All calls share a promise, resolved once the accepted tasks end. */
   close(): Promise<void> {
     this.#closed ??= new Promise((resolve) => {
       this.#onEmpty = resolve;

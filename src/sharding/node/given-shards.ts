@@ -15,10 +15,7 @@ export interface ShardAssignmentHost {
   readonly handle: ServerHandler;
   /** Called after each change of the shards. */
   changed(): void;
-  /**
-   * The subscriptions have ended without a call of `end`. With an error, only some have ended, and
-   * the node must end the rest.
-   */
+  /** The subscriptions ended without `end`. After an error, the node must end the rest. */
   ended(error?: SubscribeError): void;
 }
 
@@ -31,16 +28,14 @@ export function givenShards(
   transport: ServerTransport,
   host: ShardAssignmentHost,
 ): ShardAssignment {
-  // Ends the subscriptions even before their confirmation. Node.js warns of a signal with many
-  // listeners, so each subscription has its own.
+  // A signal for each subscription, even an unconfirmed one: Node.js warns of many listeners.
   const endings = shards.map(() => new AbortController());
   let isEnding = false;
   const subscriptions: Subscription[] = [];
   let open = shards.length;
   const ended = async (shard: number, cause?: Error) => {
     open -= 1;
-    // A closing transport ends all subscriptions, one after another. Wait to tell this from the
-    // loss of a single shard.
+    // A closing transport ends all subscriptions in turn. Wait to tell this from a single loss.
     await Promise.resolve();
     const isLost = open > 0 || cause !== undefined;
     host.ended(isLost ? new SubscribeError(shard, { cause }) : undefined);

@@ -4,10 +4,9 @@ import type { ShardAssignment, ShardAssignmentHost } from './given-shards.ts';
 import { shardScheme } from './shard-scheme.ts';
 
 /**
- * The shards owned by this node among the connected nodes with the same number of shards and the
- * same seed. Each node computes its shards from its own view of the cluster, without asking or
- * waiting for any other node. `begin` rejects with ShardsDifferError and all errors of the
- * transport.
+ * The shards of this node among the connected nodes with the same number of shards and seed. Each
+ * node computes its shards from its own view of the cluster, and waits for no other node. `begin`
+ * rejects with ShardsDifferError and all errors of the transport.
  */
 export function liveShards(
   transport: LiveTransport,
@@ -23,9 +22,7 @@ export function liveShards(
   let hasWarned = false;
   let shards: readonly number[] = [];
 
-  /**
-   * Warns once about a node with another scheme, when both nodes had started before they connected.
-   */
+  /** Warns once about a node with another scheme, if both had started before they connected. */
   function warnOfStranger(): void {
     const stranger = part?.stranger();
     if (stranger === undefined || hasWarned) return;
@@ -34,10 +31,7 @@ export function liveShards(
     process.emitWarning(message, { code: `CHARTMESH_${code}` });
   }
 
-  /**
-   * Rejects when the transport refuses a subscription. The transport reports this to the node as
-   * well.
-   */
+  /** Rejects when the transport refuses a subscription. The transport tells the node, too. */
   async function updateShards(): Promise<void> {
     if (part === null) return;
     const nodeIds = new Set(part.nodeIds());

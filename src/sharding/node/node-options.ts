@@ -41,9 +41,8 @@ export interface GivenShardsOptions extends CommonOptions {
 }
 
 /**
- * Options of a node that owns a share of all shards. The connected nodes divide the shards among
- * themselves. All of them must use the same number of shards and the same seed. The node has the id
- * of its cluster node, which must be running.
+ * Options of a node that divides all shards with the connected nodes. All must use the same number
+ * of shards and seed. The node has the id of its cluster node, which must be running.
  */
 export interface LiveShardsOptions extends CommonOptions {
   readonly nodeId?: undefined;

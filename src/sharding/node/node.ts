@@ -32,9 +32,7 @@ export interface HandlerFailure {
 
 export type ShardNodeStatus = 'idle' | 'starting' | 'running' | 'stopping' | 'stopped';
 
-/**
- * Handles the requests for its shards, from `run` until `stop`. A stopped node cannot run again.
- */
+/** Handles the requests for its shards from `run` until `stop`. A stopped node cannot run again. */
 export class Node {
   readonly nodeId: string;
   /** Emits the current shards on subscription, and all shards again after each change. */
@@ -103,8 +101,7 @@ export class Node {
    * Runs the node. Resolves when the node has stopped: after `stop`, after an abort of the signal,
    * or after its transport has closed. Repeated calls return the same promise.
    *
-   * If the node cannot subscribe to a shard, or loses a shard, it ends all its subscriptions, and
-   * the promise rejects.
+   * If a shard cannot be subscribed or is lost, all subscriptions end and the promise rejects.
    *
    * @throws SubscribeError
    */

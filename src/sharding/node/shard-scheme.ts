@@ -1,6 +1,4 @@
-/**
- * The mapping from keys to shards. All nodes and clients of a transport must use the same scheme.
- */
+/** The mapping from keys to shards. All nodes and clients of a transport must share the scheme. */
 import { ShardsDifferError } from '../../errors/sharding.ts';
 import { safePreview } from '../../errors/short-text.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
@@ -16,10 +14,7 @@ export function shardScheme(numShards: number, seed: string) {
   const service = `${HASH} ${numShards} ${seed}`;
   return {
     service,
-    /**
-     * Returns a handler that refuses a key sent to the wrong shard with ShardsDifferError. Accepts
-     * messages without a key.
-     */
+    /** Returns a handler that refuses a key at the wrong shard. Messages without a key pass. */
     checked:
       (handler: ServerHandler): ServerHandler =>
       (envelope, context) => {

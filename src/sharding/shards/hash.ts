@@ -15,9 +15,7 @@ import { SHARDING } from '../../limits.ts';
 /** The highest count in 32 bits. */
 export const MAX_SHARDS = 2 ** 32 - 1;
 
-/**
- * Up to this count, doubles compute the remainder of 64 bits exactly, ten times as fast as BigInt.
- */
+/** Up to this count, doubles give the exact remainder of 64 bits, ten times as fast as BigInt. */
 const MAX_EXACT = 2 ** 21;
 
 const DIGEST_BYTES = 8;
@@ -40,9 +38,8 @@ export function hash64(bytes: Uint8Array): Hash64 {
 }
 
 /**
- * The shard of a key, or 0 without shards. Every node, in any language, gets the same result from
- * this algorithm. Texts are not normalised: `é` as one code point and `é` as two code points are
- * different keys.
+ * The shard of a key, or 0 without shards. Every node, in any language, gets the same result. Texts
+ * are not normalised: `é` as one code point and as two code points are different keys.
  *
  * @throws UnhashableTextError, InvalidShardCountError
  */
@@ -77,8 +74,7 @@ export function checkShard(shard: number): void {
 }
 
 /**
- * Refuses NUL, the separator between the hashed parts. With a NUL inside, two different pairs of
- * seed and node id could be equal.
+ * Refuses NUL, which separates the hashed parts: two pairs of seed and node id could be equal.
  *
  * @throws UnhashableTextError
  */

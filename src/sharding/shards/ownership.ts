@@ -1,7 +1,6 @@
 /**
- * Rendezvous hashing: the node with the highest score owns a shard. Nodes with the same list of
- * nodes, number of shards and seed compute the same owners. A joining or leaving node moves no
- * shard between the remaining nodes.
+ * Rendezvous hashing: the node with the highest score owns a shard. The same nodes, number of
+ * shards and seed give the same owners. A join or leave moves no shard between the remaining nodes.
  */
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits.ts';
@@ -51,10 +50,7 @@ function checkList(nodeIds: unknown): void {
 
 type Member = Pick<Scorer, 'id' | 'score'>;
 
-/**
- * The owners of all shards, updated as nodes join and leave. `join` computes the hashes of the new
- * node only, `leave` computes none.
- */
+/** The owners of all shards. `join` computes only the hashes of the new node, `leave` none. */
 export class OwnershipTable {
   readonly numShards: number;
   readonly seed: string;
@@ -124,10 +120,7 @@ export class OwnershipTable {
   }
 }
 
-/**
- * The first candidate with the highest score. The empty id sorts first and loses against every
- * other id.
- */
+/** The first candidate with the highest score. The empty id sorts first and always loses. */
 function ownerAmong(candidates: readonly Member[], shard: number): Member | undefined {
   let owner: Member | undefined;
   let best: Hash64 = { high: 0, low: 0 };
@@ -141,10 +134,7 @@ function ownerAmong(candidates: readonly Member[], shard: number): Member | unde
   return owner;
 }
 
-/**
- * Compares UTF-8 bytes. JavaScript compares UTF-16 units, with another order beyond the basic
- * plane.
- */
+/** Compares UTF-8 bytes. The UTF-16 order of JavaScript differs beyond the basic plane. */
 function byBytes(a: string, b: string): number {
   return Buffer.compare(Buffer.from(a), Buffer.from(b));
 }

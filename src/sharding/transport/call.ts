@@ -159,9 +159,8 @@ export class Call implements Worker, HandlerContext {
   }
 
   /**
-   * Gives up the slot while the handler waits for the turn of its key. The calls before this one
-   * may need the slot. `take` gets a function to call when the turn has come; its promise resolves
-   * once the handler may continue.
+   * Gives up the slot while the handler waits for the turn of its key, as earlier calls may need
+   * the slot. `take` calls `comeBack` at the turn, which resolves once the handler may continue.
    */
   parkUntilTurn<T>(take: (comeBack: () => Promise<void>) => Promise<T>): Promise<T> {
     if (this.isFinished || this.#isParked || this.#openRequests > 0 || !this.#isBeginning) {
@@ -290,8 +289,7 @@ export class Call implements Worker, HandlerContext {
 
   #awaitResult(result: PromiseLike<unknown>): void {
     this.#host.deadlines.expect(this.#deadline);
-    // `Promise.resolve` guards against a foreign thenable, which may call back at once, call back
-    // twice, or throw.
+    // `Promise.resolve` guards against a thenable that calls back at once or twice, or throws.
     Promise.resolve(result).then(
       (value) => this.#returned(value),
       (error: unknown) => this.#threw(error),

@@ -34,9 +34,7 @@ import type {
 export interface TransportOptions {
   /** Handlers that work at the same time. Default 100; `Infinity` sets no limit. */
   readonly maxConcurrentHandlers?: number | undefined;
-  /**
-   * The same for each shard. A full shard does not delay the shards beside it. Default: no limit.
-   */
+  /** The same for each shard. A full shard delays no other shard. Default: no limit. */
   readonly maxConcurrentPerShard?: number | undefined;
   /**
    * Requests that wait for a free handler, or for the turn of their serial key. More requests
@@ -49,10 +47,7 @@ export interface TransportOptions {
   readonly maxPendingRequests?: number | undefined;
   /** Time limit of a handler, in milliseconds. Default 30,000. */
   readonly handlerTimeoutMs?: number | undefined;
-  /**
-   * Called with the outcome of each request sent or handled by this transport, for logs and
-   * metrics.
-   */
+  /** Gets the outcome of each request sent or handled by this transport, for logs and metrics. */
   readonly onOutcome?: ((outcome: RequestOutcome) => void) | undefined;
   readonly clock?: Clock | undefined;
 }
@@ -216,9 +211,7 @@ export class CarriedTransport implements Transport {
     return this.#closed;
   }
 
-  /**
-   * Gives back all shards, and gives running handlers time to finish. New subscriptions may follow.
-   */
+  /** Gives back all shards, and lets running handlers finish. New subscriptions may follow. */
   protected async giveBack(): Promise<void> {
     await this.#endSubscriptions();
     await doneWithin(SHARDING.closeTimeoutMs, this.#responder.whenIdle(), this.#clock);

@@ -80,9 +80,7 @@ export interface ShardSubscriber {
   readonly deliver: Deliver;
   /** The subscription has ended without a call of `unsubscribe`. */
   readonly onEnd: (cause?: Error) => void;
-  /**
-   * Resolves when the subscriber accepts no more requests, possibly before its subscription exists.
-   */
+  /** Resolves when the subscriber accepts no more requests, possibly before it is subscribed. */
   readonly ended: Promise<void>;
 }
 
@@ -94,9 +92,8 @@ export interface Carrier {
   /** Called once, before every other method. */
   open(answered: OnAnswer, lost: OnLost): void;
   /**
-   * Sends a request, or returns the reason for a refusal. Copies data that leaves later, and never
-   * delivers the request within this call. A missing subscriber is an answer and no refusal, since
-   * some carriers learn of this only later.
+   * Sends a request, or returns why not. Copies data that leaves later, and never delivers within
+   * this call. A missing subscriber is an answer, no refusal: some carriers learn of it only later.
    */
   send(frame: RequestFrame): ShardingError | null;
   /** Tells the handler, as far as possible, to stop: the requester waits no longer. */
@@ -115,10 +112,7 @@ export function isExpired(leftMs: number): boolean {
   return leftMs === Number.MIN_VALUE;
 }
 
-/**
- * The rest of a time limit. An expired limit becomes the smallest positive number, as 0 means no
- * limit.
- */
+/** The rest of a time limit. An expired limit stays just above 0, as 0 means no limit. */
 export function remainingAfter(limitMs: number, waitedMs: number): number {
   return limitMs > 0 ? Math.max(Number.MIN_VALUE, limitMs - waitedMs) : limitMs;
 }

@@ -1,7 +1,4 @@
-/**
- * Checks of options, and calls of functions among them. Their errors name the option, as no
- * configuration file exists to point at.
- */
+/** Checks options, and calls the functions among them. Each error names its option. */
 import { isSignal } from '../../actors/association/deadlines.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { unknownName } from '../../errors/unknown-name.ts';

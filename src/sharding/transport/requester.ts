@@ -95,8 +95,7 @@ export class Requester {
     if ('data' in answer) return pending.resolve(answer.data);
     const { shard, timeoutMs, newsMs, deadline } = pending;
     let failure = readFailure(answer.failure);
-    // A closing transport ends its own subscriptions. The error must name the close, not the
-    // missing subscriber.
+    // A closing transport ends its own subscriptions. The error must name the close.
     if (this.#isClosed && failure instanceof NoShardSubscriberError)
       failure = new TransportClosedError();
     // The remote node may notice the timeout first. The error class must not depend on this race.
@@ -107,10 +106,7 @@ export class Requester {
     pending.reject(markSendError(isTimeout ? new RequestTimeoutError(shard, timeoutMs) : failure));
   }
 
-  /**
-   * Rejects all pending requests, or those of a shard. Sends no cancellations: the connection to
-   * the handlers is lost.
-   */
+  /** Rejects all pending requests, or those of a shard. No cancellation could reach a handler. */
   carrierLost(failure: WireFailure, shard?: number): void {
     const lost = this.#pending.all((pending) => shard === undefined || pending.shard === shard);
     for (const exchange of lost) this.#take(exchange)?.reject(markSendError(readFailure(failure)));

@@ -25,9 +25,7 @@ export class Responder implements CallHost {
   readonly deadlines: Deadlines;
   readonly handlerTimeoutMs: number;
   readonly report: ReportOutcome | null;
-  /**
-   * All unfinished calls. Most calls finish synchronously and are never added, which saves time.
-   */
+  /** All unfinished calls. Most calls finish at once and are never added, which saves time. */
   readonly #calls = new Set<Call>();
   /** The timer stops after the last handler has ended. */
   #isStoppingTimer = false;
@@ -89,10 +87,7 @@ export class Responder implements CallHost {
     return null;
   }
 
-  /**
-   * Refuses the requests still waiting for this handler, so a new owner of the shard can take a
-   * retry.
-   */
+  /** Refuses the requests waiting for this handler, so the shard's new owner can take a retry. */
   unsubscribed(shard: number, handler: ServerHandler): void {
     for (const call of this.#notStarted()) {
       if (call.isFor(shard, handler)) call.abandon(new NoShardSubscriberError(shard));
@@ -111,10 +106,7 @@ export class Responder implements CallHost {
     this.#onCallFinished();
   }
 
-  /**
-   * Called while no requests arrive. Without unfinished calls the timer stops, as a timer keeps the
-   * process alive.
-   */
+  /** Stops the timer if no call is unfinished, as a timer keeps the process alive. */
   stopTimerWhenIdle(): void {
     this.#isStoppingTimer = this.#calls.size > 0;
     if (!this.#isStoppingTimer) this.deadlines.rest();

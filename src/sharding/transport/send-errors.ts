@@ -4,9 +4,8 @@ import { ShardingError } from '../../errors/sharding.ts';
 import { thrownText } from '../../errors/short-text.ts';
 
 /**
- * Errors of messages sent by this process. When a handler throws an error of its own request, the
- * handler has failed. The field `delivered` of this error describes the handler's request, and must
- * not reach the caller as a statement about the caller's request.
+ * Errors of messages sent by this process. A handler that throws the error of its own request has
+ * failed. That error's `delivered` describes the handler's request, and must not reach the caller.
  */
 const sendErrors = new WeakSet<object>();
 

@@ -3,10 +3,7 @@ import type { Inspect } from '../../actors/running/launch.ts';
 import { safeListener } from './options.ts';
 import type { SubscribeOptions, Subscription } from './transport.ts';
 
-/**
- * The subscription of one handler to one shard. Both the subscriber and the transport may end a
- * subscription, even before the carrier has confirmed.
- */
+/** A handler's subscription to a shard. Subscriber or transport may end it, even unconfirmed. */
 export class ShardSubscription implements Subscription {
   readonly shard: number;
   /** Sees the charts that the handler starts. Null without an inspector. */

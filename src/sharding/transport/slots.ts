@@ -33,10 +33,7 @@ export class Slots<T extends Worker> {
   readonly waiting = new Set<T>();
   /** Waiting workers with a slot in their shard. */
   readonly #ready = new Set<T>();
-  /**
-   * Started workers without a slot: waiting for the turn of their key, or for a slot after the
-   * turn.
-   */
+  /** Started workers without a slot: they wait for the turn of their key, or then for a slot. */
   readonly parked = new Set<T>();
   /** Parked workers whose turn has come, with a slot in their shard. */
   readonly #resuming = new Set<T>();
@@ -93,28 +90,20 @@ export class Slots<T extends Worker> {
     this.startWaiting();
   }
 
-  /**
-   * Frees the slot while a worker waits for its own request. Without this, a chain of requests
-   * could block itself.
-   */
+  /** Frees the slot while a worker awaits its own request, or a chain could block itself. */
   lend(worker: T): void {
     this.#lent += 1;
     this.#releaseShardSlot(worker);
     if (this.waiting.size + this.parked.size > 0) this.#later(() => this.startWaiting());
   }
 
-  /**
-   * The worker continues at once, even if its slot is in use. No other worker starts until the
-   * number of workers is below the limit again.
-   */
+  /** The worker continues at once, even above the limit. New workers wait until there is room. */
   takeBack(worker: T): void {
     this.#lent -= 1;
     this.#shardSlots.take(worker.shard);
   }
 
-  /**
-   * Frees the slot of a worker that waits for the turn of its key. The worker counts as waiting.
-   */
+  /** Frees the slot of a worker that awaits the turn of its key. The worker counts as waiting. */
   park(worker: T): void {
     this.parked.add(worker);
     this.#waitingBytes += worker.bytes;
@@ -131,10 +120,7 @@ export class Slots<T extends Worker> {
     this.startWaiting();
   }
 
-  /**
-   * A parked worker ends without its turn. The worker counts as having a slot, and the caller must
-   * call `release`.
-   */
+  /** A parked worker ends without its turn, but counts as having a slot: call `release`. */
   unpark(worker: T): void {
     this.parked.delete(worker);
     this.#waitingBytes -= worker.bytes;

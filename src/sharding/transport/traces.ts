@@ -1,6 +1,4 @@
-/**
- * Traces of requests. They travel as a header of W3C, which every carrier and release passes on.
- */
+/** Traces of requests. They travel as a W3C header, which every carrier and release passes on. */
 import type { Clock } from '../../ports.ts';
 import { isThenable } from '../../wire/payload/realm.ts';
 import { Envelope } from '../envelope/envelope.ts';

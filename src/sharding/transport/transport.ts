@@ -1,7 +1,4 @@
-/**
- * The interfaces between clients, nodes and carriers. All transports follow the same rules and
- * report the same errors.
- */
+/** The interfaces of clients, nodes and carriers. All transports share their rules and errors. */
 import type { ShardingError } from '../../errors/sharding.ts';
 import type { Bytes } from '../envelope/bytes.ts';
 import type { Envelope } from '../envelope/envelope.ts';
@@ -65,10 +62,7 @@ export interface HandlerContext {
 /** `void` allows functions that are declared without a return value. */
 type Nothing = undefined | ReturnType<() => void>;
 
-/**
- * Handles a request. The returned value is the answer; no value means an empty answer. A thrown
- * error fails the request.
- */
+/** Returns the answer to a request; no value is an empty answer. An error fails the request. */
 export type ServerHandler = (
   envelope: Envelope,
   context: HandlerContext,
@@ -76,10 +70,7 @@ export type ServerHandler = (
 
 export interface Subscription {
   readonly shard: number;
-  /**
-   * Ends the delivery of requests immediately. Running handlers continue. Later calls have no
-   * effect.
-   */
+  /** Ends the delivery of requests at once. Running handlers continue. Later calls do nothing. */
   unsubscribe(): Promise<void>;
 }
 
@@ -98,8 +89,7 @@ export interface ShardServer {
 
 export interface ServerTransport {
   /**
-   * Subscribes `handler` to the requests for a shard. Resolves once requests arrive. With several
-   * subscribers, each request goes to one subscriber.
+   * Subscribes `handler` to a shard. Resolves once requests arrive; each goes to one subscriber.
    *
    * @throws TransportClosedError, InvalidShardError
    */
@@ -119,9 +109,8 @@ export interface ServerTransport {
 
 export interface Transport extends ClientTransport, ServerTransport {
   /**
-   * Refuses new requests, and gives current work time to finish. Then the signals of running
-   * handlers abort, and pending requests fail with `TransportClosedError`. Repeated calls return
-   * the same promise.
+   * Refuses new requests, and gives current work time to finish. Then the signals of handlers
+   * abort, and pending requests fail with `TransportClosedError`. All calls share one promise.
    */
   close(options?: CloseOptions): Promise<void>;
 }
@@ -130,10 +119,7 @@ export interface Transport extends ClientTransport, ServerTransport {
 export interface TransportLoad {
   /** Requests without an answer yet. */
   readonly pending: number;
-  /**
-   * Running handlers, also after their requester has given up, and while waiting for the turn of
-   * their key.
-   */
+  /** Running handlers, even if their requester has given up or they await their key's turn. */
   readonly working: number;
   /** Requests waiting for a free handler. */
   readonly waiting: number;
@@ -142,9 +128,7 @@ export interface TransportLoad {
 }
 
 export interface PartWatcher {
-  /**
-   * The nodes of this service, or of another service, have changed. Called at the end of the turn.
-   */
+  /** The nodes of this or another service have changed. Called at the end of the turn. */
   changed(): void;
   /** This node has lost its part without a call of `leave`. */
   ended(): void;
@@ -171,9 +155,8 @@ export interface LiveTransport extends ServerTransport {
   /** The id of this node. @throws TransportDownError */
   readonly nodeId: string;
   /**
-   * Joins a service. Nodes in the same service know each other. Resolves once this node knows the
-   * current members. The members learn of this node together with all its shards subscribed in the
-   * same turn.
+   * Joins a service, whose nodes know each other. Resolves once this node knows the members. The
+   * members learn of this node together with all its shards subscribed in the same turn.
    *
    * @throws TransportDownError, TransportClosedError
    */

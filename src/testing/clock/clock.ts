@@ -23,9 +23,8 @@ export interface TestClockOptions {
   /** The first value of `wallNow`, in milliseconds since 1970. Default: the start of 2026. */
   readonly startWallMs?: number;
   /**
-   * Limit for the events at one virtual moment. Default 100,000. More events throw a
-   * `SimulationError` with the reason `clock_stuck`, since a timer without delay probably restarts
-   * itself.
+   * The limit for events at one virtual moment. Default 100,000. More events throw the
+   * `SimulationError` `clock_stuck`, since a timer without delay probably restarts itself.
    */
   readonly maxEventsPerMoment?: number;
 }
@@ -84,10 +83,7 @@ export class TestClock implements Clock {
     return this.#pending;
   }
 
-  /**
-   * The clock of the node with the latest callback. Null before the first callback, and after a
-   * callback without a node.
-   */
+  /** The clock of the node with the latest callback. Null if no node had the latest callback. */
   get latest(): NodeClock | null {
     return this.#latest;
   }
@@ -110,9 +106,7 @@ export class TestClock implements Clock {
     };
   }
 
-  /**
-   * A delay of 0 ms is due immediately. As in Node.js, a negative or invalid delay counts as 1 ms.
-   */
+  /** A delay of 0 ms is due at once. As in Node.js, a negative or invalid delay counts as 1 ms. */
   setTimeout(fire: () => void, delayMs: number): Timer {
     return this.schedule(fire, timerDelayMs(delayMs), 'timer', null);
   }
@@ -130,10 +124,7 @@ export class TestClock implements Clock {
     this.schedule(run, 0, 'timer', null);
   }
 
-  /**
-   * Ends the current turn. Call this after using a node from outside of any event. Returns whether
-   * something has waited for the end.
-   */
+  /** Ends the turn after a node was used outside of any event. Returns whether anything waited. */
   settle(): boolean {
     // Within an event, the turn continues.
     const isEnd = !this.#isFiring && this.#endOfTurnQueue.length > 0;
@@ -142,8 +133,7 @@ export class TestClock implements Clock {
   }
 
   /**
-   * Moves to the next event until `untilMs`, and runs the event. Returns false without such an
-   * event.
+   * Runs the next event until `untilMs`, at its time. Returns false without such an event.
    *
    * @throws SimulationError `invalid_argument` unless `untilMs` is a number of ms
    */
@@ -205,8 +195,7 @@ export class TestClock implements Clock {
     event.state = 'over';
     this.#pending -= 1;
     event.node?.forget(event);
-    // Most timers are cancelled long before their time. The heap must not fill with cancelled
-    // timers.
+    // Most timers are cancelled long before their time, and must not fill the heap.
     if (this.#heap.size > 1_024 && this.#heap.size > 4 * this.#pending) {
       this.#heap.keep(isWaiting);
     }

@@ -1,6 +1,4 @@
-/**
- * An event at a virtual time. Of two events at the same time, the event scheduled first runs first.
- */
+/** An event at a virtual time. Events of the same time run in the order of their scheduling. */
 export interface Due {
   readonly atMs: number;
   readonly order: number;

@@ -2,10 +2,7 @@ import type { Clock, Timer } from '../../ports.ts';
 import type { ClockEvent, EventKind, TestClock } from './clock.ts';
 import { assertValid, SHIFT } from './simulation-schema.ts';
 
-/**
- * The clock of one node, based on a shared `TestClock`. Can be frozen, thawed and stopped like a
- * process.
- */
+/** A node's clock on a shared `TestClock`. It can be frozen, thawed and stopped like a process. */
 export class NodeClock implements Clock {
   /** Appears in error messages. */
   readonly name: string;
@@ -66,9 +63,7 @@ export class NodeClock implements Clock {
     return this.#state === 'stopped';
   }
 
-  /**
-   * A delay of 0 ms is due immediately. As in Node.js, a negative or invalid delay counts as 1 ms.
-   */
+  /** A delay of 0 ms is due at once. As in Node.js, a negative or invalid delay counts as 1 ms. */
   setTimeout(fire: () => void, delayMs: number): Timer {
     return this.#schedule(fire, timerDelayMs(delayMs), 'timer');
   }
@@ -86,10 +81,7 @@ export class NodeClock implements Clock {
     this.#schedule(runOnceRead, 0, 'timer');
   }
 
-  /**
-   * For the memory network: delivers data to the node. After a thaw, deliveries run after the
-   * timers.
-   */
+  /** Delivers data of the memory network to the node. After a thaw, the timers run first. */
   deliver(run: () => void, delayMs = 0): void {
     if (delayMs > 0) {
       this.#schedule(run, delayMs, 'io');
@@ -108,9 +100,7 @@ export class NodeClock implements Clock {
     if (this.#state === 'running') this.#state = 'frozen';
   }
 
-  /**
-   * Continues like SIGCONT. Overdue timers run first, then overdue deliveries, each in their order.
-   */
+  /** Continues like SIGCONT. Overdue timers run first, then overdue deliveries, each in order. */
   thaw(): void {
     if (this.#state !== 'frozen') return;
     this.#state = 'running';

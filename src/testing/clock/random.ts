@@ -1,17 +1,11 @@
 import type { Random } from '../../ports.ts';
 
 export interface SeededRandom extends Random {
-  /**
-   * A separate stream for `label`. Neither the order of forks nor draws from other streams change
-   * its values.
-   */
+  /** A separate stream for `label`, independent of the order of forks and of other draws. */
   fork(label: string): SeededRandom;
 }
 
-/**
- * A repeatable random source: sfc32 (PractRand), seeded through the mixing function of MurmurHash3.
- * Not for cryptographic keys.
- */
+/** A repeatable random source, not for keys: sfc32 (PractRand), seeded through MurmurHash3. */
 export function seededRandom(seed: number): SeededRandom {
   return fromLabel(`${seed}`);
 }

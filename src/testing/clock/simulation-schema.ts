@@ -177,9 +177,7 @@ export function problemOf(what: string, rules: Rules, value: unknown): string | 
   return `${place === '' ? what : place} ${message}${isTold ? '' : `, got ${preview(input)}`}`;
 }
 
-/**
- * @throws SimulationError `invalid_argument`, without a trace, as the simulation may not exist yet
- */
+/** @throws SimulationError `invalid_argument`, without a trace: no simulation may exist yet */
 export function assertValid(what: string, rules: Rules, value: unknown): void {
   const problem = problemOf(what, rules, value);
   if (problem !== null) throw new SimulationError('invalid_argument', problem);

@@ -79,8 +79,7 @@ export class MemoryLink implements Link, PipeEnd {
     if (this.#ended || this.#state !== 'alive') return;
     this.#ended = true;
     this.#pipes?.out.end();
-    // Only a reading link sees the FIN of the remote end. A link without handlers discards the
-    // data.
+    // Only a reading link sees the remote FIN. A link without handlers discards the data.
     this.#pipes?.in.planRead();
   }
 
@@ -90,10 +89,7 @@ export class MemoryLink implements Link, PipeEnd {
     this.#close(null);
   }
 
-  /**
-   * The process has ended, so none of its handlers runs. With `reset`, the kernel resets the
-   * connection.
-   */
+  /** The process has ended, so no handler runs. With `reset`, the kernel resets the connection. */
   abandon(reset: boolean): void {
     if (this.#state !== 'alive') return;
     if (reset) this.#pipes?.out.reset();

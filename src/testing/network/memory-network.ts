@@ -45,9 +45,8 @@ class SimulatedNetwork {
   }
 
   /**
-   * Creates a process on the machine with this IP address. Call this again for another process,
-   * or for the next process after a crash. `clock` delivers the received data, and delivers nothing
-   * while frozen.
+   * Creates a process on the machine with this IP address. Call this again for a further process,
+   * or after a crash. `clock` delivers the received data, except while frozen.
    */
   host(address: string, clock: NodeClock = this.#clock.node()): Network {
     const machine = this.#machine(address);
@@ -189,10 +188,7 @@ class SimulatedNetwork {
     return this.#machines.get(address)?.links.length ?? 0;
   }
 
-  /**
-   * A resolver for the names in `hosts`. Later changes of the record take effect, like changes in
-   * DNS.
-   */
+  /** A resolver for the names in `hosts`. Later changes of the record take effect, as in DNS. */
   resolver(
     hosts: Readonly<Record<string, readonly string[]>>,
     clock: NodeClock = this.#clock.node(),

@@ -3,9 +3,7 @@ import type { Random } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
 
 export interface PathConditions {
-  /**
-   * One-way latency in ms, drawn uniformly for each packet. Default: 0.1 to 2, as in a data centre.
-   */
+  /** One-way latency in ms, uniform for each packet. Default: 0.1 to 2, as in a data centre. */
   readonly latencyMs?: { readonly min: number; readonly max: number };
   /** Chance of losing a packet, from 0 to 1. Default 0. */
   readonly loss?: number;
@@ -13,10 +11,7 @@ export interface PathConditions {
   readonly duplicate?: number;
   /** Chance of delaying a packet behind later packets, from 0 to 1. Default 0. */
   readonly reorder?: number;
-  /**
-   * Bandwidth shared by all connections of the path, more than 0. Excess packets wait in a queue.
-   * Default: no limit.
-   */
+  /** The path's shared bandwidth, more than 0. Excess packets queue. Default: no limit. */
   readonly bytesPerSecond?: number;
 }
 
@@ -66,10 +61,7 @@ export class Path {
     return !this.#isCut && this.from.isPowered && this.to.isPowered;
   }
 
-  /**
-   * True without faults. Then every packet arrives in order after its latency, without a need to
-   * simulate single packets.
-   */
+  /** True without faults. Then all data arrives in order, and single packets need no simulation. */
   get isSmooth(): boolean {
     return this.#isFaultless && this.isOpen && !this.#isStalled;
   }
@@ -92,9 +84,7 @@ export class Path {
     this.#clock.schedule(run, delayMs, 'io', null);
   }
 
-  /**
-   * Sends a packet. Later calls `arrive`, possibly twice, or `lose`. May call `lose` immediately.
-   */
+  /** Sends a packet. Calls `arrive` later, possibly twice, or `lose`, possibly at once. */
   carry(bytes: number, arrive: () => void, lose: () => void): void {
     const { loss = 0 } = this.#conditions;
     if (!this.isOpen || (loss > 0 && this.random.float() < loss)) return lose();

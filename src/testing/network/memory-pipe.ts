@@ -81,9 +81,7 @@ export class Pipe {
     this.#pump();
   }
 
-  /**
-   * Sends a RST, never repeated. Data under way still arrives first. Queued and lost data is gone.
-   */
+  /** Sends a RST once. Data under way still arrives first. Queued and lost data is gone. */
   reset(): void {
     if (this.#isReset) return;
     this.discard();

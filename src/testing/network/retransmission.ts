@@ -35,10 +35,7 @@ export class Retransmission {
     this.#sending = sending;
   }
 
-  /**
-   * Plans a repetition after a loss. The first follows after 200 ms and a round trip, with a
-   * doubled delay for each later attempt.
-   */
+  /** Plans a repetition after a loss. The delay is 200 ms and a round trip, and then doubles. */
   arm(): void {
     if (this.#isArmed) return;
     this.#isArmed = true;

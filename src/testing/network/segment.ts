@@ -4,10 +4,7 @@ import type { Random } from '../../ports.ts';
 export interface Segment {
   readonly kind: 'data' | 'fin' | 'reset';
   bytes: Uint8Array;
-  /**
-   * The earliest time to read this segment, if all earlier segments have arrived. Infinity while
-   * unknown.
-   */
+  /** The earliest time to read this segment, after all earlier segments. Infinity while unknown. */
   atMs: number;
   isLost: boolean;
 }

@@ -99,10 +99,7 @@ export class SimulatedMachine implements SimulatedNode {
     return this.#life?.clock.frozen ?? false;
   }
 
-  /**
-   * True if the node runs or starts, or if its start has failed. Then the other nodes wait for a
-   * connection with this node.
-   */
+  /** Whether other nodes wait for this node: it runs or starts, or its start has failed. */
   get isExpected(): boolean {
     if (this.isFrozen) return false;
     return this.#pendingStart !== null || this.startError !== null || this.#isUp;
@@ -254,8 +251,7 @@ export class SimulatedMachine implements SimulatedNode {
 
   #stopAfterThaw(life: Life): void {
     this.#stopNode(life);
-    // A node already stopped reports no other status change, so the waiting start must begin
-    // here.
+    // A stopped node reports no further change of status, so the waiting start begins here.
     this.#startIfPending();
   }
 

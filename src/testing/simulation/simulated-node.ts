@@ -13,9 +13,7 @@ export interface SimulatedNode {
   /** The current IP address of the machine. */
   readonly address: string;
   readonly id: NodeId;
-  /**
-   * The status of the node. `off` means: no process was started, or the last process was killed.
-   */
+  /** The status of the node. `off`: no process was started, or the last process was killed. */
   readonly status: ClusterStatus | 'off';
   readonly isFrozen: boolean;
   /** Number of processes so far. Each process has its own `cluster`. */
@@ -27,15 +25,12 @@ export interface SimulatedNode {
    */
   readonly cluster: LocalCluster;
   /**
-   * The clock of the current process, for the program under test. Its timers freeze and end with
-   * the process.
+   * The clock for the program under test. Its timers freeze and end with the current process.
    *
    * @throws SimulationError `no_process` while the node is off
    */
   readonly clock: NodeClock;
-  /**
-   * A repeatable random source for the program under test, with a separate stream for each process.
-   */
+  /** A repeatable random source for the program under test, with a stream for each process. */
   readonly random: SeededRandom;
   /** The error of the last start. Null after a successful start, and after `stop`. */
   readonly startError: unknown;

@@ -17,9 +17,7 @@ export interface StoreConditions {
   readonly latencyMs?: { readonly min: number; readonly max: number };
   /** Chance of a lost request, from 0 to 1. Default 0. */
   readonly lostRequests?: number;
-  /**
-   * Chance of a late request, which reaches the store only after its node has given up. Default 0.
-   */
+  /** The chance that a request reaches the store only after its node has given up. Default 0. */
   readonly lateRequests?: number;
   /** Chance of a lost reply, after the store has carried out the request. Default 0. */
   readonly lostReplies?: number;

@@ -33,9 +33,8 @@ export interface CutOptions {
 }
 
 /**
- * Nodes, network and faults of a simulation. Every method with names of nodes throws a
- * `SimulationError`: `unknown_node` for an unknown name, and `invalid_argument` for an unknown
- * option or a value outside of its range.
+ * Nodes, network and faults of a simulation. Methods with names of nodes throw a `SimulationError`:
+ * `unknown_node`, or `invalid_argument` for an unknown option or a value outside of its range.
  */
 export class SimulatedWorld {
   readonly seed: number;
@@ -168,19 +167,14 @@ export class SimulatedWorld {
 
   // ---- network: affects whole machines, by their current addresses ----------------------------
 
-  /**
-   * Drops all packets between the nodes `some` and the nodes `others`. Open connections stay, and
-   * new connections hang.
-   */
+  /** Drops all packets between `some` and `others`. Open connections stay; new connections hang. */
   cut(some: NodeNames, others: NodeNames, options: CutOptions = {}): void {
     const paths = this.#directions(some, others, options);
     this.record.note('network', `cut ${some} ${others} ${JSON.stringify(options)}`);
     for (const [from, to] of paths) this.network.cutOneWay(from, to);
   }
 
-  /**
-   * Ends the cuts between the nodes `some` and the nodes `others`, or all cuts without arguments.
-   */
+  /** Ends the cuts between the nodes `some` and `others`, or all cuts without arguments. */
   heal(some?: NodeNames, others: NodeNames = this.machines.names): void {
     const pairs = some === undefined ? [] : this.machines.pairs(some, others);
     this.record.note('network', `heal ${some ?? ''} ${some === undefined ? '' : others}`);
@@ -220,10 +214,7 @@ export class SimulatedWorld {
     this.#hosts[host] = addresses;
   }
 
-  /**
-   * Holds all packets between the nodes `some` and the nodes `others` until `resume`. The held
-   * packets then arrive in one burst.
-   */
+  /** Holds all packets between `some` and `others` until `resume`. They then arrive in a burst. */
   stall(some: NodeNames, others: NodeNames, options: CutOptions = {}): void {
     const paths = this.#directions(some, others, options);
     this.record.note('network', `stall ${some} ${others} ${JSON.stringify(options)}`);
@@ -265,9 +256,7 @@ export class SimulatedWorld {
     );
   }
 
-  /**
-   * Resets all connections between the nodes `some` and the nodes `others`, as some firewalls do.
-   */
+  /** Resets all connections between the nodes `some` and `others`, as some firewalls do. */
   resetLinks(some: NodeNames, others: NodeNames): void {
     const pairs = this.machines.pairs(some, others);
     this.record.note('network', `resetLinks ${some} ${others}`);

@@ -34,10 +34,7 @@ export interface SimulatedNodeOptions {
 export interface SimulationOptions {
   /** Determines all random values. Any finite number. Default 1. */
   readonly seed?: number;
-  /**
-   * The number of nodes, named `n1`, `n2` and so on, or a list of nodes. From 1 to 10,000 nodes.
-   * Default 3.
-   */
+  /** The number of nodes (`n1`, `n2`, ...) or a list of nodes. From 1 to 10,000. Default 3. */
   readonly nodes?: number | readonly SimulatedNodeOptions[];
   readonly config?: SimulatedConfig;
   readonly network?: Omit<MemoryNetworkOptions, 'clock' | 'random'>;
@@ -45,14 +42,9 @@ export interface SimulationOptions {
   readonly store?: StoreConditions;
   /** Addresses of other host names. `setAddresses` changes these addresses. */
   readonly hosts?: Readonly<Record<string, readonly string[]>>;
-  /**
-   * Called for each new process, before its node starts. Attach the program under test to
-   * `node.cluster` here.
-   */
+  /** Called before each new process starts its node. Attach the program to `node.cluster` here. */
   readonly onLife?: (node: SimulatedNode) => void;
-  /**
-   * Replaces dependencies of a new process, such as its clock. `defaults` holds all dependencies.
-   */
+  /** Replaces dependencies of a new process, such as its clock. `defaults` holds them all. */
   readonly ports?: (node: SimulatedNode, defaults: ClusterPorts) => Partial<ClusterPorts>;
   /** Number of lines kept in the trace, at least 1. Default 100,000. */
   readonly maxTraceLines?: number;

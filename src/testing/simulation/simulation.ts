@@ -17,9 +17,7 @@ export function createSimulation(options: SimulationOptions = {}): Simulation {
   return new Simulation(options);
 }
 
-/**
- * Before and after each skipped time: entities finish their work, and nodes recover from the pause.
- */
+/** Before and after each skipped time: entities finish their work, and nodes recover. */
 const AWAKE_MS = 10_000;
 
 export interface WaitOptions {
@@ -31,10 +29,7 @@ export interface WaitOptions {
 }
 
 export interface ConvergenceOptions extends WaitOptions {
-  /**
-   * The nodes to wait for. Default: all nodes that run or start, and nodes whose start has failed.
-   * Frozen nodes are left out.
-   */
+  /** The nodes to wait for. Default: all unfrozen nodes that run, start or have failed to start. */
   readonly among?: readonly string[];
 }
 
@@ -167,10 +162,7 @@ export class Simulation extends SimulatedWorld {
     return this.record.tail();
   }
 
-  /**
-   * A hash of all lines and events so far. The same seed and the same calls give the same hash on
-   * every machine.
-   */
+  /** A hash of all lines and events so far. The same seed and calls give the same hash anywhere. */
   get traceHash(): string {
     return this.record.hash;
   }
@@ -208,8 +200,7 @@ export class Simulation extends SimulatedWorld {
     const endMs = this.#beginMoving(byMs);
     try {
       do {
-        // All promises settle that can without more time. What has waited for the end of a turn may
-        // settle further promises.
+        // Settles all promises that need no time. The end of a turn may settle further promises.
         do await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
         while (this.#guardEvents(() => this.clock.settle()));
         this.record.throwFailure();

@@ -1,7 +1,4 @@
-/**
- * Requests and answers as messages between nodes. Arrays with fixed positions cost the least. A
- * received message comes from a remote node and may hold any value.
- */
+/** Requests and answers between nodes, as cheap arrays. A received message may hold any value. */
 
 import type { Endpoint } from '../../../actors/endpoints/endpoints.ts';
 import { sendAhead } from '../../../wire/framing/pieces.ts';
@@ -98,10 +95,7 @@ function isTime(value: unknown): value is number {
   return typeof value === 'number' && value >= 0;
 }
 
-/**
- * Sends a message that is lost when the outbox of the node is full. A requester that gets no answer
- * has its time limit.
- */
+/** Sends a message, or drops it if the outbox is full. The requester has its time limit. */
 export function tell({ association, number }: Target, wire: Wire): void {
   if (association.isClosed) return;
   try {
@@ -111,10 +105,7 @@ export function tell({ association, number }: Target, wire: Wire): void {
   }
 }
 
-/**
- * Sends data of any size. Data too large for one message goes ahead in pieces. Throws the same
- * errors as `association.send`.
- */
+/** Sends data of any size, in pieces if needed. Throws like `association.send`. */
 export function sendData(
   { association, number }: Target,
   data: Uint8Array,

@@ -100,15 +100,10 @@ export class IncomingRequests {
 
 type Cancel = () => void;
 
-/**
- * Number of endpoints kept without a running request, since the next request usually follows soon.
- */
+/** The number of idle endpoints kept, since the next request usually follows soon. */
 const MAX_IDLE = 16;
 
-/**
- * Functions to cancel the running requests of one remote node, by endpoint and exchange. A node may
- * use any number of endpoints.
- */
+/** Cancels the running requests of a remote node, by exchange and by any number of endpoints. */
 export class Cancels {
   readonly #endpoints = new Map<number, AskTable<Cancel>>();
 

@@ -38,10 +38,7 @@ export class OutgoingRequests {
   /** The route of each request. Only the node on this route may answer. */
   readonly #sent = new AskTable<Route>();
   readonly #extrasReaders = new WeakSet<Endpoint>();
-  /**
-   * Requests to shards without a known owner. Null once the first nodes have announced their
-   * shards.
-   */
+  /** Requests to shards without a known owner. Null after the first announcements. */
   #early: EarlyRequests | null;
 
   constructor(clock: Clock, maxBytes: number, answered: OnAnswer) {
@@ -165,9 +162,7 @@ interface Waiting {
   readonly since: number;
 }
 
-/**
- * Requests to shards without a known owner, held until the first nodes have announced their shards.
- */
+/** Requests to shards without a known owner, held until the first nodes announce their shards. */
 export class EarlyRequests {
   readonly #clock: Clock;
   readonly #waiting = new Set<Waiting>();
@@ -201,10 +196,7 @@ export class EarlyRequests {
   }
 }
 
-/**
- * The limit for one node, over all its transports of the same name. A few bytes of an announcement
- * can name very many shards.
- */
+/** For all same-named transports of a node: a few announced bytes can name very many shards. */
 const MAX_ROUTES_TO_NODE = 4 * SHARDING.maxShards;
 
 /** The endpoint to which requests for a shard go. */
@@ -220,17 +212,13 @@ class Routes {
 
   /**
    * The endpoint for a shard. While views differ, several endpoints may claim a shard. All nodes
-   * with the same knowledge choose the same endpoint, so the requests for a key still meet in one
-   * place.
+   * with the same knowledge choose alike, so the requests for a key still meet in one place.
    */
   to(shard: number): Route | undefined {
     return this.#byShard.get(shard)?.[0];
   }
 
-  /**
-   * Replaces the shards of an endpoint. A closed endpoint has no shards. An announcement above the
-   * limit of its node counts as empty.
-   */
+  /** Replaces the shards of an endpoint. An announcement above the node's limit counts as empty. */
   set(endpoint: Endpoint, announced: ReadonlySet<number>): void {
     const { association, number } = endpoint;
     const endpoints = this.#shards.get(association) ?? new Map<number, ReadonlySet<number>>();

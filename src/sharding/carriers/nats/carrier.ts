@@ -41,10 +41,7 @@ const NO_RESPONDERS = 503;
 /** Equals the number of offers that may wait. */
 const MAX_FAILED = 10_000;
 
-/**
- * Sends requests over NATS; `NatsResponder` receives them. All answers arrive in one inbox, each
- * under its own name.
- */
+/** Sends requests over NATS to a `NatsResponder`. All answers arrive in one inbox, by name. */
 export class NatsCarrier implements Carrier {
   readonly link: NatsLink;
   readonly subjects: ShardSubjects;
@@ -55,10 +52,7 @@ export class NatsCarrier implements Carrier {
   readonly #isOwn: boolean;
   readonly #responder: NatsResponder;
   readonly #offers: ExpiringMap<Buffer>;
-  /**
-   * The latest large notifies that failed on this side. The subscriber may report the same failure
-   * after waiting for the parts, and this second report is dropped.
-   */
+  /** The latest large notifies that failed here. A second report by the subscriber is dropped. */
   readonly #failed = new Set<string>();
   #lastOffer = 0;
   #answered: OnAnswer = () => {};

@@ -3,10 +3,7 @@ import { MissingPackageError, TransportDownError } from '../../../errors/shardin
 import { systemClock } from '../../../system/clock.ts';
 import { systemRandom } from '../../../system/random.ts';
 
-/**
- * The parts of `@nats-io/transport-node` that chartmesh uses. They are declared here, so that the
- * package stays optional.
- */
+/** The used parts of `@nats-io/transport-node`, declared here to keep the package optional. */
 export interface NatsConnection {
   /** Undefined without a connection to a server. */
   readonly info?: { readonly max_payload: number; readonly headers?: boolean };
@@ -108,10 +105,7 @@ function shuffled(servers: readonly string[]): string[] {
   return keyed.sort((a, b) => a.place - b.place).map(({ server }) => server);
 }
 
-/**
- * Delays between connection attempts. The delay grows with the time since the connection was lost,
- * up to a limit.
- */
+/** Delays between connection attempts. They grow with the length of the outage, up to a limit. */
 class ReconnectDelay {
   attempts = 0;
   #awaySince: number | null = null;

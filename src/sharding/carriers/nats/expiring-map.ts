@@ -10,10 +10,7 @@ interface Entry<T> {
   until: number;
 }
 
-/**
- * A map with a limit in bytes, whose entries expire. It holds data until another node asks for the
- * data, which may never happen.
- */
+/** A map with expiry and a limit in bytes, for data that another node may never ask for. */
 export class ExpiringMap<T> {
   readonly #entries = new Map<string, Entry<T>>();
   readonly #clock: Clock;

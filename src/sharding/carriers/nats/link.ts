@@ -6,10 +6,7 @@ import type { ExtrasHeader } from './frame.ts';
 
 /** The link asks the server for a confirmation each time so many bytes were written. */
 const CONFIRM_EVERY_BYTES = 1_048_576;
-/**
- * Limit for bytes written but not yet read by the server. The NATS client holds these bytes in
- * memory on a slow network.
- */
+/** The limit for bytes not yet read by the server, which the NATS client holds in memory. */
 const MAX_UNREAD_BYTES = 67_108_864;
 /** Memory of the NATS client for the shortest message. */
 const MESSAGE_BYTES = 100;
@@ -26,9 +23,8 @@ export interface LinkWatcher {
   /** The connection has ended for good. */
   over(): void;
   /**
-   * The server has ended a subscription. The NATS client reports no error when several
-   * subscriptions share a subject. No subject: the server has refused some subscriptions after a
-   * reconnect, and names none.
+   * The server has ended a subscription; the NATS client is silent if several share the subject. No
+   * subject: the server has refused some subscriptions after a reconnect, and names none.
    */
   refused(cause: Error, subject?: string): void;
   /** The server has dropped a message to this subject. */
@@ -67,9 +63,7 @@ export class NatsLink {
     void connection.closed().then(() => this.#end());
   }
 
-  /**
-   * Checks `info` too: the NATS client clears this property before reporting the lost connection.
-   */
+  /** Checks `info` too: the NATS client clears it before reporting the lost connection. */
   get isUp(): boolean {
     return this.#isConnected && this.connection.info !== undefined;
   }
@@ -141,10 +135,7 @@ export class NatsLink {
     this.#stop();
   }
 
-  /**
-   * Resolves to true after the event, and to false when the link ends first or the time limit is
-   * reached.
-   */
+  /** Resolves to true after the event, or to false if the link or the time limit ends first. */
   async limited(event: Promise<unknown>): Promise<boolean> {
     const ended = this.#beforeStop(event);
     return (await doneWithin(CONFIRM_LIMIT_MS, ended, this.#clock)) && (await ended);
@@ -257,9 +248,7 @@ export function natsInbox(
   return {
     prefix,
     listen,
-    /**
-     * Null while the inbox works. Otherwise starts a new attempt to subscribe, for later messages.
-     */
+    /** Null while the inbox works. Otherwise subscribes again, for later messages. */
     failure: (): TransportDownError | null => {
       if (refusal === null) return null;
       const error = new TransportDownError(link.server, 'no', { cause: refusal });

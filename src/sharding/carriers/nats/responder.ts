@@ -48,10 +48,7 @@ export class NatsResponder {
   readonly #subscribers = new Map<ShardSubscriber, string>();
   /** Running requests, by the subject of their answers. */
   readonly #requests = new Map<string, Work>();
-  /**
-   * Subscriptions for the cancellations of unsubscribed shards, with the requests still running
-   * there.
-   */
+  /** Subscriptions to cancellations for unsubscribed shards, with the requests still running. */
   readonly #endingCancels = new Map<NatsSubscription, Set<string>>();
   /** Number of running requests at which the next sweep starts. */
   #sweepAt = MIN_SWEEP;
@@ -114,10 +111,7 @@ export class NatsResponder {
     process.emitWarning(text, { code: 'CHARTMESH_ANSWERS_DROPPED' });
   }
 
-  /**
-   * Sends the held answers. Their requesters may use another server, and may not have noticed the
-   * lost connection.
-   */
+  /** Sends the held answers. Requesters on another server may not have noticed the outage. */
   up(): void {
     const unsent = this.#unsent;
     this.#forgetUnsent();
@@ -136,18 +130,13 @@ export class NatsResponder {
     this.#endingCancels.clear();
   }
 
-  /**
-   * Drains the subscription: requests sent before the server knew of the end get a refusal, so
-   * their requesters need not wait.
-   */
+  /** Drains the subscription: requests under way get a refusal, so no requester has to wait. */
   async #leave(requests: NatsSubscription): Promise<void> {
     if (this.#link.isUp) await this.#link.limited(requests.drain());
     else this.#end(requests);
   }
 
-  /**
-   * Keeps the subscription for cancellations until the last running request of the shard has ended.
-   */
+  /** Keeps the subscription for cancellations until the shard's last request has ended. */
   #endCancels(shard: number, cancels: NatsSubscription): void {
     this.#sweep();
     const open = [...this.#requests].filter(([, work]) => work.shard === shard);

@@ -35,9 +35,8 @@ export function shardSubjects(prefix: string) {
 }
 
 /**
- * The name of a request, under which its answer arrives in the inbox. The sender keeps no record of
- * a notify, so the name of a notify holds the shard and the type. `id` tells offered notifies
- * apart.
+ * The name under which the answer to a request arrives in the inbox. The sender keeps no record of
+ * a notify, so its name holds the shard and the type. `id` tells offered notifies apart.
  */
 export function nameOf({ exchange, shard, type }: RequestFrame, id = 0): string {
   if (exchange !== 0) return nameOfExchange(exchange, shard);

@@ -33,14 +33,18 @@ const porterFor = (receiver: EntityRef) =>
     on: { '*': { actions: sendTo(receiver, ({ event }) => event) } },
   });
 
-test('the next message arrives although the one before it has thrown', async () => {
-  const service = await Service.start({
+function startWithPorters(): Promise<Service> {
+  return Service.start({
     nodes: ['n1'],
     kinds: ({ cluster }) => [
       { name: 'desks', machine: desk },
       { name: 'porters', machine: porterFor(entities(cluster, { name: 'desks' }).get('a')) },
     ],
   });
+}
+
+test('the next message arrives although the one before it has thrown', async () => {
+  const service = await startWithPorters();
   const { simulation } = service;
   const porter = service.of<ReturnType<typeof porterFor>>('porters').get('p');
   const answer = porter.ask({ type: 'keep' }, { timeoutMs: 60_000 });
@@ -69,13 +73,7 @@ test('events go on beside an open question after the store has failed a `snapsho
 });
 
 test('no key shares the channel of messages to another key', async () => {
-  const service = await Service.start({
-    nodes: ['n1'],
-    kinds: ({ cluster }) => [
-      { name: 'desks', machine: desk },
-      { name: 'porters', machine: porterFor(entities(cluster, { name: 'desks' }).get('a')) },
-    ],
-  });
+  const service = await startWithPorters();
   const { simulation } = service;
   service.of('porters').get('p').send({ type: 'keep' });
   await simulation.advance(100);

@@ -1,27 +1,48 @@
-// Asks to entities that are awake, on a store in memory. With `target: 'xstate'`, a plain handler
-// does only what every stored machine must: a step of XState, and its persisted snapshot as bytes.
+// Asks to entities that are awake, on a store in memory. The targets:
+//   entity  answers in a plain action, which runs after the record: the answer needs a second one
+//   reply   answers with `reply`, so state and answer share one record
+//   xstate  no entity: a handler takes a step of XState, and packs the persisted snapshot
 import { setTimeout as wait } from 'node:timers/promises';
 import { pack } from 'msgpackr';
 import { assign, createActor, setup } from 'xstate';
 import { entities, memoryStore } from '../../dist/durable/index.js';
+import { reply } from '../../dist/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { duel } from './duel.mjs';
 
 /** More than the asks in flight, so that each event has a record of its own. */
 const KEYS = Array.from({ length: 512 }, (_, index) => `order-${index}`);
 
-function machineOf(hit) {
+function machineOf(target, hit) {
+  const answerTo = ({ event }) => {
+    hit();
+    return event.value;
+  };
+  const send = (args) => {
+    const answer = answerTo(args);
+    args.event.replyTo?.send(answer);
+  };
   const actions = {
     add: assign({ asks: ({ context }) => context.asks + 1 }),
-    answer: ({ event }) => {
-      hit();
-      event.replyTo?.send(event.value);
-    },
+    answer: target === 'reply' ? reply(answerTo) : send,
   };
   return setup({ actions }).createMachine({
     context: { asks: 0 },
     on: { ask: { actions: ['add', 'answer'] } },
   });
+}
+
+/** Has as many actors as there are entities: a single one would stay in the processor's cache. */
+function handlerOf(machine) {
+  const running = KEYS.map(() => createActor(machine).start());
+  let asked = 0;
+  return (event) => {
+    asked += 1;
+    const actor = running[asked % running.length];
+    actor.send(event);
+    pack(actor.getPersistedSnapshot());
+    return event.value;
+  };
 }
 
 async function startNode(nodeName, seeds) {
@@ -34,16 +55,9 @@ async function startNode(nodeName, seeds) {
 await duel({
   async serve({ target }, hit) {
     const { cluster, actors } = await startNode('server', []);
-    const machine = machineOf(hit);
-    if (target === 'entity') {
-      await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
-    }
-    const actor = createActor(machine).start();
-    actors.behaviors.register('xstate', (event) => {
-      actor.send(event);
-      pack(actor.getPersistedSnapshot());
-      return event.value;
-    });
+    const machine = machineOf(target, hit);
+    if (target === 'xstate') actors.behaviors.register(target, handlerOf(machine));
+    else await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
     return cluster.getLocalNodeId();
   },
 
@@ -52,9 +66,9 @@ await duel({
     while (!cluster.isNodeConnected(id)) await wait(5);
     const orders = entities(cluster, { name: 'orders' });
     const refs =
-      target === 'entity'
-        ? KEYS.map((key) => orders.get(key))
-        : [await actors.spawn(target, { on: id })];
+      target === 'xstate'
+        ? [await actors.spawn(target, { on: id })]
+        : KEYS.map((key) => orders.get(key));
     let asked = 0;
     return {
       ask(value) {

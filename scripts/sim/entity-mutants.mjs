@@ -97,16 +97,20 @@ const OWNERSHIP = [
     edits: [
       edit(
         TABLES,
-        'readonly #shards = new Map<string, ShardState>();',
-        'readonly #shards = new Map<string, ShardState>(); readonly #marks = new Map();',
+        'readonly #shards = new ByKind<number, ShardState>();',
+        'readonly #shards = new ByKind<number, ShardState>(); readonly #marks = new Map();',
       ),
       edit(
         TABLES,
-        'const answers = this.#once.get(id);',
-        `const answers = this.#once.get(id);
-         if (was === null && this.#owns(request)) this.#marks.set(id, request.life);`,
+        'const answers = this.#once.get(idOf(kind, key));',
+        `const answers = this.#once.get(idOf(kind, key));
+         if (was === null && this.#owns(request)) this.#marks.set(idOf(kind, key), request.life);`,
       ),
-      edit(TABLES, MAY_WRITE, 'if (this.#marks.get(id) !== request.life) return false;'),
+      edit(
+        TABLES,
+        MAY_WRITE,
+        'if (this.#marks.get(idOf(kind, key)) !== request.life) return false;',
+      ),
     ],
   },
   {
@@ -114,8 +118,8 @@ const OWNERSHIP = [
     edits: [
       edit(
         TABLES,
-        'return this.#shards.get(idOf(kind, shard))?.life === life;',
-        'return this.#shards.has(idOf(kind, shard)) || life !== null;',
+        'return this.#shards.get(kind, shard)?.life === life;',
+        'return this.#shards.get(kind, shard) !== undefined || life !== null;',
       ),
     ],
   },
@@ -124,8 +128,8 @@ const OWNERSHIP = [
     edits: [
       edit(
         'src/durable/mesh/routes.ts',
-        'if ((this.#routes.get(id)?.epoch ?? -1) <= epoch)',
-        'if (!this.#routes.has(id))',
+        'if ((routes.get(shard)?.epoch ?? -1) <= epoch)',
+        'if (!routes.has(shard))',
       ),
     ],
   },
@@ -279,7 +283,7 @@ const MACHINES = [
   {
     name: 'machines: records have no messages for other entities',
     edits: [
-      edit('src/durable/executor/outbox.ts', 'return [...this.#messages.values()];', 'return [];'),
+      edit('src/durable/executor/outbox.ts', 'return this.#messages.values();', 'return [];'),
     ],
   },
   {

@@ -73,7 +73,7 @@ export class Activation {
     return this.record.envelope !== null;
   }
 
-  get #isKeptAwake(): boolean {
+  get isKeptAwake(): boolean {
     return this.#place.kind.keepAwake.has(this.#place.key);
   }
 
@@ -113,7 +113,7 @@ export class Activation {
   readonly #stored = () => {
     this.#failures = 0;
     // An event may have begun a singleton that could not begin before.
-    if (this.#isKeptAwake) this.#node.resumed(this.#place);
+    if (this.isKeptAwake) this.#node.resumed(this.#place);
     if (this.record.envelope?.isOver) this.#host.finished();
   };
 
@@ -127,7 +127,7 @@ export class Activation {
     try {
       return launch(this.#place, this.#node, envelope, {
         ...{ deliveries, isRetrying: this.isRetrying },
-        store: (written) => this.record.save(written).then(this.#stored),
+        store: (written) => this.record.save(written, this.#stored),
         confirm: () => this.record.confirm(),
         ended: (reason) => {
           deliveries.stop();
@@ -143,7 +143,7 @@ export class Activation {
 
   /** Work at its due time is done by then: what is left is to forget the finished entity. */
   #isForgotten(envelope: Envelope | null): boolean {
-    if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
+    if (!envelope?.isOver || envelope.due === null || this.isKeptAwake) return false;
     return envelope.due >= envelope.since && envelope.due <= this.#node.clock.wallNow();
   }
 
@@ -165,12 +165,12 @@ export class Activation {
     if (this.#host.isOver() || isPlanned || reason instanceof MovedError) return;
     const isOwnWork = reason instanceof MachineThrewError && reason.question === null;
     const isUnasked = this.#host.isUnasked() && isLasting(reason);
-    const isStuck = (isOwnWork || isUnasked) && (this.exists || this.#isKeptAwake);
+    const isStuck = (isOwnWork || isUnasked) && (this.exists || this.isKeptAwake);
     if (isStuck) this.#halt(isOwnWork ? reason.cause : reason);
     else {
       if (!(reason instanceof MachineThrewError)) this.#failures += 1;
       // A delay, a promise or a message has no next event that would load the entity.
-      if (this.exists || this.#isKeptAwake) void this.#host.wake();
+      if (this.exists || this.isKeptAwake) void this.#host.wake();
     }
   }
 
@@ -191,7 +191,7 @@ export class Activation {
       typeof outcome === 'object' && Reflect.get(outcome, 'reason') === 'unreadable';
     if (isUnreadable) this.#node.halted(this.#place, error);
     // The `input` of a singleton has thrown, and no asker hears of that.
-    else if (error instanceof MachineThrewError && this.#isKeptAwake) {
+    else if (error instanceof MachineThrewError && this.isKeptAwake) {
       this.#node.halted(this.#place, error.cause);
     }
   }

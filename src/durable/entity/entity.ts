@@ -68,7 +68,7 @@ export class Entity {
   async wake(): Promise<void> {
     if (this.#isOver) return;
     try {
-      await this.#machine.awake(() => this.#isKeptAwake);
+      await this.#machine.awake(() => this.#machine.isKeptAwake);
     } catch (error) {
       const attempt = { question: null, isAlone: true, exists: this.#machine.exists };
       if (judge(error, attempt) === 'again') return this.wake();
@@ -81,7 +81,7 @@ export class Entity {
     if (this.#machine.execution) return DONE;
     this.#machine.isRetrying = true;
     try {
-      const execution = await this.#machine.awake(() => this.#isKeptAwake);
+      const execution = await this.#machine.awake(() => this.#machine.isKeptAwake);
       // Without an envelope, a singleton begins.
       if (execution && this.#machine.record.envelope?.halted !== null) {
         execution.touch();
@@ -110,7 +110,7 @@ export class Entity {
       return this.#outcomeOf(error);
     } finally {
       this.#pump();
-      if (this.#isKeptAwake) void this.wake();
+      if (this.#machine.isKeptAwake) void this.wake();
     }
   }
 
@@ -290,10 +290,6 @@ export class Entity {
     return outcome === 'again' || outcome === 'alone' ? MOVED : outcome;
   }
 
-  get #isKeptAwake(): boolean {
-    return this.place.kind.keepAwake.has(this.place.key);
-  }
-
   // ---- sleep ------------------------------------------------------------------------------------
 
   /** Sleeps after a while without work. */
@@ -319,7 +315,7 @@ export class Entity {
 
   get #idleMs(): number {
     const { idleMs, forgetAfterMs } = this.place.kind;
-    if (this.#isKeptAwake && this.#machine.execution) return Number.POSITIVE_INFINITY;
+    if (this.#machine.isKeptAwake && this.#machine.execution) return Number.POSITIVE_INFINITY;
     const isDone = this.#machine.record.envelope?.isOver === true && forgetAfterMs !== null;
     return isDone ? Math.min(idleMs, forgetAfterMs) : idleMs;
   }

@@ -35,28 +35,25 @@ export function launch(
     migrate: (root: Parameters<typeof migrate>[0]) =>
       migrate(root, kind.migrations, envelope.version, kind.version),
   };
-  const host = {
-    ...{ id, clock, random, foreign, isEntity, self: refTo(kind.name, key) },
-    ...{ settleMs: SETTLE_MS, confirm, ended, delayed },
-  };
   const sent = new SentMessages(deliveries);
+  const self = refTo(kind.name, key);
+  const created: ExecutionHost['created'] = (root, stored) => {
+    const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };
+    inventory?.watch(root, `entity:${kind.name}`, key, restored);
+  };
   try {
-    return new Execution(
-      kind.machine,
-      {
-        ...{ ...host, input: kind.input(key) },
-        created: (root, stored) => {
-          const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };
-          inventory?.watch(root, `entity:${kind.name}`, key, restored);
-        },
-        deliver: (message, isRepeated) => sent.deliver(message, isRepeated),
-        store: (written) => {
-          const stored = store(written);
-          return sent.haveArrived ? stored.then(() => sent.stored(written.messages)) : stored;
-        },
+    // The first field is no spread: V8 would give each host a shape of its own.
+    const host: ExecutionHost = {
+      input: kind.input(key),
+      ...{ id, self, clock, random, foreign, isEntity, confirm, ended, delayed, created },
+      settleMs: SETTLE_MS,
+      deliver: (message, isRepeated) => sent.deliver(message, isRepeated),
+      store: (written) => {
+        const stored = store(written);
+        return sent.haveArrived ? stored.then(() => sent.stored(written.messages)) : stored;
       },
-      last,
-    );
+    };
+    return new Execution(kind.machine, host, last);
   } catch (error) {
     // `input`, or the machine itself: there is no record that could be at fault.
     if (envelope === null) throw new MachineThrewError(error, null);

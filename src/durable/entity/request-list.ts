@@ -4,6 +4,8 @@
  */
 import type { EventObject } from 'xstate';
 import type { Work } from '../../ports.ts';
+import { BriefMap } from '../containers/brief-map.ts';
+import { Deferred } from '../containers/deferred.ts';
 import type { Question } from '../executor/asks.ts';
 import { failed, isRepairable, type Outcome } from './outcome.ts';
 import type { WaitingRoom } from './waiting-room.ts';
@@ -33,7 +35,7 @@ class Entry implements OpenRequest {
   readonly givenUpAt: number;
   readonly acknowledged: readonly string[];
   readonly work: Work | undefined;
-  readonly resolve: (outcome: Outcome) => void;
+  readonly outcome = new Deferred<Outcome>();
   isRunning = false;
   isAlone = false;
   /** It may cost its neighbours their write, so its next attempt is alone. */
@@ -45,14 +47,12 @@ class Entry implements OpenRequest {
   /** The store has one. What runs now only waits for its answer, and holds up nobody. */
   isStored = false;
 
-  constructor(request: AskRequest, resolve: Entry['resolve']) {
-    const { event, question, givenUpAt, acknowledged, work } = request;
+  constructor({ event, question, givenUpAt, acknowledged, work }: AskRequest) {
     this.event = event;
     this.question = question;
     this.givenUpAt = givenUpAt;
     this.acknowledged = acknowledged;
     this.work = work;
-    this.resolve = resolve;
   }
 }
 
@@ -63,7 +63,7 @@ function isMessage({ givenUpAt }: AskRequest): boolean {
 
 export class RequestList {
   readonly #room: WaitingRoom;
-  readonly #entries = new Set<Entry>();
+  readonly #entries = new BriefMap<OpenRequest, Entry>();
 
   constructor(room: WaitingRoom) {
     this.#room = room;
@@ -75,23 +75,22 @@ export class RequestList {
 
   /** No request could be to blame for a failure. */
   get areStored(): boolean {
-    for (const { isRunning, isStored } of this.#entries) if (isRunning && !isStored) return false;
-    return true;
+    return this.#entries.values().every(({ isRunning, isStored }) => isStored || !isRunning);
   }
 
   add(request: AskRequest): Promise<Outcome> {
     const refusal = this.#room.enter();
     if (refusal !== null) return Promise.resolve(failed('store', 'no', refusal));
-    return new Promise((resolve) => {
-      this.#entries.add(new Entry(request, resolve));
-    });
+    const entry = new Entry(request);
+    this.#entries.set(entry, entry);
+    return entry.outcome.promise;
   }
 
   /** Those that can run now, together. */
   next(): readonly OpenRequest[] {
-    const [only] = this.#entries;
-    if (only && this.#entries.size === 1) return only.isRunning ? [] : [only];
-    const entries = [...this.#entries].filter(({ isStored }) => !isStored);
+    const all = this.#entries.values();
+    if (all.length <= 1) return all[0]?.isRunning ? [] : all;
+    const entries = all.filter(({ isStored }) => !isStored);
     if (entries.some((each) => each.isRunning && each.isSuspect)) return [];
     const waiting = entries.filter((each) => !each.isRunning);
     if (!waiting[0]?.isSuspect) return waiting;
@@ -100,24 +99,24 @@ export class RequestList {
 
   /** False once the request has its outcome. */
   has(request: OpenRequest): boolean {
-    return this.#find(request) !== null;
+    return this.#entries.get(request) !== undefined;
   }
 
   /** Whether the request is a suspect that can wait for one more statement. */
   mayDefer(request: OpenRequest): boolean {
-    const entry = this.#find(request);
+    const entry = this.#entries.get(request);
     return entry?.isSuspect === true && entry.deferrals < MAX_DEFERRALS;
   }
 
   defer(request: OpenRequest): void {
-    const entry = this.#find(request);
+    const entry = this.#entries.get(request);
     if (entry) entry.deferrals += 1;
   }
 
   /** False when the request is not in the list any more. */
   run(request: OpenRequest): boolean {
-    const entry = this.#find(request);
-    if (entry === null) return false;
+    const entry = this.#entries.get(request);
+    if (entry === undefined) return false;
     if (!entry.isRunning) this.#room.leave();
     entry.isRunning = true;
     entry.mayHaveRun = true;
@@ -128,7 +127,7 @@ export class RequestList {
 
   /** The event of a running request is in the record, and its answer may take long. */
   stored(request: OpenRequest): void {
-    const entry = this.#find(request);
+    const entry = this.#entries.get(request);
     if (!entry?.isRunning) return;
     entry.isStored = true;
     entry.isAlone = false;
@@ -136,7 +135,7 @@ export class RequestList {
 
   /** Nothing has come of the request, so it waits for its next turn. */
   repeat(request: OpenRequest): void {
-    const entry = this.#find(request);
+    const entry = this.#entries.get(request);
     if (!entry?.isRunning) return;
     entry.isRunning = false;
     entry.isStored = false;
@@ -148,7 +147,7 @@ export class RequestList {
    * their backs. `cause`: what the requests have waited for.
    */
   expire(now: number, cause?: unknown): void {
-    for (const entry of this.#entries) {
+    for (const entry of this.#entries.values()) {
       if (entry.isRunning || entry.givenUpAt > now) continue;
       this.#end(entry, failed('timeout', entry.mayHaveRun ? 'maybe' : 'no', cause));
     }
@@ -158,16 +157,16 @@ export class RequestList {
    * One of the present requests is to blame for a failure, and only its own attempt can show it.
    */
   suspect(): void {
-    for (const entry of this.#entries) entry.isSuspect = true;
+    for (const entry of this.#entries.values()) entry.isSuspect = true;
   }
 
   settle(request: OpenRequest, outcome: Outcome): void {
-    const entry = this.#find(request);
-    if (entry === null) return;
+    const entry = this.#entries.get(request);
+    if (entry === undefined) return;
     this.#end(entry, outcome);
     if (!isMessage(entry) || outcome.type !== 'failed' || !isRepairable(outcome.reason)) return;
     // The sender repeats the message, so those that wait behind it go back, too.
-    for (const each of this.#entries) {
+    for (const each of this.#entries.values()) {
       if (isMessage(each) && !each.isRunning) this.#end(each, { ...outcome, delivered: 'maybe' });
     }
   }
@@ -176,17 +175,13 @@ export class RequestList {
   settleAll(outcome: Outcome): void {
     const isUnrun = outcome.type === 'failed' && outcome.delivered === 'no';
     const doubted: Outcome = isUnrun ? { ...outcome, delivered: 'maybe' } : outcome;
-    for (const entry of this.#entries) this.#end(entry, entry.mayHaveRun ? doubted : outcome);
-  }
-
-  #find(request: OpenRequest): Entry | null {
-    return request instanceof Entry && this.#entries.has(request) ? request : null;
+    for (const each of this.#entries.values()) this.#end(each, each.mayHaveRun ? doubted : outcome);
   }
 
   #end(entry: Entry, outcome: Outcome): void {
     this.#entries.delete(entry);
     if (!entry.isRunning) this.#room.leave();
-    const { resolve, mayHaveRun } = entry;
-    resolve(outcome.type === 'moved' && mayHaveRun ? { ...outcome, mayHaveRun } : outcome);
+    const isInDoubt = outcome.type === 'moved' && entry.mayHaveRun;
+    entry.outcome.resolve(isInDoubt ? { ...outcome, mayHaveRun: true } : outcome);
   }
 }

@@ -3,7 +3,7 @@ import type { Written } from '../executor/execution.ts';
 import { migrate } from '../executor/migrations.ts';
 import { readState } from '../executor/record-form.ts';
 import type { Envelope } from '../record/envelope.ts';
-import { type EntityName, randomId, type StoredAnswer, type Tag } from '../store/entity-store.ts';
+import { randomId, type StoredAnswer, type Tag } from '../store/entity-store.ts';
 import type { EntityHost, EntityPlace, StoredState } from './entity-host.ts';
 import { MovedError, OutdatedError } from './failures.ts';
 import type { Kind } from './kind.ts';
@@ -42,6 +42,8 @@ export class StoredEntity {
   readonly #place: EntityPlace;
   readonly #host: EntityHost;
   #tag: Tag | null = null;
+  /** Of the last write from here, stored or not. Only the first is drawn: that takes long. */
+  #sentTag: Tag | null = null;
   #envelope: Envelope | null = null;
   /** The last write. Its execution may be over before the store replies. */
   #writing: Promise<unknown> | null = null;
@@ -116,7 +118,8 @@ export class StoredEntity {
     return new Map(valid.map((answer) => [answer.id, answer]));
   }
 
-  save({ body, due, snapshot, answers }: Written): Promise<void> {
+  /** Calls `stored` before the promise resolves. */
+  save({ body, due, snapshot, answers }: Written, stored: () => void): Promise<void> {
     const { clock } = this.#host;
     const { version, onceForMs, forgetAfterMs } = this.#place.kind;
     const now = clock.wallNow();
@@ -124,12 +127,14 @@ export class StoredEntity {
     const since = state === this.#envelope?.state ? this.#envelope.since : now;
     const isOver = Reflect.get(snapshot, 'status') === 'done';
     const forgetAt = isOver && forgetAfterMs !== null ? since + forgetAfterMs : null;
-    const once = answers.map(({ id, print, answer }) => ({
-      ...{ id, print, answer: this.#host.answers.write(answer), until: now + onceForMs },
-    }));
+    const until = now + onceForMs;
+    const once = answers.map(({ id, print, answer }) => {
+      return { id, print, answer: this.#host.answers.write(answer), until };
+    });
     return this.#write(
       { version, halted: null, isOver, state, since, due: due ?? forgetAt, record: body },
       once,
+      stored,
     );
   }
 
@@ -155,16 +160,22 @@ export class StoredEntity {
   }
 
   async #read(was: Tag | null, once: readonly string[] = []) {
-    const answer = await this.#host.store.read({ ...this.#name, was, once });
+    const { kind, key, shard, life } = this.#place;
+    const answer = await this.#host.store.read({ kind: kind.name, key, shard, life, was, once });
     if (answer.isMine) return answer;
     this.#host.refused(this.#place);
     throw new MovedError();
   }
 
-  async #write(envelope: Envelope | null, once: readonly StoredAnswer[]): Promise<void> {
+  #write(
+    envelope: Envelope | null,
+    once: readonly StoredAnswer[],
+    stored?: () => void,
+  ): Promise<void> {
     const { store, random, clock, envelopes } = this.#host;
     const { kind, key, shard, life } = this.#place;
-    const tag = randomId(random);
+    const tag = ((this.#sentTag ?? randomId(random)) % Number.MAX_SAFE_INTEGER) + 1;
+    this.#sentTag = tag;
     const body = envelope && envelopes.write(envelope);
     const writing = store.write({
       kind: kind.name,
@@ -184,22 +195,20 @@ export class StoredEntity {
       },
     });
     this.#writing = writing;
-    if (!(await writing)) throw new OutdatedError();
-    this.#tag = tag;
-    // The record ends the body. Its own bytes share their memory with the records of others.
-    this.#envelope = envelope &&
-      body && { ...envelope, record: body.subarray(-envelope.record.length) };
-    for (const written of this.#lookUps) written.push(...once);
-    this.#host.changed(this.#place, this.#stateOf(tag, this.#envelope));
+    return writing.then((isStored) => {
+      if (!isStored) throw new OutdatedError();
+      this.#tag = tag;
+      // The record ends the body. Its own bytes share their memory with the records of others.
+      this.#envelope = envelope &&
+        body && { ...envelope, record: body.subarray(-envelope.record.length) };
+      for (const written of this.#lookUps) written.push(...once);
+      this.#host.changed(this.#place, this.#stateOf(tag, this.#envelope));
+      stored?.();
+    });
   }
 
   #stateOf(tag: Tag | null, envelope: Envelope | null): StoredState {
     return new ShownState(tag, envelope, this.#place.kind, this.#host);
-  }
-
-  get #name(): EntityName {
-    const { kind, key, shard, life } = this.#place;
-    return { kind: kind.name, key, shard, life };
   }
 }
 

@@ -31,7 +31,8 @@ export class Watchers {
   }
 
   changed({ kind, shard, key }: EntityPlace, state: StoredState): void {
-    for (const end of [...(this.#waiting.get(kind.name, shard, key) ?? [])]) end(state);
+    const ends = this.#waiting.get(kind.name, shard, key);
+    if (ends) for (const end of [...ends]) end(state);
   }
 
   lost(kind: string, shard: number): void {

@@ -1,12 +1,6 @@
+import { Deferred } from '../containers/deferred.ts';
 import type { Answer, StoredAsk } from '../record/entity-record.ts';
 import { AskFailedError } from './failures.ts';
-
-interface Waiting {
-  resolve(answer: unknown): void;
-  reject(reason: unknown): void;
-}
-
-const NOBODY: Waiting[] = [];
 
 /** A question, from its event until the asker stops to repeat the event. */
 export class Ask {
@@ -24,7 +18,7 @@ export class Ask {
   isLent = false;
   /** The `replyTo` that the outside actor has got from this process. */
   lent: { cancel(): void } | null = null;
-  #waiting: Waiting[] = NOBODY;
+  #waiting: Deferred<unknown> | null = null;
 
   constructor(id: string, print: string | null, until: number) {
     this.id = id;
@@ -47,12 +41,8 @@ export class Ask {
   }
 
   wait(): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const waiting = { resolve, reject };
-      // Mostly a single one: a list that grows would reserve room for many.
-      if (this.#waiting.length === 0) this.#waiting = [waiting];
-      else this.#waiting.push(waiting);
-    });
+    this.#waiting ??= new Deferred();
+    return this.#waiting.promise;
   }
 
   close(answer: Answer): void {
@@ -61,24 +51,18 @@ export class Ask {
     this.lent = null;
   }
 
-  /** Settles all promises of `wait` with the answer. */
+  /** Settles the promise of `wait` with the answer. */
   tell(): void {
     const { answer } = this;
     if (answer === null) return;
-    for (const { resolve, reject } of this.#take()) {
-      if ('value' in answer) resolve(answer.value);
-      else reject(failureOf(answer));
-    }
+    if ('value' in answer) this.#waiting?.resolve(answer.value);
+    else this.#waiting?.reject(failureOf(answer));
+    this.#waiting = null;
   }
 
   fail(reason: unknown): void {
-    for (const { reject } of this.#take()) reject(reason);
-  }
-
-  #take(): readonly Waiting[] {
-    const waiting = this.#waiting;
-    this.#waiting = NOBODY;
-    return waiting;
+    this.#waiting?.reject(reason);
+    this.#waiting = null;
   }
 }
 

@@ -1,4 +1,6 @@
 /** Questions to an entity: each is run once, however often it is repeated. */
+
+import { BriefMap } from '../containers/brief-map.ts';
 import type { Answer, StoredAsk, StoredQuestion } from '../record/entity-record.ts';
 import { Ask } from './ask.ts';
 import { AskFailedError, MachineThrewError } from './failures.ts';
@@ -19,13 +21,11 @@ export interface FinalAnswer {
   readonly answer: Answer;
 }
 
-/** Ids of questions whose `replyTo` is in the record: these may still be answered. */
-export interface Held {
-  readonly byState: ReadonlySet<string>;
-  /** Includes questions that were passed on to another entity. */
-  readonly byMessages: ReadonlySet<string>;
-  readonly byEffects: ReadonlySet<string>;
-}
+/** The parts of a record that may hold a `replyTo`. Of several, the highest counts. */
+export const HOLDER = { state: 1, effects: 2, messages: 3 } as const;
+
+/** The holders by the ids of questions: these may still be answered. */
+export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
 export interface AsksHost {
   /** An answer waits to be stored. */
@@ -34,6 +34,7 @@ export interface AsksHost {
   answerOf(value: unknown): Answer;
 }
 
+const NONE: readonly never[] = [];
 const NOTHING: Answer = { value: undefined };
 
 /** Ids without a large answer: more of them are worth a write. */
@@ -43,9 +44,9 @@ const LARGE_TEXT = 200;
 
 export class Asks implements AnswerHost {
   readonly #host: AsksHost;
-  readonly #asks = new Map<string, Ask>();
+  readonly #asks = new BriefMap<string, Ask>();
   /** Questions whose answers are new in the last record, or still open. */
-  #leaving: readonly Ask[] = [];
+  #leaving: readonly Ask[] = NONE;
 
   constructor(host: AsksHost) {
     this.#host = host;
@@ -61,8 +62,7 @@ export class Asks implements AnswerHost {
 
   /** Whether an outside actor holds a `replyTo` that only this process can take back. */
   get areLent(): boolean {
-    for (const ask of this.#asks.values()) if (ask.lent) return true;
-    return false;
+    return this.#asks.values().some(({ lent }) => lent !== null);
   }
 
   /** Whether the question runs or has run. A repetition extends the time until it is forgotten. */
@@ -104,18 +104,18 @@ export class Asks implements AnswerHost {
 
   /** The first answer counts. */
   answer(id: string, value: unknown): void {
-    this.#close(id, () => this.#host.answerOf(value));
+    const ask = this.#asks.get(id);
+    if (ask?.isOpen) this.#close(ask, this.#host.answerOf(value));
   }
 
   /** Another entity should have answered, and has refused the event. */
   refuse(id: string, refused: string): void {
-    this.#close(id, () => ({ refused }));
+    const ask = this.#asks.get(id);
+    if (ask?.isOpen) this.#close(ask, { refused });
   }
 
-  #close(id: string, answer: () => Answer): void {
-    const ask = this.#asks.get(id);
-    if (!ask?.isOpen) return;
-    ask.close(answer());
+  #close(ask: Ask, answer: Answer): void {
+    ask.close(answer);
     this.#host.touch();
   }
 
@@ -168,12 +168,9 @@ export class Asks implements AnswerHost {
       if (ask.isOpen) settle(ask, held, output);
       const { id, print, answer, until, isLent, isStored } = ask;
       // The store has the answers of questions with `once` for longer, in a table of its own.
-      if (isStored && (until <= now || print !== null)) {
-        this.#asks.delete(id);
-        continue;
-      }
+      if (isStored && (until <= now || print !== null)) this.#asks.delete(id);
+      else stored.push({ id, print, answer, until, isLent });
       if (!isStored) leaving.push(ask);
-      stored.push({ id, print, answer, until, isLent });
     }
     this.#leaving = leaving;
     return stored;
@@ -208,7 +205,7 @@ export class Asks implements AnswerHost {
         ask.tell();
       } else areOpen = true;
     }
-    this.#leaving = [];
+    this.#leaving = NONE;
     return areOpen;
   }
 
@@ -244,13 +241,11 @@ export class Asks implements AnswerHost {
   }
 }
 
-function settle(ask: Ask, { byState, byMessages, byEffects }: Held, output: Answer | null): void {
-  const { id, isLent } = ask;
-  ask.endsWithEffects = false;
-  if (isLent || byMessages.has(id)) return;
-  if (byEffects.has(id)) ask.endsWithEffects = true;
-  else if (!byState.has(id)) ask.close(NOTHING);
-  else if (output !== null) ask.close(output);
+function settle(ask: Ask, held: Held, output: Answer | null): void {
+  const holder = ask.isLent ? HOLDER.messages : held.get(ask.id);
+  ask.endsWithEffects = holder === HOLDER.effects;
+  if (holder === undefined) ask.close(NOTHING);
+  else if (holder === HOLDER.state && output !== null) ask.close(output);
 }
 
 function isLarge(answer: Answer | null): boolean {

@@ -41,15 +41,15 @@ export class Delays {
     return this.#list;
   }
 
-  add(delay: Omit<Delay, 'due'>, delayMs: number): void {
-    const clock = this.#clock;
-    this.#insert({ ...delay, due: clock.wallNow() + delayMs, at: clock.now() + delayMs });
+  add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
+    const due = this.#clock.wallNow() + delayMs;
+    this.#insert({ id, from, to, event, due, at: this.#clock.now() + delayMs });
   }
 
   /** Delays of a record. */
   restore(delays: readonly Delay[]): void {
     const offset = this.#clock.now() - this.#clock.wallNow();
-    for (const delay of delays) this.#insert({ ...delay, at: delay.due + offset });
+    for (const delay of delays) this.#insert({ at: delay.due + offset, ...delay });
   }
 
   #insert(delay: Waiting): void {

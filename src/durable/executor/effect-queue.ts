@@ -2,6 +2,8 @@ import type { Work } from '../../ports.ts';
 import type { StoredEffect } from '../record/entity-record.ts';
 import type { Effect } from './logic/effects.ts';
 
+const NONE: Effect[] = [];
+
 /** Effects in their order, from the transition that causes them until their record is stored. */
 export class EffectQueue {
   /** Effects that come now belong to the trace of this work. */
@@ -9,9 +11,9 @@ export class EffectQueue {
   /** Null until an event belongs to a trace. */
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
-  #held: Effect[] = [];
+  #held = NONE;
   /** Their record is being stored. */
-  #leaving: readonly Effect[] = [];
+  #leaving = NONE;
   #isStopped = false;
 
   constructor(failed: (effect: Effect, error: unknown) => void) {
@@ -27,7 +29,9 @@ export class EffectQueue {
       this.#works ??= new WeakMap();
       this.#works.set(effect, this.work);
     }
-    this.#held.push(effect);
+    // Mostly a single one: a list that grows would reserve room for many.
+    if (this.#held === NONE) this.#held = [effect];
+    else this.#held.push(effect);
   }
 
   /** Puts effects of a record behind the others, in their own order. */
@@ -38,26 +42,22 @@ export class EffectQueue {
   /** Takes the held effects for the next record, and returns their stored forms. */
   take(): readonly StoredEffect[] {
     this.#leaving = this.#held;
-    this.#held = [];
-    const stored: StoredEffect[] = [];
-    for (const effect of this.#leaving) {
-      const each = effect.store();
-      if (each !== null) stored.push(each);
-    }
-    return stored;
+    this.#held = NONE;
+    const stored = this.#leaving.map((effect) => effect.store());
+    return stored.every((each) => each !== null) ? stored : stored.filter((each) => each !== null);
   }
 
   /** Runs the effects of `take`, whose record is stored. */
   run(): void {
     const effects = this.#leaving;
-    this.#leaving = [];
-    const failed = new Set<number>();
+    this.#leaving = NONE;
+    let failed: Set<number> | undefined;
     for (const effect of effects) {
       const { step, kind } = effect;
       // In XState, too, an action that throws is the last one of its transition.
-      const isLeftOut = step !== null && failed.has(step);
+      const isLeftOut = step !== null && failed?.has(step);
       if (isLeftOut || (this.#isStopped && kind !== 'stop')) continue;
-      if (!this.#try(effect) && step !== null) failed.add(step);
+      if (!this.#try(effect) && step !== null) failed = (failed ?? new Set<number>()).add(step);
     }
   }
 
@@ -65,8 +65,8 @@ export class EffectQueue {
   stop(): void {
     this.#isStopped = true;
     const effects = [...this.#leaving, ...this.#held];
-    this.#leaving = [];
-    this.#held = [];
+    this.#leaving = NONE;
+    this.#held = NONE;
     for (const effect of effects) if (effect.kind === 'stop') this.#try(effect);
   }
 

@@ -29,8 +29,6 @@ import { effectOf, linkValues, restoredDelays, sendEffect } from './restore.ts';
 export interface ActorsHost {
   /** Of the root machine. */
   readonly id: string;
-  /** Begins the keys of all effects. */
-  readonly keys: string;
   readonly input: unknown;
   readonly clock: Clock;
   /** The reference of the entity itself, for messages that hold its `self`. */
@@ -70,16 +68,20 @@ export class EntityActors implements EffectHost {
   readonly outbox: Outbox;
   readonly #host: ActorsHost;
   readonly #owner: ActorsOwner;
+  /** Begins the keys of all effects. */
+  readonly #keys: string;
   #counter: number;
 
   /** `stored`: null for a new entity. @throws UnreadableRecordError */
   constructor(
     machine: PreparedMachine,
     host: ActorsHost,
+    keys: string,
     owner: ActorsOwner,
     stored: EntityRecord | null,
   ) {
     this.#host = host;
+    this.#keys = keys;
     this.#owner = owner;
     this.#counter = stored?.counter ?? 0;
     this.effects = new EffectQueue((effect, error) => this.#failed(effect, error));
@@ -135,7 +137,7 @@ export class EntityActors implements EffectHost {
 
   nextKey(): string {
     this.#counter += 1;
-    return `${this.#host.keys}#${this.#counter}`;
+    return `${this.#keys}#${this.#counter}`;
   }
 
   nextActorId(): string {
@@ -176,10 +178,9 @@ export class EntityActors implements EffectHost {
   #post(self: AnyActorRef, to: object, event: EventObject): void {
     const replyTo: unknown = Reflect.get(event, 'replyTo');
     const isOwn = replyTo instanceof EntityReplyTo;
-    const message = {
-      ...{ key: this.nextKey(), to, question: isOwn ? replyTo.question.id : null },
-      event: isOwn ? Object.assign({}, event, { replyTo: undefined }) : event,
-    };
+    const question = isOwn ? replyTo.question.id : null;
+    const sent = isOwn ? Object.assign({}, event, { replyTo: undefined }) : event;
+    const message = { key: this.nextKey(), to, question, event: sent };
     this.outbox.add(message);
     const run = () => this.outbox.deliver(message, false);
     this.hold({ self, step: null, kind: 'other', run, store: () => null });

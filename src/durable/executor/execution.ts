@@ -42,7 +42,7 @@ export interface Written {
   readonly messages: readonly string[];
 }
 
-export interface ExecutionHost extends Omit<ActorsHost, 'keys'> {
+export interface ExecutionHost extends ActorsHost {
   readonly random: Random;
   /** Writes and reads references to actors outside the entity. */
   readonly foreign: Foreign;
@@ -105,7 +105,7 @@ export class Execution implements ActorsOwner {
     this.#life = stored?.life ?? Buffer.from(host.random.bytes(6)).toString('base64url');
     const keys = `${host.id}/${this.#life}`;
     try {
-      this.#actors = new EntityActors(machine, { ...host, keys }, this, stored);
+      this.#actors = new EntityActors(machine, host, keys, this, stored);
     } catch (reason) {
       this.#end = { reason };
       throw reason;
@@ -182,7 +182,9 @@ export class Execution implements ActorsOwner {
     const isLent = event.replyTo instanceof ActorRefBase || question.isSent === true;
     const { root } = this.#actors.tree;
     const before: unknown = root.getSnapshot();
-    const asked = isLent ? event : { ...event, replyTo: new EntityReplyTo(question, this.#asks) };
+    const replyTo = isLent ? null : new EntityReplyTo(question, this.#asks);
+    // After a spread with a further field, V8 makes a new shape for each object.
+    const asked = replyTo ? Object.assign({}, event, { replyTo }) : event;
     this.#asking = question.id;
     // A machine that has thrown takes no event: the next execution gets the question.
     if (!this.#thrown) root.send(asked);
@@ -301,7 +303,7 @@ export class Execution implements ActorsOwner {
     const sentAt = clock.now();
     const dateSent = clock.wallNow();
     const effects = this.#actors.effects.take();
-    await this.#host.store(this.#write(effects));
+    await this.#host.store(this.#write(effects, dateSent));
     // This process may have stood still, while another node took the entity over. `now` does not
     // count the time of a suspended machine; the date does.
     const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - dateSent);
@@ -315,9 +317,8 @@ export class Execution implements ActorsOwner {
     if (effects.some(({ kind }) => kind !== 'start')) this.#settleLater();
   }
 
-  #write(effects: readonly StoredEffect[]): Written {
+  #write(effects: readonly StoredEffect[], at: number): Written {
     const { tree, counter, outbox, storedDelays } = this.#actors;
-    const at = this.#host.clock.wallNow();
     const output = this.#output;
     const messages = outbox.all;
     const body = this.#bytes({

@@ -1,4 +1,6 @@
 /** Messages for other entities, which the record holds until the receivers have stored them. */
+
+import { BriefMap } from '../containers/brief-map.ts';
 import type { StoredMessage } from '../record/entity-record.ts';
 
 export interface OutboxHost {
@@ -14,7 +16,7 @@ export type Delivery = { readonly value: unknown } | { readonly error: unknown }
 export class Outbox {
   readonly #host: OutboxHost;
   readonly #done: (message: StoredMessage, result: Delivery) => void;
-  readonly #messages = new Map<string, StoredMessage>();
+  readonly #messages = new BriefMap<string, StoredMessage>();
 
   constructor(host: OutboxHost, done: (message: StoredMessage, result: Delivery) => void) {
     this.#host = host;
@@ -22,7 +24,7 @@ export class Outbox {
   }
 
   get all(): readonly StoredMessage[] {
-    return [...this.#messages.values()];
+    return this.#messages.values();
   }
 
   get isEmpty(): boolean {

@@ -4,6 +4,7 @@ import { NotStorableError } from '../../errors/durable.ts';
 import { isNodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
+import { BriefMap } from '../containers/brief-map.ts';
 import type {
   ActorPath,
   Answer,
@@ -13,7 +14,7 @@ import type {
   StoredQuestion,
 } from '../record/entity-record.ts';
 import { RecordCodec } from '../record/record-codec.ts';
-import type { Held } from './asks.ts';
+import { type Held, HOLDER } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
 import { ActorPlace, withActors } from './logic/places.ts';
@@ -41,8 +42,10 @@ export interface Unwritten extends Omit<EntityRecord, 'asks'> {
   checkAnswers(faultOf: (answer: Answer) => string | null): void;
 }
 
+/** In the order in which they are written. */
+const FIELDS = ['life', 'at', 'counter', 'root', 'delays', 'messages', 'effects', 'asks'] as const;
+
 const forms = new WeakMap<Foreign, RecordForm>();
-const NONE: ReadonlySet<string> = new Set();
 
 export class RecordForm {
   readonly #codec: RecordCodec;
@@ -50,9 +53,11 @@ export class RecordForm {
   /** Of the entity whose record is read or written at this moment. */
   #places: Places | null = null;
   #record: Unwritten | null = null;
-  /** The ids of questions whose `replyTo` has been written. */
-  #held: Set<string> | null = null;
-  readonly #inOrder: EntityRecord;
+  /** The questions whose `replyTo` has been written, and the part that is being written. */
+  #held = new BriefMap<string, number>();
+  #holder: number = HOLDER.state;
+  /** The present record for the writer. One object serves all, as getters take long to make. */
+  readonly #inOrder = {};
 
   private constructor({ foreign, clock }: FormHost) {
     this.#foreign = foreign;
@@ -63,10 +68,12 @@ export class RecordForm {
       },
       () => clock.now(),
     );
-    this.#inOrder = fieldsInOrder(
-      () => this.#record,
-      () => this.#takeHeld(),
-    );
+    for (const name of FIELDS) {
+      Object.defineProperty(this.#inOrder, name, {
+        enumerable: true,
+        get: () => this.#field(name),
+      });
+    }
   }
 
   /** One for all entities of a node, since each has buffers of its own. */
@@ -109,6 +116,7 @@ export class RecordForm {
 
   #write(record: Unwritten): Uint8Array {
     this.#record = record;
+    this.#held = new BriefMap();
     try {
       return this.#codec.writeShared(this.#inOrder);
     } finally {
@@ -116,10 +124,16 @@ export class RecordForm {
     }
   }
 
-  #takeHeld(): ReadonlySet<string> {
-    const held = this.#held ?? NONE;
-    this.#held = null;
-    return held;
+  #field(name: keyof EntityRecord): unknown {
+    const record = this.#record;
+    if (record === null) throw new Error('no record is being written');
+    this.#holder = name === 'messages' || name === 'effects' ? HOLDER[name] : HOLDER.state;
+    if (name !== 'asks') return record[name];
+    // The receiver of a message answers the question that the message passes on.
+    for (const { question } of record.messages) {
+      if (question !== null) this.#held.set(question, HOLDER.messages);
+    }
+    return record.asks(this.#held);
   }
 
   /** Actors of the entity are `ActorPlace` until they have been restored. @throws MalformedError */
@@ -135,8 +149,7 @@ export class RecordForm {
   #toParts(value: object): readonly unknown[] | null {
     if (value instanceof EntityReplyTo) {
       const { id, from, timeoutMs } = value.question;
-      this.#held ??= new Set();
-      this.#held.add(id);
+      this.#held.set(id, Math.max(this.#holder, this.#held.get(id) ?? 0));
       return [KIND.replyTo, id, from, timeoutMs];
     }
     const place = isActor(value) ? this.#places?.placeOf(value) : null;
@@ -157,57 +170,6 @@ export class RecordForm {
     if (!parts.every((part) => typeof part === 'string')) return undefined;
     return new ActorPlace(kind === KIND.actor ? parts : null, parts.at(-1) ?? '');
   }
-}
-
-/**
- * The fields of the present record, which the writer reads in this order. `takeHeld` returns the
- * questions whose `replyTo` has been written since its last call. One object serves all records, as
- * getters take longer to make than to call.
- */
-function fieldsInOrder(
-  present: () => Unwritten | null,
-  takeHeld: () => ReadonlySet<string>,
-): EntityRecord {
-  const record = (): Unwritten => {
-    const found = present();
-    if (found === null) throw new Error('no record is being written');
-    return found;
-  };
-  let byState = NONE;
-  let byMessages = NONE;
-  return {
-    get life() {
-      takeHeld();
-      return record().life;
-    },
-    get at() {
-      return record().at;
-    },
-    get counter() {
-      return record().counter;
-    },
-    get root() {
-      return record().root;
-    },
-    get delays() {
-      return record().delays;
-    },
-    get messages() {
-      byState = takeHeld();
-      return record().messages;
-    },
-    get effects() {
-      byMessages = takeHeld();
-      return record().effects;
-    },
-    get asks() {
-      const byEffects = takeHeld();
-      const { messages, asks } = record();
-      const passedOn = messages.flatMap(({ question }) => question ?? []);
-      if (passedOn.length > 0) byMessages = new Set([...byMessages, ...passedOn]);
-      return asks({ byState, byMessages, byEffects });
-    },
-  };
 }
 
 type Keep = <T>(value: T) => T;

@@ -138,11 +138,8 @@ export function sendEffect(
   to: unknown,
   event: Extract<StoredEffect, { kind: 'send' }>['event'],
 ): Effect {
-  return {
-    ...{ self, step: null, kind: 'other' },
-    run: () => {
-      if (isTarget(to)) relay(self.system, self, to, event);
-    },
-    store: () => ({ kind: 'send', to, event }),
+  const run = () => {
+    if (isTarget(to)) relay(self.system, self, to, event);
   };
+  return { self, step: null, kind: 'other', run, store: () => ({ kind: 'send', to, event }) };
 }

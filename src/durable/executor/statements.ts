@@ -2,6 +2,7 @@
  * One statement of an entity at a time. Changes and reads that come meanwhile share the next one.
  */
 import type { Clock, Timer } from '../../ports.ts';
+import { Deferred } from '../containers/deferred.ts';
 
 export interface StatementsHost {
   readonly clock: Clock;
@@ -13,24 +14,19 @@ export interface StatementsHost {
   failed(error: unknown): void;
 }
 
-interface Read {
-  resolve(): void;
-  reject(reason: unknown): void;
-}
-
 export class Statements {
   readonly #host: StatementsHost;
-  #reads: Read[] = [];
-  /** Reads that the present statement serves. */
-  #reading: Read[] = [];
+  /** For the reads that the next statement serves, and the present one. */
+  #next: Deferred<void> | null = null;
+  #present: Deferred<void> | null = null;
   /** Something has changed since the last record. */
   #isDirty = false;
   /** A statement is under way, or planned. */
   #isBusy = false;
   /** It waits for the end of the turn. */
   #isPlanned = false;
-  /** Called when no statement is left. */
-  #resting: (() => void)[] = [];
+  /** Resolves when no statement is left. */
+  #resting: Deferred<void> | null = null;
   #isOver = false;
   /** For a record that may wait. */
   #later: Timer = null;
@@ -60,16 +56,16 @@ export class Statements {
 
   /** Resolves when the store has confirmed or replaced the last record after this call. */
   read(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#reads.push({ resolve, reject });
-      this.#plan();
-    });
+    this.#next ??= new Deferred();
+    this.#plan();
+    return this.#next.promise;
   }
 
   /** Resolves with the end of the statement that is under way or planned. Only while `isBusy`. */
   join(): Promise<void> {
     if (this.#isPlanned) return this.read();
-    return new Promise((resolve, reject) => void this.#reading.push({ resolve, reject }));
+    this.#present ??= new Deferred();
+    return this.#present.promise;
   }
 
   /** The planned statement begins now. */
@@ -81,16 +77,16 @@ export class Statements {
 
   /** Resolves when no statement is under way or planned. */
   rest(): Promise<void> {
-    return new Promise((resolve) => void this.#resting.push(resolve));
+    this.#resting ??= new Deferred();
+    return this.#resting.promise;
   }
 
   /** No further statement begins. */
   halt(reason: unknown): void {
     this.#isOver = true;
     this.#clearLater();
-    for (const { reject } of [...this.#reading, ...this.#reads]) reject(reason);
-    this.#reading = [];
-    this.#reads = [];
+    this.#present?.reject(reason);
+    this.#next?.reject(reason);
   }
 
   #clearLater(): void {
@@ -107,9 +103,9 @@ export class Statements {
   }
 
   async #run(): Promise<void> {
-    while (!this.#isOver && (this.#isDirty || this.#reads.length > 0)) {
-      this.#reading = this.#reads;
-      this.#reads = [];
+    while (!this.#isOver && (this.#isDirty || this.#next !== null)) {
+      this.#present = this.#next;
+      this.#next = null;
       const isDirty = this.#isDirty;
       this.#isDirty = false;
       if (isDirty) this.#clearLater();
@@ -119,10 +115,10 @@ export class Statements {
       } catch (error) {
         this.#host.failed(error);
       }
-      for (const { resolve } of this.#reading) resolve();
-      this.#reading = [];
+      this.#present?.resolve();
     }
     this.#isBusy = false;
-    for (const resolve of this.#resting.splice(0)) resolve();
+    this.#resting?.resolve();
+    this.#resting = null;
   }
 }

@@ -5,6 +5,8 @@ import type { Sequence } from './frames.ts';
 const MAX_CHANNELS = 10_000;
 
 interface Turn {
+  /** Of the channel. */
+  readonly id: string;
   turn: number;
   next: number;
   /** Accepted requests without an answer. */
@@ -29,41 +31,27 @@ export class Arrivals {
    */
   readonly #busy = new Map<string, Turn>();
 
-  /** False when the request has to go back. */
-  accept(node: string, { channel, turn, place }: Sequence): boolean {
-    const known = this.#of(node, channel);
-    if (turn < known.turn) return false;
+  /** Returns the turn of the request, for `ended`. Null when the request has to go back. */
+  accept(node: string, { channel, turn, place }: Sequence): Turn | null {
+    const id = `${node} ${channel}`;
+    const known = this.#turns.get(id) ?? this.#busy.get(id) ?? { id, turn: 0, next: 0, open: 0 };
+    if (known.turn === 0) this.#turns.set(id, known);
+    if (turn < known.turn) return null;
     const isNext = place === (known.turn === turn ? known.next : 0);
     known.turn = turn;
     known.next = isNext ? place + 1 : Number.POSITIVE_INFINITY;
     if (isNext) known.open += 1;
-    return isNext;
+    return isNext ? known : null;
   }
 
   /** A request went back after it had been accepted. */
-  returned(node: string, { channel, turn }: Sequence): void {
-    const known = this.#of(node, channel);
-    if (known.turn > turn) return;
-    known.turn = turn;
-    known.next = Number.POSITIVE_INFINITY;
+  returned(known: Turn, { turn }: Sequence): void {
+    if (known.turn === turn) known.next = Number.POSITIVE_INFINITY;
   }
 
   /** An accepted request has its answer, or has gone back. */
-  ended(node: string, { channel }: Sequence): void {
-    const known = this.#of(node, channel);
+  ended(known: Turn): void {
     known.open -= 1;
-    const id = idOf(node, channel);
-    if (known.open === 0 && this.#busy.delete(id)) this.#turns.set(id, known);
+    if (known.open === 0 && this.#busy.delete(known.id)) this.#turns.set(known.id, known);
   }
-
-  #of(node: string, channel: number): Turn {
-    const id = idOf(node, channel);
-    const known = this.#turns.get(id) ?? this.#busy.get(id) ?? { turn: 0, next: 0, open: 0 };
-    if (known.turn === 0) this.#turns.set(id, known);
-    return known;
-  }
-}
-
-function idOf(node: string, channel: number): string {
-  return `${node} ${channel}`;
 }

@@ -3,6 +3,7 @@
  * them: when the entity moves, all come back before they leave for the next node.
  */
 import type { Clock, Timer } from '../../ports.ts';
+import { BriefMap } from '../containers/brief-map.ts';
 import { type EntityAnswer, type EntityRequest, isRepeated, type Sequence } from './frames.ts';
 
 /** Before requests leave again: doubles with each further try. */
@@ -71,7 +72,7 @@ export class Channel {
   readonly #host: ChannelHost;
   /** In their order. */
   #queue: Pending[] = [];
-  readonly #underWay = new Set<Pending>();
+  #underWay = new BriefMap<Pending, Pending>();
   /** The node that has them. */
   #node: string | null = null;
   /** A request came back: nothing leaves before the others are back. */
@@ -117,7 +118,7 @@ export class Channel {
   /** Gives up the requests whose time is over, and returns when the next one's is. */
   expire(now: number): number {
     let next = Number.POSITIVE_INFINITY;
-    for (const pending of [...this.#queue, ...this.#underWay]) {
+    for (const pending of [...this.#queue, ...this.#underWay.values()]) {
       const { until, timedOut } = pending.exchange;
       if (until > now) next = Math.min(next, until);
       else timedOut(this.#remove(pending));
@@ -134,9 +135,9 @@ export class Channel {
     const owner = this.#host.owner();
     if (owner === undefined || this.#isHalted) return;
     if (this.#underWay.size > 0 && this.#node !== owner) {
-      for (const pending of this.#underWay) pending.hasCopy = true;
-      this.#return(...this.#underWay);
-      this.#underWay.clear();
+      for (const pending of this.#underWay.values()) pending.hasCopy = true;
+      this.#return(this.#underWay.values());
+      this.#underWay = new BriefMap();
     }
     if (this.#host.confirm) return this.#pump();
     this.#host.clock.clearTimeout(this.#retry);
@@ -148,7 +149,7 @@ export class Channel {
   stop(): void {
     this.#host.clock.clearTimeout(this.#retry);
     this.#queue = [];
-    this.#underWay.clear();
+    this.#underWay = new BriefMap();
     this.#host.stopped();
   }
 
@@ -185,12 +186,13 @@ export class Channel {
   #depart(node: string, pending: Pending): void {
     const { clock, number } = this.#host;
     const { request, until, refused } = pending.exchange;
-    const leftMs = Math.max(1, until - clock.now());
+    // Whole, as on the wire: a fraction would change the shape of all requests.
+    const leftMs = Math.max(1, Math.ceil(until - clock.now()));
     const isTimed = request.type === 'ask' && leftMs !== Number.POSITIVE_INFINITY;
     const sent = isTimed ? { ...request, timeoutMs: leftMs } : request;
     const sequence = { channel: number, turn: this.#turn, place: this.#place };
     this.#queue.shift();
-    this.#underWay.add(pending);
+    this.#underWay.set(pending, pending);
     pending.departures += 1;
     const departure = pending.departures;
     try {
@@ -220,7 +222,7 @@ export class Channel {
     // The node may only be silent.
     if (answer === null) pending.hasCopy = true;
     if (isBack || isHalted) {
-      this.#return(pending);
+      this.#return([pending]);
       this.#isHalted = isHalted;
       return this.#pumpLater();
     }
@@ -229,7 +231,7 @@ export class Channel {
     this.#pump();
   }
 
-  #return(...requests: readonly Pending[]): void {
+  #return(requests: readonly Pending[]): void {
     this.#queue = [...this.#queue, ...requests].sort((a, b) => a.order - b.order);
     this.#isMoving = true;
   }

@@ -55,7 +55,9 @@ export class Channels {
     const shard = shardOf(key);
     this.#last += 1;
     const channel: Channel = new Channel({
-      ...{ clock, confirm, number: this.#last },
+      clock,
+      confirm,
+      number: this.#last,
       owner: () => this.#host.mesh?.routes.ownerOf(kind, shard),
       guess: () => this.#host.mesh?.routes.guess(kind, random.float()),
       problem: () => {

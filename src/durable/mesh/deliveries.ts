@@ -1,12 +1,13 @@
 /** The messages of one entity for others, which its record holds until they have arrived. */
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { DURABLE } from '../../limits.ts';
+import { Deferred } from '../containers/deferred.ts';
 import type { Deliveries } from '../entity/entity-host.ts';
 import type { StoredMessage } from '../record/entity-record.ts';
 import type { Acknowledgements } from './acknowledgements.ts';
 import type { Channel } from './channel.ts';
 import type { Channels } from './channels.ts';
-import { errorOf } from './frames.ts';
+import { type EntityRequest, errorOf } from './frames.ts';
 
 /**
  * A copy may be on its way from the node that served the sender before, until the link of that node
@@ -50,35 +51,39 @@ export class EntityDeliveries implements Deliveries {
     const { channels, acknowledgements, number, confirm, refused, trace } = this.#host;
     const channel = channels.to(to.kind, to.key, `from ${number}`, confirm);
     this.#channels.add(channel);
-    return new Promise((resolve, reject) => {
-      const over = () => {
-        if (channel.isIdle) this.#channels.delete(channel);
-      };
-      const fail = (error: unknown) => {
+    const request: EntityRequest = {
+      type: 'ask',
+      event,
+      id,
+      mode: question === null ? 'send' : 'ask',
+      timeoutMs: DURABLE.onceForMs,
+      acknowledged: acknowledgements.take(to.id),
+      isStored: true,
+      trace: trace(),
+    };
+    const { promise, resolve, reject } = new Deferred<unknown>();
+    const over = () => {
+      if (channel.isIdle) this.#channels.delete(channel);
+    };
+    const fail = (error: unknown) => {
+      over();
+      refused(to, event, error);
+      reject(error);
+    };
+    channel.ask({
+      request,
+      until: Number.POSITIVE_INFINITY,
+      timedOut: () => {},
+      unserved: () => {},
+      refused: fail,
+      answered: (answer, hasCopy) => {
+        if (hasCopy) this.#copied.add(id);
+        if (answer.type === 'failed') return fail(errorOf(to.id, answer));
         over();
-        refused(to, event, error);
-        reject(error);
-      };
-      channel.ask({
-        request: {
-          ...{ type: 'ask', event, id, mode: question === null ? 'send' : 'ask', isStored: true },
-          ...{ timeoutMs: DURABLE.onceForMs, acknowledged: acknowledgements.take(to.id) },
-          trace: trace(),
-        },
-        until: Number.POSITIVE_INFINITY,
-        timedOut: () => {},
-        unserved: () => {},
-        refused: fail,
-        answered: (answer, hasCopy) => {
-          if (hasCopy) this.#copied.add(id);
-          if (answer.type !== 'failed') {
-            over();
-            return resolve(answer.type === 'answer' ? answer.value : undefined);
-          }
-          fail(errorOf(to.id, answer));
-        },
-      });
+        resolve(answer.type === 'answer' ? answer.value : undefined);
+      },
     });
+    return promise;
   }
 
   settled({ key, to }: StoredMessage): void {

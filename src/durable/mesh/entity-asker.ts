@@ -3,7 +3,6 @@ import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityAskOptions } from '../../actors/refs/entity-ref.ts';
-import type { Delivered } from '../../errors/actors.ts';
 import {
   EntityError,
   type EntityErrorReason,
@@ -30,13 +29,8 @@ export class EntityAsker {
     this.#name = Buffer.from(host.random.bytes(8)).toString('base64url');
   }
 
-  /** Rejects with EntityError, NotSerializableError or InvalidEntityOptionError. */
-  async ask(
-    kind: string,
-    key: string,
-    event: unknown,
-    options: EntityAskOptions = {},
-  ): Promise<unknown> {
+  /** Rejects with EntityError or NotSerializableError. @throws InvalidEntityOptionError */
+  ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
     checkAskOptions(options, 'once');
     const { once } = options;
     const fault = once === undefined ? null : keyFault(once);
@@ -101,35 +95,29 @@ export class EntityAsker {
     options: AskOptions,
     read: (answer: EntityAnswer, hasCopy: boolean) => TAnswer,
   ): Promise<TAnswer> {
-    const name = `${kind}/${key}`;
     return new Promise((resolve, reject) => {
-      const timeoutMs = timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
+      const until = this.#host.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
       const signal = usableSignal(options.signal);
-      const fail = (reason: EntityErrorReason, delivered: Delivered, cause?: unknown) =>
-        reject(new EntityError(name, reason, delivered, { cause }));
-      if (signal?.aborted) return fail('cancelled', 'no', signal.reason);
+      let detach: (() => void) | undefined;
+      const refused = (error: unknown) => {
+        detach?.();
+        reject(error);
+      };
+      const fail = (reason: EntityErrorReason, mayHaveRun: boolean, cause?: unknown) =>
+        refused(new EntityError(`${kind}/${key}`, reason, mayHaveRun ? 'maybe' : 'no', { cause }));
+      if (signal?.aborted) return fail('cancelled', false, signal.reason);
       let giveUp = () => false;
-      const cancel = () => fail('cancelled', giveUp() ? 'maybe' : 'no', signal?.reason);
-      const detach = signal === null ? () => {} : onAbort(signal, cancel);
+      if (signal) detach = onAbort(signal, () => fail('cancelled', giveUp(), signal.reason));
       giveUp = this.#channels.to(kind, key, this.#laneOf(request)).ask({
         request,
-        until: this.#host.clock.now() + timeoutMs,
-        refused: (error) => {
-          detach();
-          reject(error);
-        },
-        unserved: (problem, mayHaveRun) => {
-          detach();
-          fail('not_served', mayHaveRun ? 'maybe' : 'no', problem);
-        },
-        timedOut: (mayHaveRun) => {
-          detach();
-          fail(this.#silence(kind), mayHaveRun ? 'maybe' : 'no', this.#problemOf(kind, key));
-        },
+        until,
+        refused,
+        unserved: (problem, mayHaveRun) => fail('not_served', mayHaveRun, problem),
+        timedOut: (mayHaveRun) => fail(this.#silence(kind), mayHaveRun, this.#problemOf(kind, key)),
         answered: (answer, hasCopy) => {
-          detach();
-          if (answer.type === 'failed') reject(errorOf(name, answer));
-          else resolve(read(answer, hasCopy));
+          if (answer.type === 'failed') return refused(errorOf(`${kind}/${key}`, answer));
+          detach?.();
+          resolve(read(answer, hasCopy));
         },
       });
     });

@@ -3,6 +3,7 @@ import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
 import { NotSerializableError } from '../../errors/actors.ts';
+import { BriefMap } from '../containers/brief-map.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import {
   type EntityAnswer,
@@ -30,6 +31,7 @@ export interface MeshHost {
 }
 
 interface Waiting {
+  readonly number: number;
   readonly association: Association;
   readonly done: (answer: EntityAnswer | null) => void;
 }
@@ -40,7 +42,7 @@ export class EntityMesh implements EndpointHandler {
   readonly #node: ActorNode;
   readonly #host: MeshHost;
   readonly #endpoint: LocalEndpoint;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #waiting = new BriefMap<number, Waiting>();
   #last = 0;
   /** Of this node, as it has told others. */
   #life: number | null = null;
@@ -65,10 +67,6 @@ export class EntityMesh implements EndpointHandler {
     this.#endpoint.announce(Buffer.from(JSON.stringify({ kinds })));
   }
 
-  close(): Promise<void> {
-    return this.#endpoint.close();
-  }
-
   /**
    * False when the request cannot leave now. `done` gets null when no answer will come.
    *
@@ -80,7 +78,7 @@ export class EntityMesh implements EndpointHandler {
     this.#last += 1;
     const number = this.#last;
     const { association } = endpoint;
-    this.#waiting.set(number, { association, done });
+    this.#waiting.set(number, { number, association, done });
     try {
       association.send(endpoint.number, writeRequest(this.#endpoint.number, number, frame), false);
       return true;
@@ -111,7 +109,7 @@ export class EntityMesh implements EndpointHandler {
     if (!Array.isArray(message)) return;
     const [frame, number, third, fourth] = message;
     if (typeof number !== 'number') return;
-    if (frame === FRAME.answer) return this.#answered(number, readAnswer(message));
+    if (frame === FRAME.answer) return this.#done(number, readAnswer(message));
     if (frame === FRAME.ownership) {
       this.#host.heard(third, association.nodeId);
       const owner = typeof fourth === 'string' ? fourth : undefined;
@@ -152,19 +150,19 @@ export class EntityMesh implements EndpointHandler {
   }
 
   isWaiting(association: Association): boolean {
-    return [...this.#waiting.values()].some((each) => each.association === association);
+    return this.#waiting.values().some((each) => each.association === association);
   }
 
   stopped(): void {
-    for (const number of [...this.#waiting.keys()]) this.#done(number, null);
+    for (const { number } of this.#waiting.values()) this.#done(number, null);
     this.#host.stopped();
   }
 
   // -----------------------------------------------------------------------------------------------
 
   #askAgain(association: Association): void {
-    for (const [number, waiting] of [...this.#waiting]) {
-      if (waiting.association === association) this.#done(number, null);
+    for (const waiting of this.#waiting.values()) {
+      if (waiting.association === association) this.#done(waiting.number, null);
     }
   }
 
@@ -180,10 +178,6 @@ export class EntityMesh implements EndpointHandler {
       (answer) => reply(to, number, answer),
       (error) => reply(to, number, failedAnswer(error)),
     );
-  }
-
-  #answered(number: number, answer: EntityAnswer): void {
-    this.#done(number, answer);
   }
 
   #done(number: number, answer: EntityAnswer | null): void {

@@ -176,17 +176,18 @@ export class EntityServer {
   async answer(frame: RequestFrame, from: Association): Promise<EntityAnswer> {
     const { kind, key, epoch, request, sequence } = frame;
     this.#ownership.outdated(kind, this.#host.shardOf(key), epoch);
-    if (!this.#arrivals.accept(from.uid, sequence)) return this.#elsewhere(kind, key);
+    const turn = this.#arrivals.accept(from.uid, sequence);
+    if (turn === null) return this.#elsewhere(kind, key);
     try {
       const answer =
         request.type === 'ask'
           ? this.#told(kind, key, await this.#ask(kind, key, request, from))
           : await this.#run(kind, key, request);
       const isBack = answer.type === 'moved' || isRepeated(request, answer);
-      if (isBack) this.#arrivals.returned(from.uid, sequence);
+      if (isBack) this.#arrivals.returned(turn, sequence);
       return answer;
     } finally {
-      this.#arrivals.ended(from.uid, sequence);
+      this.#arrivals.ended(turn);
     }
   }
 

@@ -4,7 +4,6 @@ import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
 import { isRepairable } from '../entity/outcome.ts';
 
 export const FRAME = { request: 1, answer: 2, ownership: 3 } as const;
-
 /**
  * `ask`: the event gets `replyTo`. `once`: the same, and the id is the user's. `send`: the answer
  * only says that the event is stored.
@@ -98,24 +97,13 @@ export function writeRequest(
 ): readonly unknown[] {
   const { channel, turn, place } = sequence;
   const { type } = request;
-  const wire: unknown[] = [
-    FRAME.request,
-    from,
-    number,
-    kind,
-    key,
-    epoch,
-    channel,
-    turn,
-    place,
-    type,
-  ];
-  if (request.type === 'next') wire.push(request.tag);
-  if (request.type === 'ask') {
-    const { event, id, mode, timeoutMs, acknowledged, isStored, trace } = request;
-    wire.push(event, id, mode, Math.ceil(timeoutMs), acknowledged, isStored);
-    if (trace !== undefined) wire.push(trace);
-  }
+  const wire: unknown[] = [FRAME.request, from, number, kind, key, epoch, channel, turn, place];
+  wire.push(type);
+  if (type === 'next') wire.push(request.tag);
+  if (type !== 'ask') return wire;
+  const { event, id, mode, timeoutMs, acknowledged, isStored, trace } = request;
+  wire.push(event, id, mode, Math.ceil(timeoutMs), acknowledged, isStored);
+  if (trace !== undefined) wire.push(trace);
   return wire;
 }
 
@@ -141,7 +129,7 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
         timeoutMs,
         acknowledged: Array.isArray(acknowledged) ? acknowledged.filter(isText) : [],
         isStored: isStored === true,
-        ...(isText(trace) && { trace }),
+        trace: isText(trace) ? trace : undefined,
       };
     }
     case 'next':

@@ -13,7 +13,7 @@ interface Route {
 
 export class Routes {
   /** By kind and shard. */
-  readonly #routes = new Map<string, Route>();
+  readonly #routes = new Map<string, Map<number, Route>>();
   /** The endpoints of all nodes, and the kinds that each serves. */
   readonly #endpoints = new Map<
     string,
@@ -69,8 +69,9 @@ export class Routes {
 
   /** Newer epochs win: news may arrive late. */
   learn(kind: string, shard: number, node: string, epoch: number): void {
-    const id = `${shard} ${kind}`;
-    if ((this.#routes.get(id)?.epoch ?? -1) <= epoch) this.#routes.set(id, { node, epoch });
+    const routes = this.#routes.get(kind) ?? new Map<number, Route>();
+    if ((routes.get(shard)?.epoch ?? -1) <= epoch) routes.set(shard, { node, epoch });
+    this.#routes.set(kind, routes);
   }
 
   /**
@@ -89,16 +90,13 @@ export class Routes {
 
   /** The known owners of shards, with what each has of a kind. */
   *owners(): Iterable<readonly [node: string, shards: readonly ShardClaim[]]> {
-    const claims = new Map<string, ShardClaim[]>();
-    for (const [id, { epoch, node }] of this.#routes) {
-      const space = id.indexOf(' ');
-      const [shard, kind] = [Number(id.slice(0, space)), id.slice(space + 1)];
-      const name = `${node} ${kind}`;
-      const shards = claims.get(name) ?? [];
-      shards.push({ kind, shard, epoch });
-      claims.set(name, shards);
+    for (const [kind, routes] of this.#routes) {
+      const claims = new Map<string, ShardClaim[]>();
+      for (const [shard, { epoch, node }] of routes) {
+        claims.set(node, [...(claims.get(node) ?? []), { kind, shard, epoch }]);
+      }
+      yield* claims;
     }
-    for (const [name, shards] of claims) yield [name.slice(0, name.indexOf(' ')), shards];
   }
 
   /** The endpoints of guests, which may have no link to the owners. */
@@ -108,24 +106,24 @@ export class Routes {
   }
 
   forget(kind: string, shard: number, node: string): void {
-    const id = `${shard} ${kind}`;
-    if (this.#routes.get(id)?.node === node) this.#routes.delete(id);
+    const routes = this.#routes.get(kind);
+    if (routes?.get(shard)?.node === node) routes.delete(shard);
   }
 
   ownerOf(kind: string, shard: number): string | undefined {
-    const owner = this.#routes.get(`${shard} ${kind}`)?.node;
+    const owner = this.#routes.get(kind)?.get(shard)?.node;
     return owner !== undefined && this.#endpoints.has(owner) ? owner : undefined;
   }
 
   /** The owner, if this node has no connection to it. */
   strangerOf(kind: string, shard: number): string | undefined {
-    const owner = this.#routes.get(`${shard} ${kind}`)?.node;
+    const owner = this.#routes.get(kind)?.get(shard)?.node;
     return owner !== undefined && !this.#endpoints.has(owner) ? owner : undefined;
   }
 
   /** 0 for an unknown owner. */
   epochOf(kind: string, shard: number): number {
-    return this.#routes.get(`${shard} ${kind}`)?.epoch ?? 0;
+    return this.#routes.get(kind)?.get(shard)?.epoch ?? 0;
   }
 
   /** Any node that serves the kind. */

@@ -1,5 +1,5 @@
 /** The entities of a kind for people: all that the store has, asleep or awake. */
-import type { AnyActorRef, AnyStateMachine, StateValue } from 'xstate';
+import type { AnyActorRef, StateValue } from 'xstate';
 import { Instance } from '../../inventory/instance.ts';
 import {
   type InstanceFilter,
@@ -22,6 +22,7 @@ import {
 import type { EntityTable } from '../entity/entity-table.ts';
 import type { Kind } from '../entity/kind.ts';
 import { AT_ONCE } from '../executor/execution.ts';
+import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { type FormHost, readRecord } from '../executor/record-form.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 import type { KindTotals, StoreSession } from '../store/entity-store.ts';
@@ -184,10 +185,6 @@ export class StoredKind implements StoredInstances {
   #isIn(stored: string, wanted: string | null): boolean {
     return wanted === null || this.#idsIn(stored).some((id) => isMeant(id, wanted));
   }
-}
-
-function isMachine(logic: object): logic is AnyStateMachine {
-  return 'root' in logic && 'implementations' in logic;
 }
 
 function instanceOf(actor: AnyActorRef): Instance | null {

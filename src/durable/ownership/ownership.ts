@@ -203,7 +203,7 @@ export class Ownership {
    * map.
    */
   outdated(kind: string, shard: number, epoch: number): void {
-    if (epoch > this.ownerOf(kind, shard).epoch) this.#balancer.look();
+    if (epoch > (this.#shards.get(kind, shard)?.epoch ?? 0)) this.#balancer.look();
   }
 
   /** A session with another node exists. */

@@ -7,9 +7,7 @@ import type { Clock, Random } from '../../ports.ts';
 /** Names one life of a node: a random whole number of 53 bits, never 0. */
 export type Life = number;
 
-/**
- * Names one write of a record: a random whole number of 53 bits, never 0, and new with each write.
- */
+/** Names one write: a whole number of 53 bits, never 0. A writer counts on from a random one. */
 export type Tag = number;
 
 /** A new `Life` or `Tag`. */

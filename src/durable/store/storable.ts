@@ -83,18 +83,21 @@ export function storableWrite(request: WriteRequest): WriteRequest {
     checkText('id of once', id, maxIdBytes);
     checkText('print of once', print);
   }
+  const state = body === null ? FORGOTTEN : listedState(columns.state);
+  const isWhole = Number.isInteger(due ?? 0) && Number.isInteger(columns.since);
+  if (isWhole && state === columns.state && !columns.halted && once.length === 0) return request;
   return {
     ...request,
     // Rounded up: an entity must not run before its time.
     due: due === null ? null : Math.ceil(due),
     columns: {
       ...columns,
-      state: body === null ? FORGOTTEN : listedState(columns.state),
+      state,
       since: Math.floor(columns.since),
       // The message of some error, of which anything may be part.
       halted: columns.halted?.toWellFormed().replaceAll('\0', '\uFFFD') ?? null,
     },
-    once: once.length === 0 ? once : lastOfEach(once),
+    once: lastOfEach(once),
   };
 }
 

@@ -3,13 +3,15 @@ import { Arrivals } from '../../../src/durable/mesh/arrivals.ts';
 
 test('a turn is forgotten only when none of its requests is open', () => {
   const arrivals = new Arrivals();
-  const accept = (place: number) => arrivals.accept('a', { channel: 1, turn: 1, place });
-  const end = (place: number) => arrivals.ended('a', { channel: 1, turn: 1, place });
+  const open = new Map<number, ReturnType<Arrivals['accept']>>();
+  const accept = (place: number) => {
+    open.set(place, arrivals.accept('a', { channel: 1, turn: 1, place }));
+    return open.get(place) !== null;
+  };
+  const end = (place: number) => arrivals.ended(open.get(place) ?? expect.unreachable());
   const askFrom = (node: string) => {
     for (let channel = 1; channel <= 10_000; channel += 1) {
-      const sequence = { channel, turn: 1, place: 0 };
-      arrivals.accept(node, sequence);
-      arrivals.ended(node, sequence);
+      arrivals.ended(arrivals.accept(node, { channel, turn: 1, place: 0 }) ?? expect.unreachable());
     }
   };
   expect(accept(0)).toBe(true);

@@ -68,23 +68,19 @@ export class ActionNames {
   /** The call of an action, to run once the record is stored. */
   effect(exec: Exec, { host, self, step, info, params, key = host.nextKey() }: Call): Effect {
     const name = this.#names.get(exec);
-    return {
-      ...{ self, step, kind: 'other' },
-      // `key` is documented for actions of entities, and unknown to the types of XState.
-      run: () => exec(Object.assign({ ...info }, { key }), params),
+    // `key` is documented for actions of entities, and unknown to the types of XState.
+    const run = () => exec(Object.assign({}, info, { key }), params);
+    const store = (): StoredAction | null => {
       // A function that was made while an action ran has no name, and cannot be found again.
-      store: () =>
-        name === undefined ? null : stored(name, { host, self, step, info, params, key }),
+      if (name === undefined) return null;
+      const { event } = info;
+      const at = host.pathOf(self);
+      const isPresent = at !== null && self.getSnapshot().context === info.context;
+      const context = isPresent ? null : { value: info.context };
+      return { kind: 'action', name, key, step, event, params, at, id: self.id, context };
     };
+    return { self, step, kind: 'other', run, store };
   }
-}
-
-function stored(name: string, call: Call & { readonly key: string }): StoredAction {
-  const { host, self, step, info, params, key } = call;
-  const at = host.pathOf(self);
-  const isPresent = at !== null && self.getSnapshot().context === info.context;
-  const context = isPresent ? null : { value: info.context };
-  return { kind: 'action', name, key, step, event: info.event, params, at, id: self.id, context };
 }
 
 /** @throws UnstorableMachineError for a state that spawns logic without a name */

@@ -14,7 +14,7 @@ export class EntityReplyTo extends ReplyTo {
   readonly #host: AnswerHost;
 
   constructor(question: StoredQuestion, host: AnswerHost) {
-    super(new QuestionAsker(question, host), 0, 0, question.timeoutMs);
+    super(askerOf(question, host), 0, 0, question.timeoutMs);
     this.question = question;
     this.#host = host;
   }
@@ -25,24 +25,9 @@ export class EntityReplyTo extends ReplyTo {
   }
 }
 
-class QuestionAsker implements Asker {
-  readonly #question: StoredQuestion;
-  readonly #host: AnswerHost;
-
-  constructor(question: StoredQuestion, host: AnswerHost) {
-    this.#question = question;
-    this.#host = host;
-  }
-
-  get nodeId(): Asker['nodeId'] {
-    return this.#question.from;
-  }
-
-  reply(_by: number, _ask: number, value: unknown): void {
-    this.#host.answer(this.#question.id, value);
-  }
-
-  fail(): void {}
-
-  hold(): void {}
+function askerOf({ id, from }: StoredQuestion, host: AnswerHost): Asker {
+  const reply: Asker['reply'] = (_by, _ask, value) => host.answer(id, value);
+  return { nodeId: from, reply, fail: ignore, hold: ignore };
 }
+
+function ignore(): void {}

@@ -100,11 +100,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       const host = hostOf(scope);
       const { self } = scope;
       if (isPromise) promises.add(self);
-      host.hold({
-        ...{ self, step: null, kind: 'start' },
-        run: () => start(scope),
-        store: () => ({ kind: 'start', at: host.pathOf(self) ?? [] }),
-      });
+      const store = () => ({ kind: 'start', at: host.pathOf(self) ?? [] }) as const;
+      host.hold({ self, step: null, kind: 'start', run: () => start(scope), store });
     },
     transition: (state, event: EventObject & { error?: unknown }, scope) => {
       const host = hostOf(scope);
@@ -120,11 +117,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         return { ...state, status: 'stopped', input: undefined };
       }
       if (!isCallback) return logic.transition(state, event, scope);
-      host.hold({
-        ...{ self, step: null, kind: 'other' },
-        run: pass,
-        store: () => ({ kind: 'tell', at: host.pathOf(self) ?? [], event }),
-      });
+      const store = () => ({ kind: 'tell', at: host.pathOf(self) ?? [], event }) as const;
+      host.hold({ self, step: null, kind: 'other', run: pass, store });
       return state;
     },
   };

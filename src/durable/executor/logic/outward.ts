@@ -11,25 +11,34 @@ import { EntityReplyTo } from './entity-reply-to.ts';
  * @throws NotStorableError for a child of the entity
  */
 export function outward<T>(value: T, root: AnyActorRef, self: object): T {
-  const convert = (part: unknown, path: string, depth: number): unknown => {
+  const path: (string | number)[] = [];
+  const inside = (item: unknown, step: string | number): unknown => {
+    if (typeof item !== 'object') return item;
+    path.push(step);
+    const converted = convert(item);
+    path.pop();
+    return converted;
+  };
+  const convert = (part: unknown): unknown => {
     if (typeof part !== 'object' || part === null || part instanceof ActorRefBase) return part;
     if (part === root) return self;
     if (isActor(part)) {
       if (part.system !== root.system) return part;
-      throw new NotStorableError(path, 'is a child of the entity, which has no address outside');
+      throw refusal(path, 'is a child of the entity, which has no address outside');
     }
-    if (depth > FIXED.maxDecodeDepth) throw new NotStorableError(path, 'lies too deep');
-    if (Array.isArray(part)) {
-      return part.map((item, at) => convert(item, `${path}[${at}]`, depth + 1));
-    }
+    if (path.length > FIXED.maxDecodeDepth) throw refusal(path, 'lies too deep');
+    if (Array.isArray(part)) return part.map(inside);
     if (Object.getPrototypeOf(part) !== Object.prototype) return part;
-    const fields = Object.entries(part).map(([key, item]) => [
-      key,
-      convert(item, path === '' ? key : `${path}.${key}`, depth + 1),
-    ]);
-    return Object.fromEntries(fields);
+    const copy: Record<string, unknown> = { ...part };
+    for (const key of Object.keys(copy)) copy[key] = inside(copy[key], key);
+    return copy;
   };
-  return convert(value, '', 0) as T;
+  return convert(value) as T;
+}
+
+function refusal(path: readonly (string | number)[], reason: string): NotStorableError {
+  const steps = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
+  return new NotStorableError(steps.join('').replace(/^\./, ''), reason);
 }
 
 /** True for an actor of XState; references to actors elsewhere have the same methods. */

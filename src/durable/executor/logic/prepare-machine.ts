@@ -29,7 +29,7 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
   return { source: machine, logic: wrap(machine, name), actions };
 }
 
-function isMachine(logic: AnyActorLogic): logic is AnyStateMachine {
+export function isMachine(logic: object): logic is AnyStateMachine {
   return 'root' in logic && 'implementations' in logic;
 }
 
@@ -46,12 +46,10 @@ function wrapTransition(logic: AnyActorLogic): AnyActorLogic {
       const { self } = scope;
       host.touch();
       keepListeners(scope);
-      const emit = (emitted: unknown) =>
-        host.hold({
-          ...{ self, step: null, kind: 'other' },
-          run: () => scope.emit(emitted),
-          store: () => null,
-        });
+      const emit = (emitted: unknown) => {
+        const run = () => scope.emit(emitted);
+        host.hold({ self, step: null, kind: 'other', run, store: () => null });
+      };
       return logic.transition(state, event, { ...scope, emit });
     },
   };

@@ -1,6 +1,7 @@
 import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
+import { Deferred } from '../../containers/deferred.ts';
 import type {
   DueEntity,
   EntityQuery,
@@ -51,8 +52,10 @@ export class MemorySession implements StoreSession {
   readonly #tables: MemoryTables;
   readonly #clock: Clock;
   readonly #server: MemoryServer;
-  /** Statements without a reply, by the way to give up on each. */
-  readonly #pending = new Map<(error: StoreError) => void, Promise<unknown>>();
+  /** Disturbed statements without a reply. */
+  readonly #disturbed = new Set<Statement>();
+  /** Undisturbed statements, which run together at the end of the turn. */
+  readonly #ready: Statement[] = [];
   #isClosed = false;
 
   constructor(tables: MemoryTables, clock: Clock, server: MemoryServer) {
@@ -91,9 +94,14 @@ export class MemorySession implements StoreSession {
     return this.#run('read', (tables) => tables.read(request));
   }
 
-  async write(request: WriteRequest): Promise<boolean> {
-    const storable = storableWrite(request);
-    return this.#run('write', (tables) => tables.write(storable));
+  write(request: WriteRequest): Promise<boolean> {
+    // `async` would take three more turns of promises for each record.
+    try {
+      const storable = storableWrite(request);
+      return this.#run('write', (tables) => tables.write(storable));
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   due(shards: readonly ShardName[], before: number, limit: number): Promise<readonly DueEntity[]> {
@@ -121,68 +129,58 @@ export class MemorySession implements StoreSession {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.allSettled(this.#pending.values());
+    await Promise.allSettled(this.#pending.map(({ reply }) => reply.promise));
     this.#server.closed(this);
   }
 
   /** Loses the connection: the outcome of every statement under way is unknown. */
   disconnect(): void {
     const lost = new StoreError(NAME, 'connection_lost', 'unknown');
-    for (const giveUp of [...this.#pending.keys()]) giveUp(lost);
+    for (const { reply } of this.#pending) reply.reject(lost);
+  }
+
+  get #pending(): readonly Statement[] {
+    return [...this.#ready, ...this.#disturbed];
   }
 
   #run<Answer>(name: StatementName, run: (tables: MemoryTables) => Answer): Promise<Answer> {
     if (this.#isClosed) return rejected('closed');
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
-    const { promise, resolve, reject } = withResolvers<Answer>();
-    const over = () => this.#pending.delete(reject);
-    this.#pending.set(reject, promise);
-    promise.then(over, over);
+    const statement = { run, reply: new Deferred<unknown>() };
     // After `disconnect` the promise is settled, and an answer changes nothing.
-    if (fate === null && this.#server.isReachable()) {
-      this.#clock.endOfTurn(() => resolve(run(this.#tables)));
-    } else this.#suffer(fate ?? {}, () => run(this.#tables), resolve, reject);
-    return promise;
+    if (fate !== null || !this.#server.isReachable()) this.#suffer(statement, fate ?? {});
+    else if (this.#ready.push(statement) === 1) this.#clock.endOfTurn(() => this.#runReady());
+    return statement.reply.promise as Promise<Answer>;
   }
 
-  #suffer<Answer>(
-    { lost, delayMs = 0, replyMs = 0 }: StatementFate,
-    run: () => Answer,
-    answer: (value: Answer) => void,
-    giveUp: (error: StoreError) => void,
-  ): void {
+  #runReady(): void {
+    for (const { run, reply } of this.#ready.splice(0)) reply.resolve(run(this.#tables));
+  }
+
+  #suffer(statement: Statement, { lost, delayMs = 0, replyMs = 0 }: StatementFate): void {
+    const over = () => this.#disturbed.delete(statement);
+    this.#disturbed.add(statement);
+    statement.reply.promise.then(over, over);
     const timer = this.#clock.setTimeout(() => {
-      giveUp(new StoreError(NAME, 'timeout', 'unknown'));
+      statement.reply.reject(new StoreError(NAME, 'timeout', 'unknown'));
     }, DURABLE.statementTimeoutMs);
     if (lost === 'request' || !this.#server.isReachable()) return;
     const server = this.#server.clock ?? this.#clock;
     server.setTimeout(() => {
-      const value = run();
+      const value = statement.run(this.#tables);
       if (lost === 'reply' || !this.#server.isReachable()) return;
       this.#clock.setTimeout(() => {
         this.#clock.clearTimeout(timer);
-        answer(value);
+        statement.reply.resolve(value);
       }, replyMs);
     }, delayMs);
   }
 }
 
-interface Deferred<Value> {
-  readonly promise: Promise<Value>;
-  readonly resolve: (value: Value) => void;
-  readonly reject: (error: StoreError) => void;
-}
-
-/** `Promise.withResolvers` is missing in Node 20. */
-function withResolvers<Value>(): Deferred<Value> {
-  let resolve: Deferred<Value>['resolve'] = () => {};
-  let reject: Deferred<Value>['reject'] = () => {};
-  const promise = new Promise<Value>((onValue, onError) => {
-    resolve = onValue;
-    reject = onError;
-  });
-  return { promise, resolve, reject };
+interface Statement {
+  readonly run: (tables: MemoryTables) => unknown;
+  readonly reply: Deferred<unknown>;
 }
 
 function rejected(reason: StoreErrorReason): Promise<never> {

@@ -1,4 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
+import { ByKind } from '../../containers/by-kind.ts';
 import type {
   DueEntity,
   EntityName,
@@ -18,6 +19,7 @@ import type {
   StoredAnswer,
   WriteRequest,
 } from '../entity-store.ts';
+import { Row } from './row.ts';
 
 interface ShardState extends ShardClaim {
   readonly life: Life | null;
@@ -27,16 +29,16 @@ interface ShardState extends ShardClaim {
 export class MemoryTables {
   readonly #lives = new Map<Life, LifeRow>();
   readonly #ended = new Set<Life>();
-  readonly #shards = new Map<string, ShardState>();
-  readonly #entities = new Map<string, WriteRequest>();
+  readonly #shards = new ByKind<number, ShardState>();
+  readonly #entities = new ByKind<string, Row>();
   /** By the entity, then by the id of the answer. */
   readonly #once = new Map<string, Map<string, StoredAnswer>>();
 
   join(life: Life, name: string, serves: readonly Served[], shards: number): void {
     for (const { kind } of serves) {
       for (let shard = 0; shard < shards; shard += 1) {
-        const id = idOf(kind, shard);
-        if (!this.#shards.has(id)) this.#shards.set(id, { kind, shard, epoch: 0, life: null });
+        const row = this.#shards.get(kind, shard) ?? { kind, shard, epoch: 0, life: null };
+        this.#shards.set(kind, shard, row);
       }
     }
     if (this.#ended.has(life)) return;
@@ -59,7 +61,7 @@ export class MemoryTables {
   }
 
   shards(): readonly ShardRow[] {
-    return Array.from(this.#shards.values(), (row) => {
+    return this.#shards.values().map((row) => {
       const { kind, shard, epoch, life } = row;
       return { kind, shard, epoch, life, isFree: this.#isFree(row) };
     });
@@ -75,13 +77,12 @@ export class MemoryTables {
 
   read(request: ReadRequest): ReadAnswer {
     const { kind, key, was, once = [] } = request;
-    const id = idOf(kind, key);
-    const { tag = null, body = null } = this.#entities.get(id) ?? {};
-    const answers = this.#once.get(id);
+    const row = this.#entities.get(kind, key);
+    const answers = this.#once.get(idOf(kind, key));
     return {
       isMine: this.#owns(request),
-      tag,
-      body: tag === was || body === null ? null : new Uint8Array(body),
+      tag: row?.tag ?? null,
+      body: row === undefined || row.tag === was ? null : row.body,
       once: [...new Set(once)].flatMap((each) => {
         const answer = answers?.get(each);
         return answer === undefined ? [] : [copyOf(answer)];
@@ -90,12 +91,13 @@ export class MemoryTables {
   }
 
   write(request: WriteRequest): boolean {
-    const id = idOf(request.kind, request.key);
-    const tag = this.#entities.get(id)?.tag ?? null;
+    const { kind, key, once } = request;
+    const present = this.#entities.get(kind, key);
+    const tag = present?.tag ?? null;
     if (!this.#owns(request) || tag !== request.was) return false;
-    const { body, once } = request;
-    this.#entities.set(id, { ...request, body: body === null ? null : new Uint8Array(body) });
+    (present ?? this.#entities.set(kind, key, new Row(request))).write(request);
     if (once.length === 0) return true;
+    const id = idOf(kind, key);
     const answers = this.#once.get(id) ?? new Map<string, StoredAnswer>();
     this.#once.set(id, answers);
     for (const answer of once) answers.set(answer.id, copyOf(answer));
@@ -104,7 +106,8 @@ export class MemoryTables {
 
   due(shards: readonly ShardName[], before: number, limit: number): readonly DueEntity[] {
     const wanted = new Set(shards.map(({ kind, shard }) => idOf(kind, shard)));
-    return [...this.#entities.values()]
+    return this.#entities
+      .values()
       .flatMap(({ kind, key, shard, due }) =>
         due !== null && due < before && wanted.has(idOf(kind, shard))
           ? [{ kind, key, shard, due }]
@@ -149,15 +152,16 @@ export class MemoryTables {
     return { states: [...states.values()], halted };
   }
 
-  #present(kind: string): readonly WriteRequest[] {
-    return [...this.#entities.values()].filter((row) => row.kind === kind && row.body !== null);
+  #present(kind: string): readonly Row[] {
+    return this.#entities.values().filter((row) => row.kind === kind && row.length !== null);
   }
 
   clean(before: number): number {
     let removed = 0;
-    for (const [id, { body, columns }] of this.#entities) {
+    for (const { kind, key, length, columns } of this.#entities.values()) {
       if (removed === DURABLE.maxCleaned) break;
-      if (body === null && columns.since < before && this.#entities.delete(id)) removed += 1;
+      const isOld = length === null && columns.since < before;
+      if (isOld && this.#entities.delete(kind, key)) removed += 1;
     }
     for (const [entity, answers] of this.#once) {
       for (const [id, { until }] of answers) {
@@ -175,10 +179,9 @@ export class MemoryTables {
   ): readonly ShardClaim[] {
     if (!this.#lives.has(to)) return [];
     return shards.flatMap(({ kind, shard, epoch }) => {
-      const id = idOf(kind, shard);
-      const row = this.#shards.get(id);
+      const row = this.#shards.get(kind, shard);
       if (row === undefined || row.epoch !== epoch || !allowed(row)) return [];
-      this.#shards.set(id, { ...row, life: to, epoch: epoch + 1 });
+      this.#shards.set(kind, shard, { ...row, life: to, epoch: epoch + 1 });
       return [{ kind, shard, epoch: epoch + 1 }];
     });
   }
@@ -188,7 +191,7 @@ export class MemoryTables {
   }
 
   #owns({ kind, shard, life }: EntityName): boolean {
-    return this.#shards.get(idOf(kind, shard))?.life === life;
+    return this.#shards.get(kind, shard)?.life === life;
   }
 }
 

@@ -102,3 +102,17 @@ describe('on a virtual clock the store in memory', () => {
     expect(await storedTag(world, session)).toBeNull();
   });
 });
+
+test('a later write changes no body that was read, whatever their lengths', async () => {
+  const { world, session } = await ownedSession(null);
+  const name = { ...SHARD, key: 'a', life: LIFE };
+  const written = [40, 39, 44, 400, 3].map((length) => new Array(length).fill(length % 256));
+  const found: (Uint8Array | null)[] = [];
+  for (const [at, bytes] of written.entries()) {
+    const body = Uint8Array.from(bytes);
+    await run(world, session.write(newRecord(LIFE, 'a', { was: at || null, tag: at + 1, body })));
+    body.fill(0);
+    found.push((await run(world, session.read({ ...name, was: null }))).body);
+  }
+  expect(found.map((body) => body && [...body])).toEqual(written);
+});

@@ -1,0 +1,21 @@
+/** Values by kind and key. Two maps find a value faster than one with a joined text as its key. */
+export class ByKind<Key, Value> {
+  readonly #kinds = new Map<string, Map<Key, Value>>();
+
+  get(kind: string, key: Key): Value | undefined {
+    return this.#kinds.get(kind)?.get(key);
+  }
+
+  set(kind: string, key: Key, value: Value): Value {
+    this.#kinds.set(kind, (this.#kinds.get(kind) ?? new Map<Key, Value>()).set(key, value));
+    return value;
+  }
+
+  delete(kind: string, key: Key): boolean {
+    return this.#kinds.get(kind)?.delete(key) ?? false;
+  }
+
+  values(): Value[] {
+    return [...this.#kinds.values()].flatMap((values) => [...values.values()]);
+  }
+}

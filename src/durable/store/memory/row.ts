@@ -1,0 +1,36 @@
+import type { EntityColumns, EntityName, WriteRequest } from '../entity-store.ts';
+
+/** An entity. A write changes its row in place, as new memory takes longer than the copy. */
+export class Row {
+  readonly kind: string;
+  readonly key: string;
+  shard = 0;
+  tag = 0;
+  due: number | null = null;
+  readonly columns: EntityColumns = { state: '', since: 0, version: 0, halted: null };
+  /** Null for an entity that is forgotten. */
+  length: number | null = null;
+  #bytes = new Uint8Array();
+
+  constructor({ kind, key }: EntityName) {
+    this.kind = kind;
+    this.key = key;
+  }
+
+  /** A copy. */
+  get body(): Uint8Array | null {
+    return this.length === null ? null : this.#bytes.slice(0, this.length);
+  }
+
+  write({ shard, tag, due, columns, body }: WriteRequest): void {
+    this.shard = shard;
+    this.tag = tag;
+    this.due = due;
+    Object.assign(this.columns, columns);
+    this.length = body?.length ?? null;
+    const length = body?.length ?? 0;
+    const room = this.#bytes.length;
+    if (length > room || 4 * length < room) this.#bytes = new Uint8Array(length + (length >> 3));
+    if (body) this.#bytes.set(body);
+  }
+}

@@ -183,7 +183,7 @@ export interface Counters {
   get(name: CounterName): number;
 }
 
-/** What an ask leads to. */
+/** The kind of receiver of an ask. */
 export type AskTarget = 'actor' | 'entity' | 'shard';
 
 /** Measures a node, and follows traces through it. */

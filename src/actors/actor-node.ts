@@ -43,7 +43,7 @@ import type { Inspect } from './running/launch.ts';
 import { SpawnRequests } from './running/spawn-requests.ts';
 import { type ActorServices, SpawnService } from './running/spawn-service.ts';
 
-/** What outlives this life of the node. */
+/** The parts that outlive this life of the node. */
 export interface ActorNodeOwner extends RefHost {
   readonly behaviors: Behaviors;
   readonly directoryWatch: DirectoryWatch;
@@ -55,7 +55,7 @@ export interface ActorNodeOwner extends RefHost {
   readonly inspect: Inspect | null;
 }
 
-/** What a life of the node is given. */
+/** The parts given to a life of the node. */
 class GivenParts {
   readonly host: DataPlaneHost;
   readonly owner: ActorNodeOwner;
@@ -265,7 +265,7 @@ export class ActorNode
   unlink(association: Association, delivered: Delivered): void {
     const { nodeId, outbox } = association;
     if (outbox === null) return;
-    // What is sent from here on waits for the next link.
+    // Later messages wait for the next link.
     association.unlink(this.#unlinkedOutbox(nodeId), delivered);
     this.service.unlinked(association);
     this.deadLetters.lost(association, outbox.abandon());
@@ -306,7 +306,7 @@ export class ActorNode
   // ---- for the parts of the service ------------------------------------------------------------
 
   requestResync(association: Association): void {
-    // What a guest knows of a node without a link comes from another one.
+    // A guest hears of a node without a link from another node.
     if (this.guest && !this.isLinked(association)) this.guest.askAgain();
     else this.#resync.request(association);
   }

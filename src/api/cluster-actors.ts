@@ -214,7 +214,7 @@ export class ClusterActors extends ActorsOwner {
     throw new InvalidArgumentError("`on` takes a node's own name: say scope 'node', too");
   }
 
-  /** All known names, sorted, with their actors. With scope 'node', only those of this node. */
+  /** All known names, sorted, with their actors. With scope 'node', only this node's names. */
   names(options: WhereisOptions = {}): ReadonlyMap<string, Ref> {
     checkOptions('names', options, options?.on === undefined ? ['scope', 'on'] : ['scope']);
     const { scope = 'cluster' } = options;

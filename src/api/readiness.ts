@@ -38,7 +38,7 @@ export function readinessOf(lifecycle: NodeLifecycle, serving: Iterable<Serving>
   if (status !== 'running') return unready(status, DETAILS[status]);
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
-    // A seed without an answer is no refusal: the first node of a cluster has nobody to meet.
+    // A seed without an answer is no refusal: the first node of a cluster has no peer to meet.
     const refusal = node?.seeds.failures.find((failure) => ALARMING.has(failure));
     if (refusal) return unready('alone', `other nodes refuse this node: ${refusal}`);
   }

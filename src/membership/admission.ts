@@ -50,7 +50,7 @@ export function isExpected(selfId: NodeId, expectedPeer: string): boolean {
   return expectedPeer.endsWith('@') && selfId.startsWith(expectedPeer);
 }
 
-/** What a dialer expects at a seed: any node, or any node of this name. */
+/** The peer expected at a seed: any node, or any node of this name. */
 export function expectedAt({ name }: Seed): string {
   return name === null ? '' : `${name}@`;
 }

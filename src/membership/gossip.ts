@@ -1,7 +1,7 @@
 /**
  * The messages in which nodes tell each other about nodes.
  *
- * A view travels in chunks. Each covers a range of ids, so one chunk alone shows what is missing.
+ * A view travels in chunks. Each covers a range of ids, so a chunk alone shows missing entries.
  */
 import type { Limits } from '../limits.ts';
 import { chunked } from './chunks.ts';

@@ -47,7 +47,7 @@ function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
   if (reason === 'graceful_shutdown') members.lost(id, 'left');
   else if (witnesses.length === 0 && !config.isGuest) members.lost(id, 'down');
   else {
-    // A guest tells nobody what it has seen, and hears from its home what is true.
+    // A guest reports no losses to other nodes, and hears the truth from its home.
     members.unmet(id);
     if (witnesses.length > 0) event({ type: 'link.fault', nodeId: id, witnesses });
   }

@@ -11,7 +11,7 @@ import { singleLists } from './tls-revocation.ts';
 /** PEM texts. `ca` may hold several CAs, so one can replace another. */
 export interface TlsCertificates {
   readonly key: string;
-  /** The certificate of the node, then the ones between it and the CA. */
+  /** The certificate of the node, then the intermediate certificates up to the CA. */
   readonly cert: string;
   readonly ca: readonly string[];
   readonly crl?: readonly string[] | undefined;

@@ -14,7 +14,7 @@ export function isDelayed(params: unknown): params is Delayed {
   return typeof Object(params).delay === 'number';
 }
 
-/** Of `sendTo`: the target may be outside of what is stored. `raise` has none. */
+/** Of `sendTo`: the target may be outside of the stored actors. `raise` has none. */
 export function isSent(
   params: unknown,
 ): params is { readonly to: unknown } & Pick<Delayed, 'event'> {

@@ -2,7 +2,7 @@
 import type { ActorRefLike, AnyActorLogic, AnyActorRef, AnyActorScope } from 'xstate';
 import { unsupported } from './unsupported.ts';
 
-/** An actor has no public way to its parent, which says whether somebody else owns the actor. */
+/** An actor has no public way to its parent, which says whether another actor is the owner. */
 export function parentOf(actor: ActorRefLike): AnyActorRef | undefined {
   return (actor as AnyActorRef)._parent;
 }
@@ -19,7 +19,7 @@ export function phaseOf(actor: AnyActorRef): (typeof PHASES)[number] {
   return PHASES[Number(Reflect.get(actor, '_processingStatus'))] ?? 'running';
 }
 
-/** XState throws the error of a root actor that nobody observes, and tells nobody the number. */
+/** XState throws the error of a root actor without observers, and hides their number. */
 export function observersOf(actor: AnyActorRef): number {
   const observers: unknown = Reflect.get(actor, 'observers');
   return observers instanceof Set ? observers.size : 0;
@@ -42,7 +42,7 @@ export function rename({ self }: AnyActorScope, id: string): void {
   self.id = id;
 }
 
-/** Only the actor itself knows what it runs: `src` may be a name. */
+/** Only the actor itself knows its logic: `src` may be a name. */
 export function logicOf(actor: AnyActorRef): AnyActorLogic | undefined {
   return Reflect.get(actor, 'logic');
 }

@@ -37,7 +37,7 @@ export function hasTransition(
   return snapshot.machine.getTransitionData(snapshot, event).length > 0;
 }
 
-/** What an action of `spawnChild` starts: a name, or the logic itself. Null for other actions. */
+/** The child of a `spawnChild` action: a name, or the logic itself. Null for other actions. */
 export function spawnedBy(action: unknown): { readonly src: unknown } | null {
   if (typeof action !== 'function' || Reflect.get(action, 'type') !== 'xstate.spawnChild') {
     return null;

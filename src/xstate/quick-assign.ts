@@ -5,7 +5,7 @@ export type Info = ActionArgs<MachineContext, EventObject, EventObject>;
 type Spawn = (source: unknown, options: unknown) => unknown;
 type Assigner = (args: Info & { readonly spawn: Spawn }, params: unknown) => unknown;
 
-/** What `assign` makes, with the method that XState calls. */
+/** An action made by `assign`, with the method that XState calls. */
 export interface Assign {
   readonly assignment: Assigner | Readonly<Record<string, unknown>>;
   resolve(

@@ -40,7 +40,7 @@ interface Move {
   calls: readonly Call[] | null;
 }
 
-/** What XState hides of an actor. */
+/** The hidden members of an XState actor. */
 interface Stepping {
   logic: unknown;
   readonly mailbox: { _process: (event: EventObject) => void };

@@ -28,7 +28,7 @@ export function withRelay(system: System, send: Relay): System {
   return Object.create(system, { [RELAY]: { value: send } });
 }
 
-/** What XState calls for `sendTo`. Its types hide the method. */
+/** The method of XState behind `sendTo`. Its types hide the method. */
 interface Target<T> {
   _send(event: T): void;
 }

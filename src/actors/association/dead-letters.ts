@@ -49,7 +49,7 @@ export class DeadLetters {
     this.#dead({ target: `${lifeText(this.#self)}/${number}`, from, reason }, message, error);
   }
 
-  /** An event for an entity, from this node: nobody waits for the error. */
+  /** An event for an entity, from this node: no caller waits for the error. */
   unanswerable(entity: string, event: unknown, error: unknown): void {
     this.#dead({ target: entity, from: this.#self.nodeId, reason: 'entity' }, event, error);
   }

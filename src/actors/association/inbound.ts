@@ -19,7 +19,7 @@ export class Inbound implements DataReceiver {
   /** The peer has gone. Its life ends when the previous link has been read to its end. */
   isGone = false;
   #session: InboundSession;
-  /** The previous session, until its link has ended. Its messages come before all newer ones. */
+  /** The previous session, until its link has ended. Its messages come first. */
   #formerSession: InboundSession | null = null;
   #held: Uint8Array[] = [];
   #heldBytes = 0;

@@ -125,7 +125,7 @@ export class IncomingAsks implements Asker {
     this.#refusalsBeyondLimit = 0;
     writer.number(code);
     writeAsk(writer, ask);
-    // An answer of the service must not overtake what the service has sent before.
+    // An answer of the service must not overtake earlier messages of the service.
     const target = by === SERVICE ? SERVICE : null;
     closeMessage(outbox, writer, value, this.#host.foreign, target);
   }

@@ -117,7 +117,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   #giveUp(): void {
     this.#isGivenUp = true;
     const controller = this.#controller;
-    // A call of `cluster.stop` or `conceal` may be what ends the ask.
+    // A call of `cluster.stop` or `conceal` may have ended the ask.
     if (controller) runWithoutContext(() => controller.abort());
   }
 

@@ -146,7 +146,7 @@ export interface ServiceAsks {
 
   // ---- the node as a whole: `createManagement` answers ------------------------------------------
 
-  /** What troubles the node. */
+  /** The present troubles of the node. */
   diagnose(): Diagnosis;
   /** The node hands over what it serves, answers, and leaves the cluster. */
   drain(): true;

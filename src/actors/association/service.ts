@@ -106,7 +106,7 @@ export class Service implements LocalActor {
     return null;
   }
 
-  /** Tells all parts what has happened to a life of a node. */
+  /** Tells all parts about a change in a life of a node. */
   tell(event: 'met' | 'lost' | 'resync', association: Association): void {
     for (const part of this.#parts) part[event]?.(association);
   }

@@ -13,7 +13,7 @@ import type { ServiceSend } from '../association/service-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
 import { lifeOf } from './guest-news.ts';
 
-/** What the home may say in the place of another node. */
+/** The messages that the home may send in the place of another node. */
 const NEWS: ReadonlySet<unknown> = new Set<ServiceSend[0]>([
   ...(['entries', 'entries.anew', 'entries.end'] as const),
   ...(['station', 'station.gone', 'station.only', 'station.piece'] as const),

@@ -22,7 +22,7 @@ export interface EntityEndHandler {
 /** Finds the node that serves an entity. `chartmesh/durable` provides it. */
 export interface EntityRouter {
   ask(kind: string, key: string, event: unknown, options?: EntityAskOptions): Promise<unknown>;
-  /** Never throws: what comes to nothing is a dead letter. */
+  /** Never throws: an undelivered event is a dead letter. */
   send(kind: string, key: string, event: unknown): void;
   snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown>;
   snapshots(kind: string, key: string): Observable<unknown>;

@@ -99,7 +99,7 @@ export class ServerActor implements LocalActor {
   #work(job: Job): void {
     const failed = (error: unknown) => this.#failed(job, error);
     try {
-      // The end of another message may be what starts this one.
+      // The end of another message may have started this message.
       const handle = () => this.#handle(job);
       const { work } = job.replyTo ?? {};
       const result = work ? work.run(handle) : runWithoutContext(handle);

@@ -5,7 +5,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 export class NotKnownError extends ClusterError {
   readonly code = 'NOT_KNOWN';
   readonly hint = 'Try again, or run `chartmesh doctor` for the reason.';
-  /** Those without an answer. */
+  /** The nodes without an answer. */
   readonly nodes: readonly NodeId[];
 
   /** `stores`: the machines whose store has not answered. */

@@ -5,7 +5,7 @@ const TURNS_PER_YIELDING = 8;
 export class DialSlots {
   /**
    * How long a dial keeps its place without a TCP answer. Undefined: until the dial ends. Hundreds
-   * of absent nodes are dialled again and again, and must not delay the living ones.
+   * of absent nodes are dialled again and again, and must not delay living nodes.
    */
   readonly connectTurnMs: number | undefined;
   readonly #max: () => number;

@@ -108,7 +108,7 @@ export class Dialling {
         const isMet = result.ok || result.failure === 'already_connected';
         const { peer } = result;
         if (request.purpose !== 'join' || !isMet || !peer) return done(result);
-        // Nobody was met, and no heartbeat will come.
+        // No node was met, and no heartbeat will come.
         if (!result.ok && sessionLifecycle.isHungUp(peer)) return done({ ...result, peer: null });
         const finish = (isGreeted: boolean) => {
           abort();

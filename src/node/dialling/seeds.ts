@@ -24,12 +24,12 @@ type Parts = Pick<
 /** Failures without a warning of their own. `busy` also stands for a proxy without a node. */
 const UNTOLD: ReadonlySet<ConnectReason> = new Set(['refused', 'timeout', 'unreachable', 'busy']);
 
-/** The failure of a round that has met nobody except nodes that were hung up on. */
+/** The failure of a round that has met only nodes after a hang-up. */
 const HUNG_UP: ConnectReason = 'already_connected';
 
 export class Seeds extends Part<Parts> {
   readonly #seeds = new Map(this.parts.config.seeds.map((seed) => [seed.text, seed]));
-  /** When to warn that this node has met nobody. Null after that, and once it has met a node. */
+  /** When to warn that this node is alone. Null after the warning, or after meeting a node. */
   #aloneAtMs: number | null = this.parts.clock.now() + FIXED.aloneAfterMs;
   /** The sessions at the last sweep. Null when a seed chart has got news since. */
   #swept: readonly Session[] | null = null;

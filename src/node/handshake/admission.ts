@@ -22,7 +22,7 @@ import { secretIdOf } from './secrets.ts';
  */
 const SHARED_KEYS_MS = 1_000;
 
-/** What a proven dialer wants. */
+/** The request of a proven dialer. */
 interface Wish {
   readonly expectedPeer: string;
   readonly guest: boolean;

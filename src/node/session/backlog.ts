@@ -102,7 +102,7 @@ export class Backlog {
   moveTo(to: Backlog): void {
     for (const { roomy, letters, slab } of this.#records.take()) to.putRecord(roomy, letters, slab);
     for (const { roomy, letters, slab, target, writtenBytes } of this.#large.take()) {
-      // Written parts may still be in the former link, so nobody may release their memory.
+      // Written parts may still be in the former link, so their memory must not be released.
       to.putLarge(roomy, letters, writtenBytes > 0 ? null : slab, target);
     }
     this.#forget();

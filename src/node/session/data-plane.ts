@@ -46,7 +46,7 @@ export interface LinkMaker {
   closeUnused(): void;
 }
 
-/** What a node offers to its data plane. */
+/** The services of a node for its data plane. */
 export interface DataPlaneHost {
   readonly clusterName: string;
   /** This node is a guest of the cluster. */

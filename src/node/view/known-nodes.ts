@@ -11,10 +11,10 @@ interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peer
   readonly members: Members;
 }
 
-/** What a node says about itself in `hello` and in each heartbeat. */
+/** The figures that a node tells about itself in `hello` and in each heartbeat. */
 type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
-/** What a running node tells its users about itself and the other nodes. */
+/** Answers the queries of users about this node and its peers. */
 export class KnownNodes extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
   /** Remembered, since every change lists all nodes, and parsing an id is slow. */

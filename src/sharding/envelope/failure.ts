@@ -30,7 +30,7 @@ export type WireCause =
 
 const MAX_CAUSES = 4;
 
-/** What a reader gets. `read` returns a field. The options of an error take the `cause`. */
+/** The input of a reader. `read` returns a field. The options of an error take the `cause`. */
 function wireFields(read: (name: string) => unknown, delivered: Delivered, cause?: Error) {
   const text = (name: string): string => {
     const value = read(name);

@@ -248,7 +248,7 @@ export class KeyTable {
   }
 
   #end(slot: KeySlot): void {
-    // The message of another key may be what ends the handler.
+    // The message of another key may have ended the handler.
     const ended = runWithoutContext(() => slot.end(this.#clock));
     this.#delayCreation(slot.key, ended);
   }

@@ -14,7 +14,7 @@ export const EXT_TAG = {
   guest: 3,
 } as const;
 
-/** What a dialer wants. */
+/** The request of a dialer. */
 export type Purpose = { readonly [K in keyof typeof EXT_TAG]?: boolean | undefined };
 
 export type Ext = ReadonlyMap<number, Uint8Array>;

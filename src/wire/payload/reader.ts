@@ -88,7 +88,7 @@ export class Reader {
     return piece;
   }
 
-  /** Copies what is left into one piece, for a value that lies in several. */
+  /** Copies the remaining bytes into one piece, for a value that lies in several. */
   #join(): void {
     const rest = this.#pieces.slice(this.#begun);
     this.#read(Buffer.concat([this.#bytes.subarray(this.#at), ...rest]));

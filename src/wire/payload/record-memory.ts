@@ -60,7 +60,7 @@ export class RecordMemory {
     return record;
   }
 
-  /** Returns a copy of what comes before this length. The rest stays in its place as a record. */
+  /** Returns a copy of the bytes before this length. The rest stays in its place as a record. */
   split(length: number, before: number, after: number): Buffer {
     const record = this.#copy(0, length, 0, after);
     this.start += length - before;
@@ -72,7 +72,7 @@ export class RecordMemory {
     this.at = this.start + length;
   }
 
-  /** Removes what follows this length, and returns a copy with free bytes around it. */
+  /** Removes the bytes after this length, and returns a copy with free bytes around it. */
   takeBack(length: number, before: number, after: number): Buffer {
     const taken = this.#copy(length, this.length, before, after);
     this.truncate(length);

@@ -31,7 +31,7 @@ interface Work {
   readonly cancel: () => void;
 }
 
-/** What both halves of the carrier share. */
+/** The parts shared by both halves of the carrier. */
 interface SharedParts {
   readonly link: NatsLink;
   readonly subjects: ShardSubjects;

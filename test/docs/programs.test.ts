@@ -7,7 +7,8 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import type { EntityErrorReason, EntityOptions } from '../../src/durable/index.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { DURABLE } from '../../src/limits.ts';
-import { backticked, fencedBlocks, section, tableRows } from '../readme/markdown.ts';
+import { blockOf } from '../readme/blocks.ts';
+import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
@@ -33,21 +34,22 @@ async function output(source: string): Promise<string> {
 }
 
 test.each([
-  ['docs/actors.md', '2\n'],
-  ['docs/sharding.md', "{ key: 'tenant-1', sum: 5 }\n"],
-])('the program of %s prints its result and ends', async (page, printed) => {
-  const [source = '', ...rest] = fencedBlocks(read(page), 'js');
-  expect(rest).toEqual([]);
+  ['docs/actors.md', '2\n', blockOf('docs/actors.md', 'Cluster.start(')],
+  [
+    'docs/sharding.md',
+    "{ key: 'tenant-1', sum: 5 }\n",
+    blockOf('docs/sharding.md', 'Cluster.start('),
+  ],
+])('the program of %s prints its result and ends', async (_, printed, source) => {
   expect(await output(source)).toBe(printed);
 });
 
 describe('docs/durable.md', () => {
-  const page = read('docs/durable.md');
-  const [program = '', versions = '', ...rest] = fencedBlocks(page, 'js');
-  const [query = '', ...queries] = fencedBlocks(page, 'sql');
+  const program = blockOf('docs/durable.md', 'sqliteStore(');
+  const versions = blockOf('docs/durable.md', 'migrate');
+  const query = blockOf('docs/durable.md', 'select ');
 
   test('has a program that migrates an entity, and prints its result', async () => {
-    expect([rest, queries]).toEqual([[], []]);
     expect(await output(versions)).toBe("{ cents: 420, currency: 'EUR' }\n");
   });
 
@@ -114,8 +116,7 @@ test('docs/durable.md has every option of entities, with its default', () => {
 
 describeNats('the page on NATS', () => {
   test('has a program that prints its result and ends', async () => {
-    const [source = '', ...rest] = fencedBlocks(read('docs/nats.md'), 'js');
-    expect(rest).toEqual([]);
+    const source = blockOf('docs/nats.md', 'natsTransport(');
     const server = await NatsServer.start();
     onTestFinished(() => server.kill());
     expect(await output(source.replace('127.0.0.1:4222', server.url))).toBe('hello\n');

@@ -5,22 +5,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { fencedBlocks } from '../readme/markdown.ts';
+import { blockOf } from '../readme/blocks.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Program } from '../support/program.ts';
-
-const page = readFileSync(new URL('../../docs/tls.md', import.meta.url), 'utf8');
 
 test('the certificates of docs/tls.md, made as it says, let two nodes meet', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'chartmesh-docs-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const run = (script: string) =>
     execFileSync('sh', ['-e', '-c', script], { cwd: directory, stdio: 'pipe' });
-  const [authority = '', node = '', ...rest] = fencedBlocks(page, 'sh');
-  expect(rest).toEqual([]);
-  run(authority);
+  const node = blockOf('docs/tls.md', '-keyout orders.key');
+  run(blockOf('docs/tls.md', '-keyout ca.key'));
   run(node);
   run(node.replaceAll('orders', 'billing'));
 
@@ -74,8 +71,8 @@ test('the program of docs/tls.md outlives half-written certificates, and ends wi
   write('orders.key', before.key);
   write('orders.crt', before.cert);
 
-  const [start = '', renew = '', ...rest] = fencedBlocks(page, 'ts');
-  expect(rest).toEqual([]);
+  const start = blockOf('docs/tls.md', 'Cluster.start(');
+  const renew = blockOf('docs/tls.md', 'Cluster.setTls(');
   const program = [start, BEFORE, renew, AFTER]
     .join('\n')
     .replaceAll('/etc/chartmesh/', `${folder}/`)

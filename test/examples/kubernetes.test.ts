@@ -6,12 +6,18 @@ import { expect, test } from 'vitest';
 import { CLUSTER_DEFAULTS } from '../../src/index.ts';
 import { DURABLE } from '../../src/limits.ts';
 import { describeUnless } from '../support/describe-unless.ts';
+import { KUBECTL } from '../support/kubernetes.ts';
 
 const FOLDER = fileURLToPath(new URL('../../examples/kubernetes', import.meta.url));
 const PROGRAM = readFileSync(`${FOLDER}/shop.mjs`, 'utf8');
 
 const kubectl = (args: readonly string[], input = '') =>
-  execFileSync('kubectl', args, { input, encoding: 'utf8', stdio: 'pipe' });
+  execFileSync(KUBECTL, args, {
+    input,
+    env: { ...process.env, KUBECONFIG: '/dev/null' },
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });
 
 function hasKubectl(): boolean {
   try {

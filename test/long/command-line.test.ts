@@ -1,5 +1,5 @@
 /** The program `chartmesh` against real processes. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +8,7 @@ import { run as runProgram } from '../../campaigns/support/child-process.mjs';
 import { entities } from '../../src/durable/index.ts';
 import { createGuest } from '../../src/index.ts';
 import { MAX_ROWS } from '../../src/inventory/instances.ts';
-import { fencedBlocks } from '../readme/markdown.ts';
+import { blockOf } from '../readme/blocks.ts';
 import { callProgram } from '../support/call-program.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { ChildNode } from '../support/child-node.ts';
@@ -36,9 +36,11 @@ describe('a shop of three processes', () => {
       .replace(/ +/g, ' ');
 
   test('docs/operate.md shows a session as it is', async () => {
-    const [session = ''] = fencedBlocks(readFileSync(path('docs/operate.md'), 'utf8'), 'text');
-    const [, settings, ...calls] = session.split(/^\$ /m);
-    expect(settings).toMatch(/^export CHARTMESH_SEEDS=\S+ CHARTMESH_SECRET=/);
+    const [, exported = '', ...calls] = blockOf('docs/operate.md', '$ export').split(/^\$ /m);
+    const settings = exported.replace('10.0.0.1:4369', env().CHARTMESH_SEEDS);
+    const cwd = mkdtempSync(join(tmpdir(), 'chartmesh-session-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    writeFileSync(join(cwd, 'secret'), `${env().CHARTMESH_SECRET}\n`);
     expect(calls.length).toBeGreaterThan(6);
     const connected = async () =>
       (await callProgram(['members'], env())).stdout.match(/ connected /g);
@@ -46,8 +48,8 @@ describe('a shop of three processes', () => {
     for (const shown of calls) {
       const [line = ''] = shown.split('\n');
       const command = line.replace('npx chartmesh', `'${process.execPath}' '${PROGRAM}'`);
-      const { stdout, stderr } = await runProgram('/bin/sh', ['-c', command], {
-        env: { ...process.env, ...env() },
+      const { stdout, stderr } = await runProgram('/bin/sh', ['-c', settings + command], {
+        cwd,
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       expect(asOnThePage(`${line}\n${stdout}${stderr}`)).toBe(asOnThePage(shown));

@@ -1,13 +1,15 @@
 /** The package as people install it, with each package manager, in a project of its own. */
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { blockOf } from '../readme/blocks.ts';
+import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
 import { installManagers, type Manager, npm, pnpm, yarn, yarnClassic } from './managers.ts';
 import { packTarball, ROOT, type Tarball } from './packed.ts';
 import { expectReadmeRuns } from './readme-program.ts';
+import { cloneOfSources } from './sources.ts';
 
 /** A git dependency is built with all development dependencies. */
 const INSTALL_TIMEOUT_MS = 300_000;
@@ -45,13 +47,30 @@ test.each(managers)(
 test('npm builds the package of a git URL, and the program of the README runs', {
   timeout: INSTALL_TIMEOUT_MS,
 }, async () => {
-  await expectInstalls(npm, `git+file://${clone}`);
+  const folder = emptyProject();
+  await new Terminal(folder).run(withClone(blockOf('README.md', 'npm install git+')));
+  await expectReadmeRuns(folder);
 });
 
 test('pnpm does, too, once the project allows it', { timeout: INSTALL_TIMEOUT_MS }, async () => {
-  const url = `git+file://${clone}`;
-  const allowBuilds = { [`chartmesh@${url}`]: true, 'msgpackr-extract': false };
-  await expectInstalls(pnpm(allowBuilds), url);
+  const [url = ''] = /git\+\S+/.exec(withClone(blockOf('README.md', 'npm install git+'))) ?? [];
+  const files = { 'pnpm-workspace.yaml': withClone(blockOf('README.md', 'allowBuilds')) };
+  await expectInstalls({ ...pnpm({}), files }, url);
+});
+
+test('the first commands of the README work in a fresh clone', {
+  timeout: INSTALL_TIMEOUT_MS,
+}, async () => {
+  const [demo = '', tests = '', ...rest] = blockOf('README.md', 'npm run demo').trim().split('\n');
+  expect(rest).toEqual([]);
+  const fresh = cloneOfSources();
+  onTestFinished(() => rmSync(fresh, { recursive: true, force: true }));
+  expect((await new Terminal(fresh).run(demo)).stdout).toMatch(/^Shown in /m);
+
+  // All tests once more would take minutes, and .ci/run begins with the same commands.
+  const steps = readFileSync(join(ROOT, '.ci/run'), 'utf8').split('\n');
+  const commands = tests.replace(/ *#.*/, '').split(' && ');
+  expect(steps.filter((step) => commands.includes(step))).toEqual(commands);
 });
 
 test('an install of the checkout without its development dependencies succeeds', () => {
@@ -63,24 +82,12 @@ test('an install of the checkout without its development dependencies succeeds',
   expect(status).toBe(0);
 });
 
+function withClone(block: string): string {
+  return block.replace('/path/to/chartmesh', clone);
+}
+
 async function expectInstalls(manager: Manager, source: string): Promise<void> {
   const folder = emptyProject(manager.files);
   manager.add(folder, [source, 'xstate', 'rxjs']);
   await expectReadmeRuns(folder, manager.nodeOptions);
-}
-
-/** A repository whose only commit has the sources as they are now, committed or not. */
-function cloneOfSources(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-clone-'));
-  const git = (cwd: string, ...args: readonly string[]) =>
-    execFileSync('git', args, { cwd, encoding: 'utf8', stdio: 'pipe' });
-  const sources = git(ROOT, 'ls-files', '-z', '--cached', '--others', '--exclude-standard');
-  for (const file of sources.split('\0').filter((name) => name && existsSync(join(ROOT, name)))) {
-    cpSync(join(ROOT, file), join(folder, file));
-  }
-  git(folder, 'init', '--quiet');
-  git(folder, 'add', '--all');
-  const author = ['-c', 'user.name=test', '-c', 'user.email=test@localhost'];
-  git(folder, ...author, '-c', 'commit.gpgsign=false', 'commit', '--quiet', '--message', 'Sources');
-  return folder;
 }

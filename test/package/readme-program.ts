@@ -1,11 +1,10 @@
 /** The first program of the README, as two processes of a project with the package installed. */
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { fencedBlocks } from '../readme/markdown.ts';
+import { blockOf } from '../readme/blocks.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program } from '../support/program.ts';
-import { ROOT } from './packed.ts';
 
 const FILE = 'node.mjs';
 
@@ -14,10 +13,7 @@ export async function expectReadmeRuns(
   folder: string,
   nodeOptions: readonly string[] = [],
 ): Promise<void> {
-  const blocks = fencedBlocks(readFileSync(join(ROOT, 'README.md'), 'utf8'), 'js');
-  const text = blocks.find((block) => block.includes('Cluster.start('));
-  if (text === undefined) throw new Error('the README has no program that starts a node');
-  writeFileSync(join(folder, FILE), text);
+  writeFileSync(join(folder, FILE), blockOf('README.md', 'Cluster.start('));
 
   const env = { ...process.env, CLUSTER_SECRET: 'a secret of thirty-two characters or more' };
   const [a, b] = [`a@127.0.0.1:${await freePort()}`, `b@127.0.0.1:${await freePort()}`];

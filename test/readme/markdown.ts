@@ -1,9 +1,19 @@
 // As much Markdown as the project's own pages use.
 
-/** The contents of the fenced blocks in one language. */
-export function fencedBlocks(page: string, language: string): readonly string[] {
-  const blocks = page.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm);
-  return [...blocks].filter((match) => match[1] === language).map((match) => match[2] ?? '');
+export interface Fence {
+  readonly line: number;
+  readonly language: string;
+  readonly code: string;
+}
+
+/** All fenced blocks, also those in lists and quotes. */
+export function fences(page: string): readonly Fence[] {
+  const blocks = page.matchAll(/^[ >]*(`{3,}|~{3,}) *(\w*).*\n([\s\S]*?)^[ >]*\1$/gm);
+  return [...blocks].map(({ index, 2: language = '', 3: code = '' }) => ({
+    line: page.slice(0, index).split('\n').length,
+    language,
+    code,
+  }));
 }
 
 /** What stands below a heading, up to the next one of any level. */

@@ -3,17 +3,11 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { FIXED } from '../../src/limits.ts';
-import { anchors, backticked, fencedBlocks, localLinks, section, tableRows } from './markdown.ts';
+import { blockOf, fencesOf, PAGES } from './blocks.ts';
+import { anchors, backticked, localLinks, section, tableRows } from './markdown.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (path: string) => readFileSync(join(root, path), 'utf8');
-const PAGES = [
-  ...readdirSync(root).filter((name) => name.endsWith('.md')),
-  ...readdirSync(join(root, 'docs'))
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => `docs/${name}`),
-];
-const THIS_FILE = 'readme/pages.test.ts';
 const { scripts, version } = packageFile();
 
 describe.each(PAGES)('%s', (page) => {
@@ -45,15 +39,6 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
-test('no page shows a program or a command that no test knows', () => {
-  const files = readdirSync(join(root, 'test'), { recursive: true, encoding: 'utf8' });
-  const tests = files.filter((name) => name.endsWith('.test.ts') && name !== THIS_FILE);
-  const text = tests.map((name) => read(`test/${name}`)).join();
-  const shown = PAGES.filter((page) => /^```(?:js|ts|sh)$/m.test(read(page)));
-  expect(shown.length).toBeGreaterThan(7);
-  expect(shown.filter((page) => !text.includes(page))).toEqual([]);
-});
-
 test('the README stays short', () => {
   expect(Buffer.byteLength(read('README.md'))).toBeLessThanOrEqual(10_000);
 });
@@ -65,7 +50,7 @@ test('the manual stays short', () => {
 });
 
 test('ARCHITECTURE.md shows the layers that are checked', () => {
-  const [drawn = ''] = fencedBlocks(read('ARCHITECTURE.md'), 'text');
+  const drawn = blockOf('ARCHITECTURE.md', '-> api ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
   const present = readdirSync(join(root, 'src')).map((name) => name.replace(/\.ts$/, ''));
   expect(present.filter((name) => !layers.includes(name))).toEqual([]);
@@ -89,7 +74,9 @@ test('ARCHITECTURE.md names folders, files and classes that exist', () => {
   const text = sources.filter((name) => name.endsWith('.ts')).map((name) => read(`src/${name}`));
   const declared = [...text.join().matchAll(/\b(?:class|interface|const) (\w+)/g)];
   const known = new Set(declared.map(([, name]) => name));
-  const diagrams = fencedBlocks(page, 'mermaid').join();
+  const diagrams = fencesOf('ARCHITECTURE.md')
+    .map(({ code }) => code)
+    .join();
   const named = [
     ...backticked(page).filter((code) => /^[A-Z][a-z]+[A-Za-z]*$/.test(code)),
     ...(diagrams.match(/\b(?:[A-Z][a-z]+){2,}\b/g) ?? []),

@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { FIXED, LIMITS } from '../../src/limits.ts';
 import { freePort } from '../support/free-port.ts';
-import { backticked, fencedBlocks, localLinks, section, tableRows } from './markdown.ts';
+import { blockOf } from './blocks.ts';
+import { backticked, localLinks, section, tableRows } from './markdown.ts';
 import { runProgram } from './run-program.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -14,11 +15,10 @@ const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
 const readme = read('README.md');
 
 test('the program of the README does in three processes what the README says', async () => {
-  const [source = '', ...rest] = fencedBlocks(readme, 'js');
-  expect(rest).toEqual([]);
+  const source = blockOf('README.md', 'Cluster.start(');
   expect(source.trim().split('\n').length).toBeLessThanOrEqual(20);
 
-  const commands = fencedBlocks(readme, 'sh').find((block) => block.includes('node.mjs')) ?? '';
+  const commands = blockOf('README.md', 'node node.mjs');
   const ports = new Map([
     ['4001', `${await freePort()}`],
     ['4002', `${await freePort()}`],
@@ -45,14 +45,6 @@ test('the program of the README does in three processes what the README says', a
   b.child.kill('SIGINT');
   expect(await b.exit(), b.log).toBe(0);
   expect([a.stderr, b.stderr, c.stderr]).toEqual(['', '', '']);
-});
-
-test('the README allows pnpm to build the URL that it installs, as test/package does', () => {
-  const commands = fencedBlocks(readme, 'sh').join('\n');
-  const [, url] = /npm install (git\+\S+) xstate rxjs/.exec(commands) ?? [];
-  expect(fencedBlocks(readme, 'yaml')).toEqual([
-    `allowBuilds:\n  chartmesh@${url}: true\n  msgpackr-extract: false\n`,
-  ]);
 });
 
 test('the README lists what can be imported', () => {

@@ -1,22 +1,27 @@
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import * as chartmesh from '../../src/index.ts';
 import * as sharding from '../../src/sharding/index.ts';
-import { backticked, fencedBlocks, section, tableRows } from '../readme/markdown.ts';
+import { everyBlockOf } from '../readme/blocks.ts';
+import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { createProject } from './project.ts';
 
 const page = readFileSync(new URL('../../docs/coming-from.md', import.meta.url), 'utf8');
 
-test('docs/coming-from.md shows code that compiles', () => {
+test('docs/coming-from.md shows code that compiles and runs', () => {
   const project = createProject();
   onTestFinished(() => project.remove());
   project.write('package.json', JSON.stringify({ name: 'program', type: 'module' }));
-  const blocks = fencedBlocks(page, 'ts');
-  expect(blocks).not.toHaveLength(0);
+  const blocks = everyBlockOf('docs/coming-from.md', 'ts');
   blocks.forEach((code, index) => {
     project.write(`block-${index}.ts`, code);
   });
   expect(project.compile()).toEqual([]);
+  // The compiler drops unused imports, so Node.js gets the blocks as they are.
+  for (const input of blocks) {
+    execFileSync(process.execPath, ['--input-type=module'], { cwd: project.folder, input });
+  }
 });
 
 /** The code in the second column: the first one is about the other library. */

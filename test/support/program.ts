@@ -7,6 +7,8 @@ import { deadlineMs } from './gate.ts';
 const DEADLINE_MS = 60_000;
 
 export interface ProgramOptions {
+  /** Default: this Node.js. */
+  readonly command?: string;
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
 }
@@ -19,8 +21,11 @@ export class Program {
   readonly #ended: Promise<unknown>;
   readonly #looks = new Set<() => void>();
 
-  constructor(args: readonly string[], options: ProgramOptions = {}) {
-    this.child = spawn(process.execPath, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
+  constructor(
+    args: readonly string[],
+    { command = process.execPath, ...options }: ProgramOptions = {},
+  ) {
+    this.child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       this.stdout += text;
       this.#look();

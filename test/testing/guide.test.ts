@@ -5,20 +5,31 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { setup } from 'xstate';
 import { entities } from '../../src/durable/index.ts';
 import { createSimulation, type Timer } from '../../src/testing/index.ts';
-import { backticked, fencedBlocks, section, tableRows } from '../readme/markdown.ts';
+import { everyBlockOf } from '../readme/blocks.ts';
+import { backticked, section, tableRows } from '../readme/markdown.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
 const guide = read('docs/testing.md');
+const blocks = everyBlockOf('docs/testing.md', 'ts');
 
 describe('the guide to testing', () => {
   it('shows only programs that run', () => {
     const known = ['test/testing/guide.test.ts', 'examples/simulated-partition.ts']
       .map(read)
       .join();
-    const shown = fencedBlocks(guide, 'ts').map((block) => block.replace(/^import .*\n/gm, ''));
+    const shown = blocks.map((block) => block.replace(/^import .*\n/gm, ''));
     expect(shown.length).toBeGreaterThan(4);
     expect(shown.filter((part) => !known.includes(part.trim()))).toEqual([]);
+  });
+
+  it('imports what the package exports', async () => {
+    const imports = [...blocks.join('').matchAll(/^import \{ (.*) \} from '(.*)';$/gm)];
+    expect(imports.length).toBeGreaterThan(4);
+    for (const [, names = '', module = ''] of imports) {
+      const values = names.split(', ').filter((name) => !name.startsWith('type '));
+      expect(Object.keys(await import(module))).toEqual(expect.arrayContaining(values));
+    }
   });
 
   it('has a word for everything that a simulation can do', () => {

@@ -1,44 +1,18 @@
 /** Machines by key, whose state outlives every process. */
-import type { AnyActorLogic, InputFrom, SnapshotFrom } from 'xstate';
+import type { AnyActorLogic, SnapshotFrom } from 'xstate';
 import { type ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { EntityRef } from '../actors/refs/entity-ref.ts';
 import type { MessageOf } from '../actors/refs/messages.ts';
 import { DURABLE, FIXED } from '../limits.ts';
 import { prepareMachine } from './executor/logic/prepare-machine.ts';
-import type { Migrations } from './executor/migrations.ts';
 import { EntityService } from './mesh/entity-service.ts';
-import { checkEntityOptions, checkKey } from './options.ts';
-import type { EntityStore } from './store/entity-store.ts';
+import { checkEntityOptions, checkKey, type EntityOptions } from './options.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
 export interface EntityCluster {
   readonly actors: ActorsOwner;
   roundTrip(target: string, options?: { readonly timeoutMs?: number }): Promise<number>;
-}
-
-export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> {
-  /** Of the kind of entity, the same on all nodes. */
-  readonly name: string;
-  /** The machine of each entity. Without `machine` and `store` this node only asks. */
-  readonly machine?: TMachine | undefined;
-  readonly store?: EntityStore | undefined;
-  /** The input of a new entity. Default: `{ key }`. */
-  readonly input?: ((key: string) => InputFrom<TMachine>) | undefined;
-  /** Of the machine; raise it when stored states do not fit any more. Default: 1. */
-  readonly version?: number | undefined;
-  /** By version: the way of a stored state from there to the next version towards `version`. */
-  readonly migrate?: Migrations | undefined;
-  /** An entity without work sleeps after this time. Default: a minute. */
-  readonly idleMs?: number | undefined;
-  /** A finished entity is removed after this time. Default: never. */
-  readonly forgetAfterMs?: number | undefined;
-  /** How long an event with `once` is known. Default: a day. */
-  readonly onceForMs?: number | undefined;
-  /** How long a stop may take to hand the entities over. Default: 5 s, half of it for promises. */
-  readonly handOverMs?: number | undefined;
-  /** The keys of entities to keep running, each on a single node. */
-  readonly keepAwake?: readonly string[] | undefined;
 }
 
 /** The stored state of an entity. An object with the `id` stands for each of its own actors. */

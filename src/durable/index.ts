@@ -15,12 +15,12 @@ export { StoreError, StoreSetupError, UnstorableTextError } from '../errors/stor
 export {
   type Entities,
   type EntityCluster,
-  type EntityOptions,
   type EntityState,
   entities,
 } from './entities.ts';
 export { invocationKey } from './executor/logic/invoked-logic.ts';
 export type { MigratedState, Migrations, OldState } from './executor/migrations.ts';
+export type { EntityOptions } from './options.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
 export { postgresStore } from './store/postgres/postgres-store.ts';

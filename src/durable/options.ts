@@ -1,10 +1,36 @@
+import type { AnyActorLogic, InputFrom } from 'xstate';
 import type { ActorInternals } from '../actors/actor-owners.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { DURABLE } from '../limits.ts';
-import type { EntityOptions } from './entities.ts';
+import type { Migrations } from './executor/migrations.ts';
+import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
+
+export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> {
+  /** Of the kind of entity, the same on all nodes. */
+  readonly name: string;
+  /** The machine of each entity. Without `machine` and `store` this node only asks. */
+  readonly machine?: TMachine | undefined;
+  readonly store?: EntityStore | undefined;
+  /** The input of a new entity. Default: `{ key }`. */
+  readonly input?: ((key: string) => InputFrom<TMachine>) | undefined;
+  /** Of the machine; raise it when stored states do not fit any more. Default: 1. */
+  readonly version?: number | undefined;
+  /** By version: the way of a stored state from there to the next version towards `version`. */
+  readonly migrate?: Migrations | undefined;
+  /** An entity without work sleeps after this time. Default: a minute. */
+  readonly idleMs?: number | undefined;
+  /** A finished entity is removed after this time. Default: never. */
+  readonly forgetAfterMs?: number | undefined;
+  /** How long an event with `once` is known. Default: a day. */
+  readonly onceForMs?: number | undefined;
+  /** How long a stop may take to hand the entities over. Default: 5 s, half of it for promises. */
+  readonly handOverMs?: number | undefined;
+  /** The keys of entities to keep running, each on a single node. */
+  readonly keepAwake?: readonly string[] | undefined;
+}
 
 /** `kind/key` names one entity, so a kind has no slash. */
 const isName = (value: unknown) =>

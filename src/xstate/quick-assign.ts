@@ -29,20 +29,21 @@ export function runAssign(
   const { context, event, self, system } = info;
   // XState throws its error.
   if (!context) action.resolve(scope, draft, info, params, action, {});
-  let { children } = draft;
-  // Only an `assign` of XState can spawn.
+  let spawned: object | undefined;
+  // Only an `assign` of XState can spawn. It gets no children, or it would copy them for each call.
   const spawn: Spawn = (source, options) => {
     let child: unknown;
     const assignment: Assigner = (args) => {
       child = args.spawn(source, options);
     };
-    const before = { ...draft, context, children };
-    [{ children }] = action.resolve(scope, before, info, params, { assignment }, {});
+    const before = { ...draft, context, children: {} };
+    const [{ children }] = action.resolve(scope, before, info, params, { assignment }, {});
+    spawned = Object.assign(spawned ?? {}, children);
     return child;
   };
   const update = updateOf(action, { context, event, spawn, self, system }, params);
   draft.context = Object.assign({}, context, update);
-  draft.children = children;
+  if (spawned) draft.children = { ...draft.children, ...spawned };
 }
 
 function updateOf({ assignment }: Assign, ...[args, params]: Parameters<Assigner>): unknown {

@@ -1,5 +1,5 @@
 /** Machines take quick steps where nobody can tell them from those of XState. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { AnyActor, AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { quickenerOf } from '../../src/xstate/quick-check.ts';
 import { muteWarnings } from '../durable/executor/world.ts';
@@ -134,6 +134,27 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(Object.keys(children)).toEqual(['a', 'b']);
     expect(context.refs[1]).toBe(children.b);
     expect([context.n, children.b.getSnapshot().context]).toEqual([2, 1]);
+  });
+
+  test('keeps a child that is spawned for the input of another', () => {
+    const child = xstate.fromTransition((state) => state, 0);
+    const actions = assign(({ spawn }) => ({
+      ref: spawn('child', Object({ id: 'a', input: () => spawn('child', { id: 'b' }) })),
+    }));
+    const machine = xstate.createMachine(Object({ on: { go: { actions } } }), {
+      actors: { child },
+    });
+    expect(Object.keys(run(machine, quicken, 'go').getSnapshot().children)).toEqual(['b', 'a']);
+  });
+
+  test('does not copy the children for each one that an `assign` spawns', () => {
+    const child = xstate.fromTransition((state) => state, 0);
+    const actions = assign(({ spawn }) => ({ refs: [1, 2, 3].map(() => spawn(child)) }));
+    const actor = run(xstate.createMachine(Object({ on: { go: { actions } } })), quicken, 'go');
+    const resolve = vi.spyOn(Object(actions), 'resolve');
+    actor.send({ type: 'go' });
+    const copied = resolve.mock.calls.flatMap(([, before]) => Object.keys(Object(before).children));
+    expect([copied, Object.keys(actor.getSnapshot().children).length]).toEqual([[], 6]);
   });
 
   test('runs an action that a program has replaced since the last step', () => {

@@ -41,7 +41,9 @@ export class Inflow {
     if (type === FRAME.part && body.length < FIXED.maxRecordBytes) return 'too_small';
     const bytes = this.#around.length + this.#filledBytes;
     const isTooLarge = bytes + body.length > this.#maxBytes;
-    if (!isTooLarge) this.#add(bytes === 0 ? this.#begin(body) : body);
+    // Five bytes in a frame `last` must not reserve the memory of a whole message.
+    const isFirst = bytes === 0 && type === FRAME.part;
+    if (!isTooLarge) this.#add(isFirst ? this.#begin(body) : body);
     if (!isTooLarge && type === FRAME.part) return null;
     try {
       return isTooLarge ? 'too_large' : read(this.#pieces());

@@ -85,6 +85,12 @@ test('a byte string that ends early shows no bytes that were not sent', () => {
   expect(() => flow(new Inflow(1_048_576), message, valueIn)).toThrow('a length exceeds the bytes');
 });
 
+test('a short frame reserves no memory for the length that it claims', () => {
+  const message = written(counting(200_000)).subarray(0, 6);
+  const reserved = (whole: Bytes) => Math.max(...piecesOf(whole).map((p) => p.buffer.byteLength));
+  expect(flow(new Inflow(1_048_576), message, reserved)).toBeLessThan(1_024);
+});
+
 test('a length beyond the limit reserves no memory', () => {
   const message = written(counting(200_000)).subarray(0, 70_000);
   const reserved = (whole: Bytes) => piecesOf(whole).map(({ buffer }) => buffer.byteLength);

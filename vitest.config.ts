@@ -48,8 +48,8 @@ const compatibility = below('compatibility');
 const CHILDREN = 'test/support/child-bundle.ts';
 
 /**
- * Without the certificates of the machine, which Node.js and `openssl` would read at each start. That
- * takes longer than the rest of the start.
+ * Without the certificates of the machine, which Node.js and `openssl` would read at each start.
+ * That takes longer than the rest of the start.
  */
 const env = { NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '/dev/null' };
 

@@ -24,7 +24,7 @@ export const LIMITS = {
   connectTimeoutMs: 5_000,
   /** Handshakes under way, from all addresses. Bounds the memory for peers without a proof. */
   maxPendingHandshakes: 128,
-  /** Handshakes under way from an address or a /64 of IPv6. A loopback cluster needs this many. */
+  /** Handshakes under way from an address or a /64 of IPv6. Nodes on loopback share an address. */
   maxPendingPerAddress: 64,
   /** Links accepted per second after a burst. The node resets more links at once. */
   acceptsPerSecond: 200,
@@ -35,9 +35,9 @@ export const LIMITS = {
    * to wait. Enough for a few misconfigured nodes behind an address.
    */
   maxFailuresPerAddress: 16,
-  /** Failures of an address forgiven per second. Its flood gets this many handshakes, not 200. */
+  /** Failures of an address forgiven per second: its flood gets 4 handshakes a second, not 200. */
   failuresForgivenPerSecond: 4,
-  /** An older handshake gives way when places are short. A slow round trip takes 300 ms. */
+  /** The age at which a handshake gives way if places are short. A slow round trip is 300 ms. */
   yieldAfterMs: 500,
   /**
    * The time a peer has to close a link after this node has closed its side. Then the node resets
@@ -76,7 +76,7 @@ export const LIMITS = {
   maxNodes: 2_048,
   /** Guests connected to this node. Each takes some 40 KiB, and a heartbeat per interval. */
   maxGuests: 1_000,
-  /** The largest view that `hello` tells to every peer. A larger view goes only to new nodes. */
+  /** The largest view in every `hello`. Only new nodes get a larger view; all compare digests. */
   maxHelloEntries: 8,
   /**
    * Entries sent per half a heartbeat interval because digests differ, and at least a whole view.
@@ -178,7 +178,7 @@ export const FIXED = {
   paceMemoryMs: 10_000,
   /** The largest multiple of `hearsayDialDelayMs`, since the peer may not know of this node. */
   maxHearsayDelays: 20,
-  /** How often the check of an address waits another `dialBackDelayMs` for quicker handshakes. */
+  /** How many times an address check waits another `dialBackDelayMs` for quicker handshakes. */
   maxDialBackDelays: 30,
   /** A guest closes a link unused for this time. */
   guestIdleMs: 60_000,
@@ -262,7 +262,7 @@ export const DURABLE = {
   watchMs: 60_000,
   /** Until a statement without a reply counts as unknown: a healthy store answers within 50 ms. */
   statementTimeoutMs: 1_000,
-  /** The server undoes a statement after this time, so its answer comes before the limit above. */
+  /** Until the server ends a slow statement undone: this sure answer precedes the limit above. */
   serverTimeoutMs: 900,
   /** To connect to the server: some eight round trips with TLS and a password. */
   connectTimeoutMs: 3_000,

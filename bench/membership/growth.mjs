@@ -1,4 +1,4 @@
-// Measures what each node costs as a full mesh grows: processes of this machine, and simulated nodes.
+// Measures the cost of each node as a full mesh grows: local processes, and simulated nodes.
 //   node bench/membership/growth.mjs [--processes 10,50,100] [--simulated 10,50,100,200]
 //     [--idle-seconds 15] [--json file]
 import { writeFileSync } from 'node:fs';

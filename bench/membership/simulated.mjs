@@ -1,5 +1,5 @@
-// A simulated cluster: node --expose-gc simulated.mjs <nodes>. Times are virtual, except for those of
-// the processor.
+// A simulated cluster: node --expose-gc simulated.mjs <nodes>. Times are virtual, except for those
+// of the processor.
 import { createSimulation } from '../../dist/testing/index.js';
 
 const IDLE_MS = 60_000;

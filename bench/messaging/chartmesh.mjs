@@ -1,7 +1,7 @@
-// Two chartmesh nodes. The receiver is a plain handler, a `fromTransition` actor, a state machine, or
-// one that changes its state and context with each event. With `asked: 'bytes'`, a plain handler gets
-// the data of keyed requests; with `asked: 'request'`, also the rest of a keyed request. `parts`
-// names the build, if it is not today's.
+// Two chartmesh nodes. The receiver is a plain handler, a `fromTransition` actor, a state machine,
+// or one that changes its state and context with each event. With `asked: 'bytes'`, a plain handler
+// gets the data of keyed requests; with `asked: 'request'`, also the rest of a keyed request.
+// `parts` names the build, if it is not today's.
 import { setTimeout as wait } from 'node:timers/promises';
 import { assign, fromTransition, setup } from 'xstate';
 import { decode, encode } from '../support/payload.mjs';

@@ -67,7 +67,7 @@ export interface WhereisOnOptions extends AskOptions {
 }
 
 export interface UnregisterOptions extends RegisterOptions {
-  /** The node with the name, only for scope 'node'. Default: this node. */
+  /** For scope 'node', the node with the name; default: this node. Cluster names need none. */
   readonly on?: NodeId | undefined;
 }
 
@@ -114,7 +114,7 @@ export class ClusterActors extends ActorsOwner {
     });
   }
 
-  /** The number of dead letters in all starts of this object, with or without subscribers. */
+  /** The number of dead letters, with or without subscribers. A restart does not reset it. */
   get deadLetterCount(): number {
     return this.#counters.get('letters.dead') + this.#counters.get('letters.lost');
   }

@@ -85,8 +85,8 @@ export class LocalCluster {
   }
 
   /**
-   * Tells whether this node can serve now, or why not. It can while it runs, its peers accept it,
-   * and its entities and shards can answer. False as soon as `stop` is called. Never throws.
+   * Tells whether this node can serve now, or why not. It can while it runs, is not refused by its
+   * peers, and its entities and shards can answer. False as soon as `stop` is called. Never throws.
    */
   ready(): Readiness {
     return readinessOf(this.#lifecycle, this.#serving);

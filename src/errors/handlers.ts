@@ -135,7 +135,7 @@ export class ActorEndedError extends ShardingError {
   }
 }
 
-/** A handler would wait for itself: it asked its own key, or a key that waits for the handler. */
+/** A key takes one request at a time. Its handler asked this key, or a key that waits for it. */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
   readonly hint =

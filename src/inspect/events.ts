@@ -74,7 +74,7 @@ export type ClusterEvent =
       readonly suppressed: number;
     }
   | {
-      /** A link was reset unread: too many handshakes of its address were under way or failed. */
+      /** A link was reset unread: too many handshakes were open, or failed from its address. */
       readonly type: 'link.reset';
       readonly host: string;
       /** Events of this type left out since the last event, for all hosts. */

@@ -12,7 +12,7 @@ export function dialsFirst(self: NodeId, peer: NodeId): boolean {
   return (isBlack(self) === isBlack(peer)) === self < peer;
 }
 
-/** The delays before this node dials: the rounds of `maxDials` a peer may need to dial first. */
+/** How many delays this node waits: one for each round of `maxDials` dials that a peer may need. */
 export function hearsayDelays(known: number, maxDials: number): number {
   return Math.min(FIXED.maxHearsayDelays, Math.ceil(known / maxDials));
 }

@@ -1,3 +1,4 @@
+/** Creates the parts of one life of the node, and connects them. */
 import { Reporter } from '../inspect/reporter.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Life } from '../membership/view.ts';

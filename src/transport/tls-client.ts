@@ -39,6 +39,6 @@ function secure(raw: Socket, settings: TlsSettings, context: SecureContext, end:
 /** The reason to send nothing to this server. The name in its certificate is checked later. */
 function problemOf(stream: TLSSocket, settings: TlsSettings): string | null {
   if (settings.kind === 'certificates') return chainProblem(stream, settings.certificates);
-  // The public key counts as a reused session. A server with a certificate prefers the certificate.
+  // A pre-shared key shows as a reused session. A server with a certificate prefers that instead.
   return stream.isSessionReused() ? null : OTHER_KIND;
 }

@@ -1,6 +1,6 @@
 /**
- * Converts control messages to records and back. A record's body is `[type, fields, ...]`. Later
- * releases may append to the array `fields`; a receiver ignores fields unknown to it.
+ * Converts control messages to records and back. A body is `[type, fields, type, fields, ...]`.
+ * Later releases may append to the array `fields`; a receiver ignores fields unknown to it.
  */
 import { decode, encode } from './codec.ts';
 import {

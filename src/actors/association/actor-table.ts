@@ -82,7 +82,7 @@ export interface LocalActor {
   observe?(changed: () => void): () => void;
   /** Ends the actor for good. With an error, the actor counts as failed. Open asks fail. */
   stop(error?: unknown): void;
-  /** Resolves when an asynchronous actor has handled its messages, or finished its last work. */
+  /** Of an asynchronous actor: resolves after its messages, or once ended after its last work. */
   settled?(): Promise<void>;
   /** True while a planned event or a promise of the actor is pending. */
   isWaiting?(): boolean;

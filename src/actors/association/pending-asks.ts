@@ -82,7 +82,7 @@ export class AskTable<T> {
     }
   }
 
-  /** A copy of all entries. Reads only the keys, since a peer may use a high slot alone. */
+  /** A copy of all entries. Skips empty slots by the keys: a peer may use only a high slot. */
   entries(): readonly (readonly [ask: number, value: T])[] {
     return Object.keys(this.#values).flatMap((key) => {
       const value = this.#values[Number(key)];

@@ -117,7 +117,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   #giveUp(): void {
     this.#isGivenUp = true;
     const controller = this.#controller;
-    // A call of `cluster.stop` or `conceal` may have ended the ask.
+    // The listeners must not inherit the context of a call such as `cluster.stop` or `conceal`.
     if (controller) runWithoutContext(() => controller.abort());
   }
 

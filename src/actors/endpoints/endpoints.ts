@@ -214,7 +214,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     );
   }
 
-  /** Calls `wait` for each connected node. Resolves after all calls, or after a time limit. */
+  /** Calls `wait` for each connected node. Resolves when all have, or after a time limit. */
   async #waitForNodes(
     wait: (association: Association, announcements: Announcements) => Promise<unknown>,
   ): Promise<void> {

@@ -188,7 +188,7 @@ export class HybridClock {
 
   next(wallMs: number): number {
     const next = Math.max(this.#last + 1, Math.floor(wallMs));
-    // After the highest possible stamp, all nodes stay at that stamp, and the actors decide.
+    // After the highest possible stamp, all nodes stay there, and the order of actors decides.
     this.#last = Math.min(next, Number.MAX_SAFE_INTEGER);
     return this.#last;
   }

@@ -29,7 +29,7 @@ export interface LocalNode {
   numberOfEntity(ref: EntityRef): number;
 }
 
-/** Writes and reads references in messages. XState actors and a `replyTo` become references. */
+/** Writes and reads references in messages, also for a local XState actor and a `replyTo`. */
 export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
   const localUid = Buffer.from(localNode.uid, 'hex');
   return {

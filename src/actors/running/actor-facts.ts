@@ -22,7 +22,7 @@ export function isEvent(message: unknown): message is { readonly type: string; r
 
 /**
  * Returns an error if a machine has dropped an event, so that an ask fails at once, and null if an
- * answer may still come. Call this after `actor.send(event)`, with the snapshot from `before`.
+ * answer may still come. Call this after `actor.send(event)`; `before` is the earlier snapshot.
  *
  * An event that found a transition may have been passed on, or its `replyTo` kept. Logic of other
  * kinds may keep any event. Guards are evaluated again, and must be pure, as XState demands.

@@ -99,7 +99,7 @@ export class ServerActor implements LocalActor {
   #work(job: Job): void {
     const failed = (error: unknown) => this.#failed(job, error);
     try {
-      // The end of another message may have started this message.
+      // The end of another message may start this message, which must not inherit its context.
       const handle = () => this.#handle(job);
       const { work } = job.replyTo ?? {};
       const result = work ? work.run(handle) : runWithoutContext(handle);

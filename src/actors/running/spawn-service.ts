@@ -35,7 +35,7 @@ type Options = Pick<LaunchOptions, 'id' | 'input'>;
 export class SpawnService extends NodePart<ActorServices> implements ServicePart {
   /** One clock for all actors. */
   readonly #chartClock = chartClock(this.node.ports.clock);
-  /** Actors not yet confirmed, by association and token. They end if the spawner gives up. */
+  /** Unconfirmed actors, by association and token. They end if the spawner gives up or is gone. */
   readonly #unconfirmed = new Map<Association, Map<unknown, number>>();
   /** Tokens of actors that do not run yet, by association, until the spawner gives up. */
   readonly #starting = new Map<Association, Set<number>>();

@@ -1,4 +1,4 @@
-/** The used part of Standard Schema v1 (https://standardschema.dev): valibot, zod, arktype. */
+/** The used part of Standard Schema v1 (https://standardschema.dev), as in valibot and zod. */
 import { shortened, textOf } from '../../errors/short-text.ts';
 import { isThenable } from '../../wire/payload/realm.ts';
 

@@ -16,7 +16,7 @@ export interface TlsOptions {
    * names the node's host, or has the URI `chartmesh://<clusterName>/<nodeName>`.
    */
   readonly cert: Pem;
-  /** The CA that signs the certificates of all nodes. During a change: the old and the new CA. */
+  /** The CA that signs the certificates of all nodes. While replacing a CA: the old and the new. */
   readonly ca: Pem | readonly Pem[];
   /** The passphrase of an encrypted key. */
   readonly passphrase?: string | undefined;

@@ -106,7 +106,7 @@ export class DialBack extends Part<Parts> {
     });
   }
 
-  /** Restarts the check later, as a busy machine proves nothing. False after too many delays. */
+  /** Restarts the check later: a timeout under load proves nothing. False after too many delays. */
   #mayDelay(check: Check): boolean {
     if (check.delays >= FIXED.maxDialBackDelays) return false;
     check.delays += 1;
@@ -174,7 +174,7 @@ export class DialBack extends Part<Parts> {
   }
 }
 
-/** The host that the peer came from, with its own port: an accepted link has a one-time port. */
+/** The host that the peer came from, with its listening port instead of the link's port. */
 function seenAt({ address, initiator, peerId }: Session): SocketAddress {
   const seen = readAddress(address);
   const { port } = NodeId.components(peerId);

@@ -95,7 +95,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.parts.sessions.greeted(session);
   }
 
-  /** Ends a session after silence, goodbye or hang-up. The chart gets `verdict`, not a loss. */
+  /** Ends a session after silence, goodbye or hang-up. The chart gets `verdict`, no lost link. */
   lose(session: Session, cause: SessionCause, verdict: PeerEvent): void {
     this.#remove(session, cause, verdict);
     if (cause === 'silent') session.cut();

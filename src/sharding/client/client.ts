@@ -80,7 +80,7 @@ export class Client {
     return this.#keyShards.shardOf(key);
   }
 
-  /** Asks a shard, and resolves to the bytes of the answer or rejects with a `ShardingError`. */
+  /** Asks a shard. Always settles: with the bytes of the answer, or with a `ShardingError`. */
   requestShard(
     shard: number,
     type: string,
@@ -109,7 +109,7 @@ export class Client {
     );
   }
 
-  /** Asks a key's shard. Resolves to the bytes of the answer or rejects with a `ShardingError`. */
+  /** Asks a key's shard. Always settles: with the bytes of the answer, or a `ShardingError`. */
   requestKey(
     key: string,
     type: string,

@@ -16,7 +16,7 @@ export type CreateForKey = (
 export interface KeyHandlerOptions {
   /**
    * The number of keys with a kept handler. Default 1,024; `Infinity` keeps all. The least recently
-   * used handler ends first; charts with a pending delay or promise end last, and tell `onError`.
+   * used handler ends first; charts with a pending delay or promise end last, as `onError` hears.
    */
   readonly cacheSize?: number | undefined;
   /**

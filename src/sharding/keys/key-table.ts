@@ -248,7 +248,7 @@ export class KeyTable {
   }
 
   #end(slot: KeySlot): void {
-    // The message of another key may have ended the handler.
+    // The message of another key may end this handler, which must not inherit its context.
     const ended = runWithoutContext(() => slot.end(this.#clock));
     this.#delayCreation(slot.key, ended);
   }

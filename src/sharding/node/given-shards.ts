@@ -15,7 +15,7 @@ export interface ShardAssignmentHost {
   readonly handle: ServerHandler;
   /** Called after each change of the shards. */
   changed(): void;
-  /** The subscriptions ended without `end`. After an error, the node must end the rest. */
+  /** Subscriptions ended without `end`. With an error only some did: the node must end the rest. */
   ended(error?: SubscribeError): void;
 }
 

@@ -106,7 +106,7 @@ export class Responder implements CallHost {
     this.#onCallFinished();
   }
 
-  /** Stops the timer if no call is unfinished, as a timer keeps the process alive. */
+  /** For when no requests arrive: stops the timer after the last call, so the process may end. */
   stopTimerWhenIdle(): void {
     this.#isStoppingTimer = this.#calls.size > 0;
     if (!this.#isStoppingTimer) this.deadlines.rest();

@@ -5,7 +5,7 @@ import { thrownText } from '../../errors/short-text.ts';
 
 /**
  * Errors of messages sent by this process. A handler that throws the error of its own request has
- * failed. That error's `delivered` describes the handler's request, and must not reach the caller.
+ * failed. That error's `delivered` describes the handler's request, not the request of its caller.
  */
 const sendErrors = new WeakSet<object>();
 

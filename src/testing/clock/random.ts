@@ -5,7 +5,7 @@ export interface SeededRandom extends Random {
   fork(label: string): SeededRandom;
 }
 
-/** A repeatable random source, not for keys: sfc32 (PractRand), seeded through MurmurHash3. */
+/** A repeatable random source, not for cryptography: sfc32 (PractRand), seeded by MurmurHash3. */
 export function seededRandom(seed: number): SeededRandom {
   return fromLabel(`${seed}`);
 }

@@ -4,9 +4,7 @@ import { type ClusterPorts, createSimulation } from '../../../src/testing/index.
 type Network = ClusterPorts['network'];
 type Link = Parameters<Parameters<Network['listen']>[1]['link']>[0];
 
-/**
- * The network with a call of `tap` before each write. It reads into the same memory again and again.
- */
+/** The network with a call of `tap` before each write. All its reads share the same memory. */
 function tapped(network: Network, tap: (bytes: Uint8Array) => void): Network {
   const wrapped = (link: Link) => {
     const write = link.write.bind(link);

@@ -103,7 +103,7 @@ type Cancel = () => void;
 /** The number of idle endpoints kept, since the next request usually follows soon. */
 const MAX_IDLE = 16;
 
-/** Cancels the running requests of a remote node, by exchange and by any number of endpoints. */
+/** Cancels a remote node's running requests, by endpoint and exchange. Endpoints have no limit. */
 export class Cancels {
   readonly #endpoints = new Map<number, AskTable<Cancel>>();
 

@@ -8,7 +8,7 @@ import { describePostgres, PostgresServer } from '../../../support/postgres-serv
 const ENTITIES = 100_000;
 const LIMIT = 200;
 
-/** Every fourth entity is in each state, and each thousandth has halted. Entity n came at time n. */
+/** Every fourth entity is in each state; each thousandth has halted. Entity n came at time n. */
 const FILL = `
 insert into chartmesh_entity (cluster, kind, key, shard, state, since, halted, version, tag, body)
 select 'shop', 'orders', 'o-' || n, n % 256, (array['open', 'packing', 'paid', 'sent'])[1 + n % 4],
@@ -50,7 +50,7 @@ describePostgres('of 100,000 entities', () => {
     await server.stop();
   });
 
-  /** The rows and index entries that the statement reads, and those for which it reads the table. */
+  /** The rows and index entries read by the statement, and those for which it reads the table. */
   async function reads(statement: string, values: readonly unknown[]) {
     const { rows } = await client.query({
       ...{ text: `explain (analyze, format json) ${statement}`, rowMode: 'array' },

@@ -34,17 +34,21 @@ type NoMessage<TPayload> = TPayload extends { readonly writeInput: unknown } ? n
 
 /** A reusable client for a single key or shard, made by `Client.key` or `Client.shard`. */
 export class ScopedClient {
-  readonly shard: number;
-  /** The key of this client; undefined for a client of a shard. */
-  readonly key: string | undefined;
   readonly #client: Sender;
-  readonly #options: readonly ClientOption[];
+  readonly #scope: Scope;
 
-  constructor(client: Sender, { shard, key, options }: Scope) {
-    this.shard = shard;
-    this.key = key;
+  constructor(client: Sender, scope: Scope) {
     this.#client = client;
-    this.#options = options;
+    this.#scope = scope;
+  }
+
+  get shard(): number {
+    return this.#scope.shard;
+  }
+
+  /** The key of this client; undefined for a client of a shard. */
+  get key(): string | undefined {
+    return this.#scope.key;
   }
 
   /**
@@ -98,7 +102,7 @@ export class ScopedClient {
   }
 
   #with(options: readonly unknown[]): readonly ClientOption[] {
-    return [...this.#options, ...(options as ClientOption[])];
+    return [...this.#scope.options, ...(options as ClientOption[])];
   }
 }
 

@@ -22,7 +22,7 @@ export interface MemoryNetworkOptions extends PathConditions {
  * for each later attempt, and a SYN after 1 s, 2 s and 4 s. So traffic returns some time after
  * the end of a cut.
  */
-export type MemoryNetwork = Pick<SimulatedNetwork, keyof SimulatedNetwork>;
+export interface MemoryNetwork extends Pick<SimulatedNetwork, keyof SimulatedNetwork> {}
 
 export function createMemoryNetwork(options: MemoryNetworkOptions): MemoryNetwork {
   return new SimulatedNetwork(options);

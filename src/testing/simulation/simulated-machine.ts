@@ -53,13 +53,13 @@ export interface MachineSetup {
 export class SimulatedMachine implements SimulatedNode {
   readonly name: string;
   readonly number: number;
-  address: string;
-  lives = 0;
-  startError: unknown = null;
-  /** The node was told to stop, and first has to thaw, or to hand over its entities. */
-  isLeaving = false;
   readonly #setup: MachineSetup;
   readonly #host: MachineHost;
+  #address: string;
+  #lives = 0;
+  #startError: unknown = null;
+  /** The node was told to stop, and first has to thaw, or to hand over its entities. */
+  #isLeaving = false;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;
   #life: Life | null = null;
@@ -75,9 +75,29 @@ export class SimulatedMachine implements SimulatedNode {
     this.number = setup.number;
     this.#setup = setup;
     this.#config = setup.config;
-    this.address = setup.address;
+    this.#address = setup.address;
     this.#startAddress = setup.address;
     this.#host = host;
+  }
+
+  get address(): string {
+    return this.#address;
+  }
+
+  set address(address: string) {
+    this.#address = address;
+  }
+
+  get lives(): number {
+    return this.#lives;
+  }
+
+  get startError(): unknown {
+    return this.#startError;
+  }
+
+  get isLeaving(): boolean {
+    return this.#isLeaving;
   }
 
   /** The configuration of the last start, or of a waiting start. */
@@ -102,7 +122,7 @@ export class SimulatedMachine implements SimulatedNode {
   /** Whether other nodes wait for this node: it runs or starts, or its start has failed. */
   get isExpected(): boolean {
     if (this.isFrozen) return false;
-    return this.#pendingStart !== null || this.startError !== null || this.#isUp;
+    return this.#pendingStart !== null || this.#startError !== null || this.#isUp;
   }
 
   get cluster(): LocalCluster {
@@ -122,12 +142,12 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   get linkCount(): number {
-    return this.#host.network.linkCount(this.address);
+    return this.#host.network.linkCount(this.#address);
   }
 
   /** The node's configuration after a start with these options. */
   configFor(options: StartOptions): ClusterConfig {
-    const { address = this.address } = options;
+    const { address = this.#address } = options;
     const { seeds, config } = this.#setup;
     return { ...config, ...options.config, nodeName: this.name, host: address, seeds };
   }
@@ -142,20 +162,21 @@ export class SimulatedMachine implements SimulatedNode {
   start(options: StartOptions): void {
     this.#pendingStart = null;
     if (this.#isUp) return;
-    if (this.isFrozen || this.isLeaving || this.status === 'stopping') this.#pendingStart = options;
+    if (this.isFrozen || this.#isLeaving || this.status === 'stopping')
+      this.#pendingStart = options;
     else this.#startNode(options);
   }
 
   stop(): void {
     this.#pendingStart = null;
-    this.startError = null;
+    this.#startError = null;
     this.#attempt += 1;
     const life = this.#life;
     if (!life) return;
     // Like a signal, which a frozen process handles after the thaw.
     if (!life.clock.frozen) this.#stopNode(life);
-    else if (!this.isLeaving) {
-      this.isLeaving = true;
+    else if (!this.#isLeaving) {
+      this.#isLeaving = true;
       life.clock.deliver(() => this.#stopAfterThaw(life));
     }
   }
@@ -164,13 +185,13 @@ export class SimulatedMachine implements SimulatedNode {
     const life = this.#life;
     if (!life) return;
     this.#pendingStart = null;
-    this.isLeaving = false;
+    this.#isLeaving = false;
     this.#wallOffsetMs = life.clock.wallOffsetMs;
     life.clock.stop();
     this.#life = null;
-    this.startError = null;
+    this.#startError = null;
     if (power) this.#host.network.kill(life.network);
-    else this.#host.network.vanish(this.address);
+    else this.#host.network.vanish(this.#address);
     this.#host.connectivityChanged();
   }
 
@@ -196,29 +217,29 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   #startNode(options: StartOptions): void {
-    const moves = options.address !== undefined && options.address !== this.address;
+    const moves = options.address !== undefined && options.address !== this.#address;
     // A process cannot change its network, so a new address needs a new process.
     if (moves) this.kill(true);
-    this.address = options.address ?? this.address;
-    this.#startAddress = this.address;
+    this.#address = options.address ?? this.#address;
+    this.#startAddress = this.#address;
     const config = this.configFor(options);
     this.#config = config;
     const life = this.#life ?? this.#createLife(options);
     const { wallOffsetMs = life.clock.wallOffsetMs } = options;
     life.clock.jumpWall(wallOffsetMs - life.clock.wallOffsetMs);
-    this.startError = null;
+    this.#startError = null;
     this.#attempt += 1;
     const attempt = this.#attempt;
     this.cluster.start(config).catch((error: unknown) => {
-      if (this.#life === life && this.#attempt === attempt) this.startError = error;
+      if (this.#life === life && this.#attempt === attempt) this.#startError = error;
     });
   }
 
   #createLife(options: StartOptions): Life {
-    this.lives += 1;
+    this.#lives += 1;
     const clock = this.#host.clock.node(options.wallOffsetMs ?? this.#wallOffsetMs, this.name);
-    const source = this.#host.random.fork(`${this.name}, life ${this.lives}`);
-    const network = this.#host.network.host(this.address, clock);
+    const source = this.#host.random.fork(`${this.name}, life ${this.#lives}`);
+    const network = this.#host.network.host(this.#address, clock);
     const life: Life = { cluster: null, clock, random: source.fork('user'), network };
     this.#life = life;
     try {
@@ -236,7 +257,7 @@ export class SimulatedMachine implements SimulatedNode {
     const cluster = new LocalCluster({ ...defaults, ...this.#host.replacements(this, defaults) });
     life.cluster = cluster;
     cluster.onStatusChange((status) => {
-      this.isLeaving = false;
+      this.#isLeaving = false;
       this.#host.connectivityChanged();
       if (status === 'stopped' && this.#pendingStart)
         life.clock.deliver(() => this.#startIfPending());
@@ -246,7 +267,7 @@ export class SimulatedMachine implements SimulatedNode {
 
   #stopNode({ cluster }: Life): void {
     void cluster?.stop();
-    this.isLeaving = this.status === 'running';
+    this.#isLeaving = this.status === 'running';
   }
 
   #stopAfterThaw(life: Life): void {
@@ -257,7 +278,7 @@ export class SimulatedMachine implements SimulatedNode {
 
   /** True for a running or starting node without a pending stop. */
   get #isUp(): boolean {
-    return !this.isLeaving && (this.status === 'starting' || this.status === 'running');
+    return !this.#isLeaving && (this.status === 'starting' || this.status === 'running');
   }
 
   #startIfPending(): void {

@@ -312,3 +312,12 @@ test('a test cluster does not start on a transport that is closed', async () => 
     ...{ code: 'SUBSCRIBE_FAILED', cause: { code: 'TRANSPORT_CLOSED' } },
   });
 });
+
+test('a scoped client keeps its target, and its key stays out of copies and JSON', async () => {
+  const { client } = await setUp(() => undefined);
+  const scoped = client.key('user-1');
+  expect(Reflect.set(scoped, 'key', 'user-2')).toBe(false);
+  expect(Reflect.set(scoped, 'shard', 99)).toBe(false);
+  expect(scoped.key).toBe('user-1');
+  expect(JSON.stringify(scoped)).toBe('{}');
+});

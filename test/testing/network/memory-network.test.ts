@@ -258,3 +258,10 @@ describe('the memory network', () => {
     ]);
   });
 });
+
+// Compiles only while `MemoryNetwork` is an interface, to which programs may add members.
+declare module '../../../src/testing/network/memory-network.ts' {
+  interface MemoryNetwork {
+    readonly addedByProgram?: true;
+  }
+}

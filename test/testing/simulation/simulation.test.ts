@@ -600,3 +600,8 @@ describe('what a simulation finds', () => {
     expect([...touched].sort()).toEqual(['n1', 'n2', 'the network']);
   });
 });
+
+it('copies and JSON of a node hold only its name and number', async () => {
+  const sim = await converged({ nodes: 1 });
+  expect(sim.nodes.map((node) => ({ ...node }))).toStrictEqual([{ name: 'n1', number: 1 }]);
+});

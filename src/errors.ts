@@ -191,12 +191,15 @@ export class ConnectError extends ReasonError<ConnectReason> {
 
 /** The value as a short text in one line, which is safe in an error message. */
 export function preview(value: unknown): string {
-  if (typeof value === 'string') {
-    return JSON.stringify(value.length > 100 ? `${value.slice(0, 100)}...` : value);
-  }
+  // JSON escapes the half of a surrogate pair, which peers would refuse.
+  if (typeof value === 'string') return JSON.stringify(cut(value, 100));
   if (typeof value === 'bigint') return `${value}n`;
   if (value === null || ['undefined', 'number', 'boolean'].includes(typeof value)) {
     return String(value);
   }
   return Array.isArray(value) ? 'an array' : `a value of type ${typeof value}`;
+}
+
+export function cut(text: string, maxLength: number): string {
+  return text.length > maxLength ? `${text.slice(0, maxLength)}...` : text;
 }

@@ -36,7 +36,7 @@ export class Printer {
   change(value: unknown): void {
     if (this.#isJson) return this.#line(jsonText(value));
     const text = inspected(value, Number.POSITIVE_INFINITY).replace(/\s*\n\s*/g, ' ');
-    this.#line(shortened(text, this.#width ?? text.length));
+    this.#line(clipped(text, this.#width ?? text.length));
   }
 
   /** Lines for people, or the facts behind them. */
@@ -61,7 +61,7 @@ export class Printer {
     }
     const widths = fitted(this.#widths, this.#width);
     const lines = rows.map((row) =>
-      row.map((cell, at) => shortened(cell, widths[at] ?? 0).padEnd(widths[at] ?? 0)).join(GAP),
+      row.map((cell, at) => clipped(cell, widths[at] ?? 0).padEnd(widths[at] ?? 0)).join(GAP),
     );
     if (lines.length > 0) this.#line(lines.map((line) => line.trimEnd()).join('\n'));
   }
@@ -102,7 +102,8 @@ function fitted(wanted: readonly number[], width = Number.POSITIVE_INFINITY): re
   return widths;
 }
 
-function shortened(text: string, width: number): string {
+/** Unlike in a message, the ellipsis counts for the width. */
+function clipped(text: string, width: number): string {
   return text.length > width ? `${text.slice(0, width - 1)}…` : text;
 }
 

@@ -2,7 +2,7 @@
 import { type Cause, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
 import { ShardingError } from './sharding.ts';
-import { isError, safePreview } from './short-text.ts';
+import { isError } from './short-text.ts';
 
 /** The handler works longer than `handlerTimeoutMs` allows. Its signal has told the handler so. */
 export class HandlerTimeoutError extends ShardingError {
@@ -82,7 +82,7 @@ export class UnknownMessageError extends ShardingError {
   readonly delivered = 'no';
 
   constructor(type: string) {
-    super(`No handler for messages of the type ${safePreview(type)}`);
+    super(`No handler for messages of the type ${preview(type)}`);
     this.type = type;
   }
 }
@@ -97,7 +97,7 @@ export class InvalidPayloadError extends ShardingError {
   readonly delivered: Delivered;
 
   constructor(of: 'input' | 'output', type: string, problem: string, options?: Cause) {
-    super(`Invalid ${of} of ${safePreview(type)}: ${problem}`, options);
+    super(`Invalid ${of} of ${preview(type)}: ${problem}`, options);
     this.of = of;
     this.type = type;
     this.problem = problem;

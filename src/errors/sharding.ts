@@ -2,7 +2,7 @@
 
 import { type Cause, ClusterError, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
-import { safePreview, withGiven } from './short-text.ts';
+import { withGiven } from './short-text.ts';
 
 /** An error of a keyed request. `delivered` says whether a handler may have seen the message. */
 export abstract class ShardingError extends ClusterError {
@@ -18,7 +18,7 @@ export class UnhashableTextError extends ShardingError {
   readonly delivered = 'no';
 
   constructor(what: 'key' | 'seed' | 'node id', text: unknown, reason: string) {
-    super(`The ${what} ${safePreview(text)} ${reason}`);
+    super(`The ${what} ${preview(text)} ${reason}`);
     this.what = what;
     this.reason = reason;
   }
@@ -71,7 +71,7 @@ export class ReservedHeaderError extends ShardingError {
   readonly delivered = 'no';
 
   constructor(header: string) {
-    super(`The header ${safePreview(header)} cannot be set: it is reserved`);
+    super(`The header ${preview(header)} cannot be set: it is reserved`);
     this.header = header;
   }
 }
@@ -176,7 +176,7 @@ export class ShardOwnerLostError extends ShardingError {
   readonly delivered = 'maybe';
 
   constructor(shard: number, nodeId: string) {
-    super(`The node ${safePreview(nodeId)} was lost before it answered for shard ${shard}`);
+    super(`The node ${preview(nodeId)} was lost before it answered for shard ${shard}`);
     this.shard = shard;
     this.nodeId = nodeId;
   }
@@ -249,7 +249,7 @@ export class NodeStoppedError extends ShardingError {
   readonly delivered = 'no';
 
   constructor(nodeId: string) {
-    super(`The node ${safePreview(nodeId)} was stopped before it was started`);
+    super(`The node ${preview(nodeId)} was stopped before it was started`);
     this.nodeId = nodeId;
   }
 }
@@ -275,7 +275,7 @@ export class UnknownFailureError extends ShardingError {
   readonly delivered: Delivered;
 
   constructor(remoteCode: string, message: string, delivered: Delivered) {
-    super(`${message} (${safePreview(remoteCode)})`);
+    super(`${message} (${preview(remoteCode)})`);
     this.remoteCode = remoteCode;
     this.delivered = delivered;
   }

@@ -1,5 +1,5 @@
 import { types } from 'node:util';
-import { preview } from '../errors.ts';
+import { cut, preview } from '../errors.ts';
 
 /** An error may hold a text of any length, which must not travel to another node as a whole. */
 const MAX_LENGTH = 1_000;
@@ -10,7 +10,7 @@ export const isError = (value: unknown): value is Error =>
 
 /** The text in at most `maxLength` characters and an ellipsis, as well-formed Unicode. */
 export function shortened(text: string, maxLength = MAX_LENGTH): string {
-  return (text.length > maxLength ? `${text.slice(0, maxLength)}...` : text).toWellFormed();
+  return cut(text, maxLength).toWellFormed();
 }
 
 /** The thrown value as a short text. Never throws, not even for a throwing getter. */
@@ -21,11 +21,6 @@ export function textOf(thrown: unknown): string {
 /** The same without the name of an error. */
 export function thrownText(thrown: unknown): string {
   return safely(() => (isError(thrown) ? thrown.message : String(thrown)));
-}
-
-/** The text as in `preview`, without halves of surrogate pairs, which peers would refuse. */
-export function safePreview(text: unknown): string {
-  return preview(text).toWellFormed();
 }
 
 /** Adds the value behind a broken rule, if any. */

@@ -1,6 +1,6 @@
 /** Errors of the stores of entities. */
-import { type Cause, ClusterError, ReasonError } from '../errors.ts';
-import { isError, safePreview } from './short-text.ts';
+import { type Cause, ClusterError, preview, ReasonError } from '../errors.ts';
+import { isError } from './short-text.ts';
 
 /** `undone`: nothing was changed. `unknown`: no reply came, so the statement may have run. */
 export type StoreOutcome = 'undone' | 'unknown';
@@ -83,7 +83,7 @@ export class UnstorableTextError extends ClusterError {
   readonly delivered = 'no';
 
   constructor(field: string, text: string, reason: string) {
-    super(`The ${field} ${safePreview(text)} cannot be stored: it ${reason}`);
+    super(`The ${field} ${preview(text)} cannot be stored: it ${reason}`);
     this.field = field;
     this.reason = reason;
   }

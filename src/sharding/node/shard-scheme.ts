@@ -1,6 +1,6 @@
 /** The mapping from keys to shards. All nodes and clients of a transport must share the scheme. */
 import { ShardsDifferError } from '../../errors/sharding.ts';
-import { safePreview } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
 import { KeyShards } from '../shards/hash.ts';
 import type { ServerHandler, Stranger } from '../transport/transport.ts';
@@ -28,13 +28,13 @@ export function shardScheme(numShards: number, seed: string) {
       },
     differsFrom: ({ nodeId, service: other }: Stranger): ShardsDifferError => {
       const [theirs, own] = [described(other), described(service)];
-      return new ShardsDifferError(`${safePreview(nodeId)} has ${theirs}, and this node ${own}`);
+      return new ShardsDifferError(`${preview(nodeId)} has ${theirs}, and this node ${own}`);
     },
   };
 }
 
 function described(service: string): string {
   const [hash = '', numShards = '', ...seed] = service.split(' ');
-  const shards = `${numShards} shards with the seed ${safePreview(seed.join(' '))}`;
-  return hash === HASH ? shards : `${shards} by the hash ${safePreview(hash)}`;
+  const shards = `${numShards} shards with the seed ${preview(seed.join(' '))}`;
+  return hash === HASH ? shards : `${shards} by the hash ${preview(hash)}`;
 }

@@ -174,9 +174,9 @@ describe('folders inside one part:', () => {
 test('a folder with too many files is found', () => {
   const filesIn = (count: number) =>
     new Map(Array.from({ length: count }, (_, at) => [`src/actors/names/a${at}.ts`, '']));
-  expect(violationsIn(filesIn(22))).toEqual([]);
-  expect(violationsIn(filesIn(23))).toEqual([
-    'src/actors/names: 23 files, at most 22: give the files of one topic a folder',
+  expect(violationsIn(filesIn(20))).toEqual([]);
+  expect(violationsIn(filesIn(21))).toEqual([
+    'src/actors/names: 21 files, at most 20: give the files of one topic a folder',
   ]);
 });
 

@@ -5,14 +5,14 @@ import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
-import type { Outbox } from '../node/session/outbox.ts';
+import { Outbox } from '../node/session/outbox.ts';
 import type { Session } from '../node/session/session.ts';
 import { SERVICE } from '../wire/data.ts';
+import { Writer } from '../wire/payload/writer.ts';
 import { ActorTable, type EndReason } from './association/actor-table.ts';
 import { Association } from './association/association.ts';
 import { DeadLetters } from './association/dead-letters.ts';
 import { Deadlines } from './association/deadlines.ts';
-import { guestRights } from './association/guest-rights.ts';
 import { Inbound } from './association/inbound.ts';
 import type { Listeners } from './association/listeners.ts';
 import { loopback } from './association/loopback.ts';
@@ -21,9 +21,9 @@ import { type NodeBusy, Pressure } from './association/pressure.ts';
 import { createResync } from './association/resync.ts';
 import { RetryQueue } from './association/retry-queue.ts';
 import { Service } from './association/service.ts';
-import { unlinkedOutbox } from './association/unlinked-outbox.ts';
 import { Endpoints } from './endpoints/endpoints.ts';
 import { GuestNews } from './guests/guest-news.ts';
+import { guestRights } from './guests/guest-rights.ts';
 import { type GuestHost, GuestSide } from './guests/guest-side.ts';
 import { InventoryService } from './inventory/inventory-service.ts';
 import { createManagement, type NodeManager } from './management.ts';
@@ -255,11 +255,13 @@ export class ActorNode
     return this.ports.counters.get('processes') > 0 || this.exposedActors.size > 0;
   }
 
+  /** Keeps messages for a node without a link. The first message asks for a link. */
   #unlinkedOutbox(nodeId: NodeId): Outbox {
-    const { clock } = this.ports;
-    // A message is being written.
-    const wanted = () => clock.endOfTurn(() => this.host.links?.open(nodeId));
-    return unlinkedOutbox(this.foreign, this.limits, wanted);
+    // Not at once: the message is still being written.
+    const plan = () => this.ports.clock.endOfTurn(() => this.host.links?.open(nodeId));
+    const host = { queuedBytes: () => 0, plan, write: () => {}, writePart: () => {} };
+    // All releases that take guests read ill-formed texts.
+    return new Outbox(host, this.limits, new Writer(this.foreign, true));
   }
 
   unlink(association: Association, delivered: Delivered): void {

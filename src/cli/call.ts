@@ -23,17 +23,11 @@ export interface Call {
   readonly env: Environment;
 }
 
+type Argument = 'TARGET' | 'EVENT' | 'ENTITY' | 'KIND' | 'NODE' | 'WHAT' | 'KEY|NODE';
+
 interface Usage {
   /** The arguments after the name of the command. */
-  readonly takes: readonly (
-    | 'TARGET'
-    | 'EVENT'
-    | 'ENTITY'
-    | 'KIND'
-    | 'NODE'
-    | 'WHAT'
-    | 'KEY|NODE'
-  )[];
+  readonly takes: readonly Argument[];
   /** How many of these may be left out. Default: none. */
   readonly optional?: number | undefined;
   /** The default of `--timeout`. */

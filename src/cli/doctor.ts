@@ -11,8 +11,14 @@ import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemResolver } from '../system/resolver.ts';
 import type { Examination } from './call.ts';
-import { type Compared, differences } from './differences.ts';
-import { connectFinding, type Finding, finding, troubleFinding } from './findings.ts';
+import {
+  type Compared,
+  connectFinding,
+  differences,
+  type Finding,
+  finding,
+  troubleFinding,
+} from './findings.ts';
 import { askNode } from './nodes.ts';
 import { visit } from './visit.ts';
 

@@ -2,7 +2,7 @@ import { posix } from 'node:path';
 import { importsOf } from './imports.ts';
 
 /** A longer list of files hides where a rule lives. */
-const MAX_FILES = 22;
+const MAX_FILES = 20;
 
 /** Folders with too many files. */
 export function sizeProblems(files: ReadonlyMap<string, string>): readonly string[] {

@@ -1,7 +1,7 @@
 /** The rights of guests on a node. Every guest may read, and send to actors and entities. */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
-import type { Refusal } from './service.ts';
-import type { ServiceAsks, ServiceSends } from './service-messages.ts';
+import type { Refusal } from '../association/service.ts';
+import type { ServiceAsks, ServiceSends } from '../association/service-messages.ts';
 
 type Names = ReadonlySet<unknown>;
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { differences } from '../../src/cli/differences.ts';
+import { differences } from '../../src/cli/findings.ts';
 import { RELEASE } from '../../src/inspect/diagnosis.ts';
 
 const found = (...nodes: Parameters<typeof differences>[0]) =>

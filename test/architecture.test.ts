@@ -171,6 +171,15 @@ describe('folders inside one part:', () => {
   });
 });
 
+test('a circle of files in one folder is found, types included', () => {
+  const a = ['src/actors/a.ts', "import { b } from './b.ts';"] as const;
+  const b = ['src/actors/b.ts', "import type { A } from './a.ts';"] as const;
+  expect(violationsIn(new Map([a]))).toEqual([]);
+  const found = violationsIn(new Map<string, string>([a, b]));
+  expect(found).toHaveLength(2);
+  expect(found[0]).toContain('src/actors/a.ts: imports src/actors/b.ts, which leads back');
+});
+
 test('a folder with too many files is found', () => {
   const filesIn = (count: number) =>
     new Map(Array.from({ length: count }, (_, at) => [`src/actors/names/a${at}.ts`, '']));

@@ -1,4 +1,4 @@
-import { circleProblems, sizeProblems } from './folders.ts';
+import { circleProblems, fileCircleProblems, sizeProblems } from './folders.ts';
 import { habitProblems, shapeProblem } from './habits.ts';
 import { importsOf } from './imports.ts';
 import { directionProblem, placeProblem } from './layers.ts';
@@ -24,7 +24,12 @@ export function violationsIn(files: ReadonlyMap<string, string>): readonly strin
       ...lines.map((problem) => `${path}:${problem.line}: ${problem.text}`),
     ];
   });
-  return [...single, ...circleProblems(files), ...sizeProblems(files)];
+  return [
+    ...single,
+    ...circleProblems(files),
+    ...fileCircleProblems(files),
+    ...sizeProblems(files),
+  ];
 }
 
 function isText(value: string | null): value is string {

@@ -46,6 +46,35 @@ export function circleProblems(files: ReadonlyMap<string, string>): readonly str
     );
 }
 
+/**
+ * The one allowed way back. A `TestClock` makes each `NodeClock`, whose public constructor takes a
+ * whole `TestClock`. A narrower type would lose members that released programs may name.
+ */
+const WAY_BACK = { from: 'src/testing/clock/node-clock.ts', to: 'src/testing/clock/clock.ts' };
+
+/** Files that import themselves through other files. Types count. */
+export function fileCircleProblems(files: ReadonlyMap<string, string>): readonly string[] {
+  const targets = new Map(
+    [...files].map(([path, text]) => [path, new Set(filesImported(path, text))]),
+  );
+  targets.get(WAY_BACK.from)?.delete(WAY_BACK.to);
+  return [...targets].flatMap(([path, imported]) =>
+    [...imported]
+      // `circleProblems` and the layers report a circle through several folders.
+      .filter((to) => posix.dirname(to) === posix.dirname(path) && isReached(path, to, targets))
+      .map(
+        (to) =>
+          `${path}: imports ${to}, which leads back here: name the members that one of the two needs, or move the shared type`,
+      ),
+  );
+}
+
+function filesImported(path: string, text: string): readonly string[] {
+  return importsOf(text).flatMap(({ specifier }) =>
+    specifier?.startsWith('.') ? posix.join(posix.dirname(path), specifier) : [],
+  );
+}
+
 function crossingsOf(path: string, text: string): readonly Crossing[] {
   const from = posix.dirname(path);
   return importsOf(text).flatMap(({ specifier, line }) => {

@@ -1,5 +1,4 @@
 /** The usual mistakes in a cluster, and the remedy of each. */
-
 import type { ConnectError, ConnectReason } from '../errors.ts';
 import type { Trouble } from '../inspect/diagnosis.ts';
 

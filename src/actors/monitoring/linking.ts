@@ -53,16 +53,11 @@ function checkOptions(options: AskOptions = {}): void {
   usableSignal(signal);
 }
 
-interface Route {
-  readonly association: Association;
-  readonly pair: readonly [actor: number, other: Ref];
-}
-
 /** Asks the node of `a`, or the node of `b` while the node of `a` cannot be reached. */
-function routeTo(host: RefHost, a: Ref, b: Ref): Route {
+function routeTo(host: RefHost, a: Ref, b: Ref) {
   const association = host.associationTo(a.nodeId, a.uid);
-  if (!association.isClosed) return { association, pair: [a.number, b] };
-  return { association: host.associationTo(b.nodeId, b.uid), pair: [b.number, a] };
+  if (!association.isClosed) return { association, pair: [a.number, b] as const };
+  return { association: host.associationTo(b.nodeId, b.uid), pair: [b.number, a] as const };
 }
 
 export interface LinkAnswer {

@@ -107,7 +107,7 @@ export class MemoryHost implements Network {
 
   listen({ host, port: wanted }: SocketAddress, handlers: ListenHandlers): Listener {
     const { machine } = this;
-    const isOwn = host === machine.address || isWildcard(host) || isLoopback(host);
+    const isOwn = [machine.address, '0.0.0.0', '::'].includes(host) || isLoopback(host);
     const mayBind = isOwn && this.#up;
     const port = mayBind && wanted === 0 ? machine.ephemeralPort() : wanted;
     const isBound = mayBind && !machine.listeners.has(port);
@@ -177,8 +177,4 @@ function failed(failure: 'refused' | 'unreachable', code: string, to: SocketAddr
 
 function isLoopback(host: string): boolean {
   return host === '::1' || host.startsWith('127.');
-}
-
-function isWildcard(host: string): boolean {
-  return host === '0.0.0.0' || host === '::';
 }

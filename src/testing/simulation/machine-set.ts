@@ -33,11 +33,8 @@ export class MachineSet {
 
   select(names: NodeNames): readonly SimulatedMachine[] {
     if (typeof names !== 'string' && !Array.isArray(names)) {
-      const given = preview(names);
-      throw this.#record.error(
-        'invalid_argument',
-        `expected the name of a node or a list, got ${given}`,
-      );
+      const detail = `expected the name of a node or a list, got ${preview(names)}`;
+      throw this.#record.error('invalid_argument', detail);
     }
     return (typeof names === 'string' ? [names] : names).map((name) => this.get(name));
   }

@@ -148,6 +148,8 @@ export class Outbox {
       if (piece.isRoomy) this.#host.write(piece.type, piece.bytes);
       else this.#host.writePart(piece.type, piece.bytes);
       if (piece.slab !== null) this.#leave(piece.slab);
+      // A link may be empty only in the middle of a message.
+      else this.#release();
     }
     this.#host.written?.();
     this.#release();

@@ -156,6 +156,30 @@ test('a former link still sends its part of a message that another link has take
   expect(former.waitingBytes).toEqual([1, 1, 1, 1]);
 });
 
+test('a link that takes all it gets, in the middle of messages, lets their memory serve again', () => {
+  let isHeld = false;
+  const slabs = new Set<ArrayBufferLike>();
+  const host = {
+    queuedBytes: () => 0,
+    hasLeft: () => !isHeld,
+    plan: () => {},
+    write: () => {},
+    writePart: (type: number, part: Buffer) => {
+      isHeld = type === FRAME.last;
+      slabs.add(part.buffer);
+    },
+  };
+  const outbox = new Outbox(host, LIMITS, new Writer(nobody));
+  for (let turn = 0; turn < 10; turn += 1) {
+    for (let count = 0; count < 10; count += 1) {
+      outbox.open()?.payload(new Uint8Array(100_000));
+      outbox.close(1);
+    }
+    outbox.flush();
+  }
+  expect(slabs.size).toBeLessThanOrEqual(12);
+});
+
 test.each([200, 1_000, 40_000, 60_000, 66_000])(
   'waiting messages of %i bytes take at most half as much memory again',
   (length) => {

@@ -31,9 +31,13 @@ const PHASES = ['one', '64', 'sends'];
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
 const ours = file('../messaging/chartmesh.mjs');
+const LARGE = ['64k', '1m'];
+const LOADED = { isLoaded: true, only: LARGE };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
+  { name: 'floor', file: file('floor.mjs'), only: LARGE },
+  { name: 'chartmesh, loaded', file: ours, target: 'handler', ...LOADED },
   ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
 ];
 const PEERS = [
@@ -58,10 +62,18 @@ function skipped({ needs, server }) {
 
 const { rounds, ms, unpinned, json } = values;
 const payloads = values.payloads.split(',');
-const found = await duels(
-  [...OURS, ...present.map(({ name }) => ({ name, file: file(`${name}.mjs`) }))],
-  { rounds, isPinned: !unpinned, ms, payloads, phases: PHASES },
-);
+const others = present.flatMap(({ name }) => [
+  { name, file: file(`${name}.mjs`) },
+  // Its processes are the fastest, and so small that V8 never marks their heap.
+  ...(name === 'zeromq' ? [{ name: 'zeromq, loaded', file: file('zeromq.mjs'), ...LOADED }] : []),
+]);
+const found = await duels([...OURS, ...others], {
+  rounds,
+  isPinned: !unpinned,
+  ms,
+  payloads,
+  phases: PHASES,
+});
 const rows = rowsOf(found, payloads, 'chartmesh');
 
 /**

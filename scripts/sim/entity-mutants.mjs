@@ -261,7 +261,7 @@ const MACHINES = [
       ),
       edit(
         'src/durable/executor/logic/machine-logic.ts',
-        'return inner.transition(snapshot, event, inside);',
+        'return step(snapshot, event, inside);',
         `const [next, actions] = transition(inner, snapshot, event);
          for (const action of actions) inside.actionExecutor(action);
          return next;`,

@@ -11,7 +11,7 @@ import {
   type MachineContext,
 } from 'xstate';
 import { logicOf } from './actors.ts';
-import { stepQuickly } from './quick-steps.ts';
+import { stepped, stepQuickly } from './quick-steps.ts';
 
 const XSTATE = { assign, createActor, createMachine, fromTransition };
 type XState = typeof XSTATE;
@@ -20,14 +20,18 @@ type XState = typeof XSTATE;
 export const quicken = quickenerOf(XSTATE);
 
 export function quickenerOf(xstate: XState): (actor: AnyActor) => void {
-  /** The prototype of checked machines. Null if a step differs. */
-  let checked: object | null | undefined;
   return (actor) => {
     const logic = logicOf(actor);
     if (!isPlainMachine(logic, actor)) return;
-    if (checked === undefined) checked = checkedKind(xstate);
-    if (Object.getPrototypeOf(logic) === checked) stepQuickly(actor);
+    if (Object.getPrototypeOf(logic) === checkedKind(xstate)) stepQuickly(actor);
   };
+}
+
+/** For logic that wraps a plain machine: the machine's `transition`, with quick steps if safe. */
+export function transitionOf(machine: AnyStateMachine): AnyStateMachine['transition'] {
+  if (Object.getPrototypeOf(machine) !== checkedKind(XSTATE)) return machine.transition;
+  return (snapshot, event, scope) =>
+    stepped(snapshot, event, scope) ?? machine.transition(snapshot, event, scope);
 }
 
 /** A program may wrap a machine, or its transitions. XState binds its own to the machine. */
@@ -40,12 +44,16 @@ function isPlainMachine(logic: unknown, actor: AnyActor): boolean {
 
 const EVENTS = ['stay', 'act', 'go', 'back'];
 
+const kinds = new WeakMap<XState, object | null>();
+
+/** The prototype of the machines of this XState. Null if a step differs. */
 function checkedKind(xstate: XState): object | null {
   try {
-    return check(xstate);
+    if (!kinds.has(xstate)) kinds.set(xstate, check(xstate));
   } catch {
-    return null;
+    kinds.set(xstate, null);
   }
+  return kinds.get(xstate) ?? null;
 }
 
 function check(xstate: XState): object | null {

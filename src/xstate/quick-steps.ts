@@ -83,7 +83,7 @@ const QUICK = {
 };
 
 /** Null for a step that is left to XState. No code of the machine has run then. */
-function stepped(
+export function stepped(
   snapshot: AnyMachineSnapshot,
   event: EventObject,
   scope: AnyActorScope,

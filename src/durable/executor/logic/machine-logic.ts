@@ -11,6 +11,7 @@ import {
   createMachine,
 } from 'xstate';
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
+import { transitionOf } from '../../../xstate/quick-check.ts';
 import { persistedAlone } from '../../../xstate/snapshots.ts';
 import { RecordCodec } from '../../record/record-codec.ts';
 import { type ActionNames, nameActions } from './action-names.ts';
@@ -39,6 +40,7 @@ export function wrapMachine(
   refuseContext(machine, name);
   const inner = withWrappedActors(machine, name, wrap);
   nameActions(inner, name, names);
+  const step = transitionOf(inner);
 
   const scopes = new WeakMap<AnyActorScope, HoldingScope>();
   const holding = (scope: AnyActorScope, host: EffectHost): HoldingScope => {
@@ -93,7 +95,7 @@ export function wrapMachine(
       if (hostOf(scope).isRestoring) return snapshot;
       return compute(scope, snapshot, (inside) => {
         if (event.type === EFFECT_FAILED) throw event.error;
-        return inner.transition(snapshot, event, inside);
+        return step(snapshot, event, inside);
       });
     },
   };

@@ -153,7 +153,7 @@ async function runClient(serve, connect, options) {
     if (order.isEnd) break;
     if (order.phase !== undefined) {
       measure = measureOf(order, peer, tell, usage);
-      await warmUp(() => measure(WARM_UP_STEP_MS), usage);
+      await warmUp(() => measure(WARM_UP_STEP_MS), usage, options.warmUpSeconds);
     }
     process.send(order.ms === undefined ? {} : await measure(order.ms));
   }
@@ -179,10 +179,10 @@ function measureOf({ payload: name, phase }, peer, tell, usage) {
   };
 }
 
-async function warmUp(run, usage) {
+async function warmUp(run, usage, seconds = WARM_UP_SECONDS) {
   const { cpu } = await usage();
   do await run();
-  while ((await usage()).cpu - cpu < WARM_UP_SECONDS);
+  while ((await usage()).cpu - cpu < seconds);
 }
 
 /** Compares some answers with the expected answers, so missing work does not count. */

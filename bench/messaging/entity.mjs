@@ -1,10 +1,10 @@
 // Asks to entities that are awake, on a store in memory. The targets:
-//   entity  answers in a plain action, which runs after the record: the answer needs a second one
 //   reply   answers with `reply`, so state and answer share one record
-//   xstate  no entity: a handler takes a step of XState, and packs the persisted snapshot
+//   action  answers in a plain action, which runs after the record: the answer needs a second one
+//   floor   no entity: spawned machines that answer after their state is in a map, by its key
 import { setTimeout as wait } from 'node:timers/promises';
 import { pack } from 'msgpackr';
-import { assign, createActor, setup } from 'xstate';
+import { assign, setup } from 'xstate';
 import { entities, memoryStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
@@ -22,27 +22,23 @@ function machineOf(target, hit) {
     const answer = answerTo(args);
     args.event.replyTo?.send(answer);
   };
+  const stored = new Map();
+  const write = async (key, record) => void stored.set(key, record);
   const actions = {
     add: assign({ asks: ({ context }) => context.asks + 1 }),
-    answer: target === 'reply' ? reply(answerTo) : send,
+    answer: {
+      reply: reply(answerTo),
+      action: send,
+      floor: (args) => {
+        const record = pack([args.self.getSnapshot().value, args.context]);
+        void write(args.event.key, record).then(() => send(args));
+      },
+    }[target],
   };
   return setup({ actions }).createMachine({
     context: { asks: 0 },
     on: { ask: { actions: ['add', 'answer'] } },
   });
-}
-
-/** Has as many actors as there are entities: a single one would stay in the processor's cache. */
-function handlerOf(machine) {
-  const running = KEYS.map(() => createActor(machine).start());
-  let asked = 0;
-  return (event) => {
-    asked += 1;
-    const actor = running[asked % running.length];
-    actor.send(event);
-    pack(actor.getPersistedSnapshot());
-    return event.value;
-  };
 }
 
 async function startNode(nodeName, seeds) {
@@ -56,7 +52,7 @@ await duel({
   async serve({ target }, hit) {
     const { cluster, actors } = await startNode('server', []);
     const machine = machineOf(target, hit);
-    if (target === 'xstate') actors.behaviors.register(target, handlerOf(machine));
+    if (target === 'floor') actors.behaviors.register(target, machine);
     else await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
     return cluster.getLocalNodeId();
   },
@@ -66,14 +62,17 @@ await duel({
     while (!cluster.isNodeConnected(id)) await wait(5);
     const orders = entities(cluster, { name: 'orders' });
     const refs =
-      target === 'xstate'
-        ? [await actors.spawn(target, { on: id })]
+      target === 'floor'
+        ? await Promise.all(KEYS.map(() => actors.spawn(target, { on: id })))
         : KEYS.map((key) => orders.get(key));
     let asked = 0;
     return {
       ask(value) {
         asked += 1;
-        return refs[asked % refs.length].ask({ type: 'ask', value });
+        const at = asked % KEYS.length;
+        // The request of an entity carries its key, too.
+        const key = target === 'floor' ? KEYS[at] : undefined;
+        return refs[at].ask(key ? { type: 'ask', value, key } : { type: 'ask', value });
       },
     };
   },

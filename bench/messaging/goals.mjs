@@ -15,6 +15,7 @@ const GOALS = [
   { variant: 'machine', metric: 'x64 asks/s', of: RAW, atLeast: 0.3 },
   { variant: 'machine', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
   { variant: 'machine that changes', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
+  { variant: 'entity', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
   { variant: 'machine', metric: 'x256 asks/s', of: RAW, atLeast: 0.3 },
   { variant: 'handler, secret', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.8 },
   { variant: 'handler, TLS', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.8 },

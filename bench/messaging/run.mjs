@@ -25,7 +25,7 @@ const values = readOptions({
 const SMALL = ['small'];
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 const ours = { file: file('chartmesh.mjs') };
-const entity = { file: file('entity.mjs'), only: SMALL, phases: ['one', '64'] };
+const entity = { file: file('entity.mjs'), only: SMALL, phases: ['one', '64'], warmUpSeconds: 5 };
 const isWanted = ({ name }) =>
   name.startsWith('raw') || values.only.split(',').some((start) => name.startsWith(start));
 const TODAY = [
@@ -47,8 +47,9 @@ const TODAY = [
   { name: 'fromTransition', ...ours, target: 'transition', only: SMALL },
   { name: 'machine', ...ours, target: 'machine', only: SMALL },
   { name: 'machine that changes', ...ours, target: 'changing', only: SMALL },
-  { name: 'entity', ...entity, target: 'entity' },
-  { name: 'entity, XState alone', ...entity, target: 'xstate' },
+  { name: 'entity', ...entity, target: 'reply' },
+  { name: 'entity, answer in an action', ...entity, target: 'action' },
+  { name: 'entity, floor', ...entity, target: 'floor' },
 ];
 const RELEASE = [
   { name: 'release', ...ours, target: 'handler' },

@@ -157,6 +157,16 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect([copied, Object.keys(actor.getSnapshot().children).length]).toEqual([[], 6]);
   });
 
+  test('fails as XState does at an `assign` without a context', () => {
+    const machine = chart();
+    const snapshot = { ...createActor(machine).getPersistedSnapshot(), context: undefined };
+    const actor = createActor(machine, { snapshot });
+    quicken(actor);
+    actor.subscribe({ error: () => {} });
+    actor.start().send({ type: 'go' });
+    expect(String(actor.getSnapshot().error)).toContain('Cannot assign to undefined `context`');
+  });
+
   test('runs an action that a program has replaced since the last step', () => {
     const seen: string[] = [];
     const actions = { note: () => seen.push('old') };

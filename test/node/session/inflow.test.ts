@@ -5,6 +5,7 @@ import type { Bytes } from '../../../src/ports.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { lengthOf, piecesOf } from '../../../src/wire/payload/bytes.ts';
 import { Reader } from '../../../src/wire/payload/reader.ts';
+import { Slab } from '../../../src/wire/payload/slabs.ts';
 import { Writer } from '../../../src/wire/payload/writer.ts';
 
 const PART_BYTES = 65_536;
@@ -44,6 +45,7 @@ function valueIn(whole: Bytes): unknown {
 test.each<[string, (bytes: Uint8Array) => unknown, (value: never) => unknown]>([
   ['alone', (bytes) => bytes, (value) => value],
   ['in an event', (data) => ({ type: 'file', data, after: 1.5 }), ({ data }) => data],
+  ['after a short length', (bytes) => [Buffer.from('c600000001', 'hex'), bytes], (list) => list[1]],
   ['in a map', (bytes) => new Map([[1, bytes]]), (map: Map<number, unknown>) => map.get(1)],
 ])('a long byte string %s is gathered in the array that the receiver gets', (_, wrap, unwrap) => {
   const bytes = counting(200_000);
@@ -104,4 +106,18 @@ test('a message beyond the limit and a short part are refused, and the next mess
   expect(flow(inflow, written(counting(99_996)), valueIn)).toBe('too_large');
   expect(inflow.take(FRAME.part, counting(65_535), valueIn)).toBe('too_small');
   expect(flow(inflow, written(counting(99_995)), lengthOf)).toBe(100_000);
+});
+
+test('a long byte string counts against the limit', () => {
+  const message = written([counting(70_000), counting(40_000)]);
+  expect(flow(new Inflow(100_000), message, lengthOf)).toBe('too_large');
+});
+
+test('a handler that takes memory does not get that of the message', () => {
+  const text = 'x'.repeat(100_000);
+  const read = (whole: Bytes) => {
+    Slab.take(131_072).bytes.fill(0);
+    return valueIn(whole) === text;
+  };
+  expect(flow(new Inflow(1_048_576), written(text), read)).toBe(true);
 });

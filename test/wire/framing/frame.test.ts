@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FRAME, type FrameError, FrameReader, frame } from '../../../src/wire/framing/frame.ts';
+import { Slab } from '../../../src/wire/payload/slabs.ts';
 
 function readAll(chunks: readonly Uint8Array[], limitBytes = 1_000) {
   const reader = new FrameReader(limitBytes);
@@ -177,4 +178,16 @@ test('a large frame in small pieces is read in linear time', () => {
   const bytes = frame(FRAME.data, new Uint8Array(1_048_576).fill(7));
   const { frames } = readAll(chopped(bytes, 7), 1_048_576);
   expect(frames.map(([type, hex]) => [type, hex.length / 2])).toEqual([[17, 1_048_576]]);
+});
+
+test('a handler that takes memory does not get that of a frame from two chunks', () => {
+  const reader = new FrameReader(512);
+  for (const chunk of chopped(frame(FRAME.data, Uint8Array.of(7, 7)), 6)) {
+    reader.push(chunk, (_, body) => {
+      Slab.take(512).bytes.fill(0);
+      expect([...body]).toEqual([7, 7]);
+      return true;
+    });
+  }
+  expect.assertions(1);
 });

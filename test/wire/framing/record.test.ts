@@ -131,3 +131,11 @@ test('the format is this, bit for bit', () => {
     '00000023100102035d6736c14ef0c8784b977c8f9f162068292a5d0426f21f718a0dc40ed346c2ce',
   );
 });
+
+test('after a damaged record the next one is refused, too', () => {
+  const key = new Uint8Array(32);
+  const [sealer, opener] = [new Sealer(key), new Opener(key)];
+  const next = () => sealer.seal(17, Uint8Array.of(7)).subarray(5);
+  expect(opener.open(17, next().fill(8, 0, 1))).toBeNull();
+  expect(opener.open(17, next())).toBeNull();
+});

@@ -23,3 +23,9 @@ test('slabs of a size that is not needed any more make room', () => {
   slab.release();
   expect(Slab.take(70_000)).toBe(slab);
 });
+
+test('a slab that is too large to be kept pushes no other out', () => {
+  const slab = Slab.take(70_000);
+  releaseAll([slab, Slab.take(9_000_000)]);
+  expect(Slab.take(70_000)).toBe(slab);
+});

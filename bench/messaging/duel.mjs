@@ -8,6 +8,8 @@ import { fork } from '../../campaigns/support/child-process.mjs';
  * machine a second brings little of that.
  */
 const WARM_UP_SECONDS = 1;
+/** The first phase of a payload compiles the most. */
+const FIRST_WARM_UP_SECONDS = 3;
 const WARM_UP_STEP_MS = 200;
 /** Messages sent without a pause, equal to the size of a typical queue. */
 const BURST = { small: 256, bytes: 256, '1k': 256, '64k': 16, '1m': 1 };
@@ -148,12 +150,20 @@ async function runClient(serve, connect, options) {
 
   const orders = on(process, 'message');
   process.send({});
+  const warm = new Set();
   let measure;
   for await (const [order] of orders) {
     if (order.isEnd) break;
     if (order.phase !== undefined) {
       measure = measureOf(order, peer, tell, usage);
-      await warmUp(() => measure(WARM_UP_STEP_MS), usage, options.warmUpSeconds);
+      const { firstWarmUpSeconds = FIRST_WARM_UP_SECONDS } = options;
+      const isFirst = !warm.has(order.payload);
+      warm.add(order.payload);
+      await warmUp(
+        () => measure(WARM_UP_STEP_MS),
+        usage,
+        isFirst ? firstWarmUpSeconds : WARM_UP_SECONDS,
+      );
     }
     process.send(order.ms === undefined ? {} : await measure(order.ms));
   }
@@ -179,7 +189,7 @@ function measureOf({ payload: name, phase }, peer, tell, usage) {
   };
 }
 
-async function warmUp(run, usage, seconds = WARM_UP_SECONDS) {
+async function warmUp(run, usage, seconds) {
   const { cpu } = await usage();
   do await run();
   while ((await usage()).cpu - cpu < seconds);

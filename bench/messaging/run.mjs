@@ -25,7 +25,12 @@ const values = readOptions({
 const SMALL = ['small'];
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 const ours = { file: file('chartmesh.mjs') };
-const entity = { file: file('entity.mjs'), only: SMALL, phases: ['one', '64'], warmUpSeconds: 5 };
+const entity = {
+  file: file('entity.mjs'),
+  only: SMALL,
+  phases: ['one', '64'],
+  firstWarmUpSeconds: 6,
+};
 const isWanted = ({ name }) =>
   name.startsWith('raw') || values.only.split(',').some((start) => name.startsWith(start));
 const TODAY = [

@@ -1,4 +1,4 @@
-/** What a command takes, and what it gets for one call. */
+/** The options of a command, and the input of one call. */
 import type { AskOptions } from '../actors/association/association.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import type { GuestConfig } from '../api/guest.ts';

@@ -135,7 +135,7 @@ export class ActorEndedError extends ShardingError {
   }
 }
 
-/** A key takes one request at a time. Its handler asked this key, or a key that waits for it. */
+/** A handler asked its own key, directly or through other keys. Keys take one request at a time. */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
   readonly hint =

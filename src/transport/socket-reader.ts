@@ -5,7 +5,7 @@ import { readIntoSharedBuffer, SHARED_BYTES } from './shared-buffer.ts';
 // Taken at import, so fake timers installed later do not stop it.
 const { performance, setImmediate } = globalThis;
 
-/** The bytes read from one link in one turn: the most that Node.js reads into its own buffer. */
+/** The largest chunk of Node.js's own reads. A link without the shared buffer yields after it. */
 export const FULL_TURN_BYTES = 65_536;
 
 /** Delivers the chunks of a stream when the read scheduler allows. */

@@ -30,7 +30,7 @@ export function runAssign(
   // XState throws its error.
   if (!context) action.resolve(scope, draft, info, params, action, {});
   let spawned: object | undefined;
-  // Only an `assign` of XState can spawn. It gets no children, or it would copy them for each call.
+  // Only XState's `assign` can spawn. `before` has no children, or each spawn would copy them all.
   const spawn: Spawn = (source, options) => {
     let child: unknown;
     const assignment: Assigner = (args) => {

@@ -20,6 +20,30 @@ import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
+const ENTRIES = {
+  index: 'src/index.ts',
+  'testing/index': 'src/testing/index.ts',
+  'sharding/index': 'src/sharding/index.ts',
+  'durable/index': 'src/durable/index.ts',
+  'telemetry/index': 'src/telemetry/index.ts',
+  'testing/sharding': 'src/testing/sharding.ts',
+  'cli/main': 'src/cli/main.ts',
+  // For campaigns, which use single parts of a node. Not published.
+  parts: 'campaigns/support/parts.ts',
+};
+
+/**
+ * Entries that take the whole of another entry, which their users load anyway. esbuild makes a file
+ * for each set of entries with common code, and each file costs a start about a millisecond.
+ */
+const BUILDS_ON = {
+  'testing/index': 'index',
+  'durable/index': 'index',
+  'cli/main': 'index',
+  parts: 'index',
+  'testing/sharding': 'sharding/index',
+};
+
 /**
  * Before importing from a CommonJS module, Node.js searches the whole file for exports. For a
  * built-in module, Node.js creates all exports, including slow and unused exports. So the build
@@ -27,6 +51,8 @@ import { build } from 'esbuild';
  * the package's load time.
  */
 const HANDED_ON = /^(rxjs\/.*|xstate|node:(crypto|dns|tls))$/;
+/** Loaded by the first call, since many nodes make none. The code imports only its functions. */
+const LOADED_LATE = 'node:tls';
 
 /** Everything that the output depends on. */
 const INPUTS = [
@@ -60,17 +86,7 @@ const tsc = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', ...o
 if (tsc.status === 0) {
   const origins = new Set();
   const { outputFiles } = await build({
-    entryPoints: {
-      index: 'src/index.ts',
-      'testing/index': 'src/testing/index.ts',
-      'sharding/index': 'src/sharding/index.ts',
-      'durable/index': 'src/durable/index.ts',
-      'telemetry/index': 'src/telemetry/index.ts',
-      'testing/sharding': 'src/testing/sharding.ts',
-      'cli/main': 'src/cli/main.ts',
-      // For campaigns, which use single parts of a node. Not published.
-      parts: 'campaigns/support/parts.ts',
-    },
+    entryPoints: ENTRIES,
     // Source maps name the sources relative to the final folder of the code, so esbuild must not
     // know the temporary folder.
     outdir: 'dist',
@@ -87,7 +103,13 @@ if (tsc.status === 0) {
     // open them.
     sourcesContent: false,
     logLevel: 'warning',
-    plugins: [{ name: 'libraries', setup: (bundler) => redirect(bundler, origins) }],
+    // The imports of `addBases` only decide which files share their code.
+    logOverride: { 'ignored-bare-import': 'silent' },
+    plugins: [
+      { name: 'libraries', setup: (bundler) => redirect(bundler, origins) },
+      { name: 'bases', setup: addBases },
+      { name: 'valibot', setup: copyValibot },
+    ],
   });
   for (const { path, contents } of outputFiles) {
     const file = join(fresh, relative('dist', path));
@@ -126,6 +148,31 @@ function redirect(bundler, origins) {
   });
 }
 
+function addBases(bundler) {
+  const fileOf = (entry) => join(root, ENTRIES[entry]);
+  const bases = new Map(
+    Object.entries(BUILDS_ON).map(([entry, base]) => [fileOf(entry), fileOf(base)]),
+  );
+  bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
+    if (!bases.has(path)) return;
+    // At the end, so that source maps keep their lines.
+    const contents = `${readFileSync(path, 'utf8')}import ${JSON.stringify(bases.get(path))};\n`;
+    return { contents, loader: 'ts' };
+  });
+}
+
+/**
+ * The output holds the used functions of valibot, with their licence. The package is one large file,
+ * and the code uses a tenth of it. The declarations still import the package.
+ */
+function copyValibot(bundler) {
+  const path = fileURLToPath(import.meta.resolve('valibot'));
+  const licence = readFileSync(join(path, '../../LICENSE.md'), 'utf8');
+  const contents = `${readFileSync(path, 'utf8')}\n/*! valibot: ${licence}*/\n`;
+  bundler.onResolve({ filter: /^valibot$/ }, () => ({ path, sideEffects: false }));
+  bundler.onLoad({ filter: /valibot/ }, (file) => (file.path === path ? { contents } : undefined));
+}
+
 /** Creates two files with all exports used by the code: one for Node.js, one for bundlers. */
 function handOn(origins, code) {
   const imports = code.matchAll(/import \{([^}]*)\} from "#libraries"/g);
@@ -135,8 +182,9 @@ function handOn(origins, code) {
   const lines = [...new Set(names)].sort().map((name) => {
     const [path, another] = origins.filter((each) => name in require(each));
     if (!path || another) throw new Error(`${name} is from ${path ?? 'nowhere'}, or ${another}`);
+    const value = `require('${path}').${name}`;
     return [
-      `exports.${name} = require('${path}').${name};\n`,
+      `exports.${name} = ${path === LOADED_LATE ? `(...args) => ${value}(...args)` : value};\n`,
       `export { ${name} } from '${path}';\n`,
     ];
   });

@@ -41,7 +41,8 @@ export const LIMITS = {
   yieldAfterMs: 500,
   /**
    * The time a peer has to close a link after this node has closed its side. Then the node resets
-   * the link. A replaced link gets this time again as long as bytes move on it.
+   * the link. A replaced link gets this time again as long as bytes move on it. If it worked until
+   * then, its bytes may rest for the silence limit.
    */
   closeTimeoutMs: 1_000,
   /**
@@ -151,6 +152,8 @@ export const FIXED = {
   maxServiceAsks: 1_000,
   /** Data written to a link and not yet taken by the network. A heartbeat may wait behind it. */
   maxDataAheadBytes: 262_144,
+  /** Replaced links of one peer that are still read. Each costs a socket; the oldest is cut. */
+  maxReplacedLinks: 8,
   /** The share of `maxDataQueueBytes` above which a peer counts as busy. There is still room. */
   busyShare: 1 / 2,
   /** The share below which a busy peer is free again. The gap to `busyShare` avoids flicker. */

@@ -535,8 +535,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/association/inbound.ts',
-        'if (this.#formerSession === null || session === this.#formerSession) {',
-        'if (body) {',
+        'if (session === this.#first) return',
+        'if (body) return',
       ),
     ],
   },

@@ -1,7 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Actors } from '../../src/actors/actors.ts';
 import type { Ref } from '../../src/actors/refs/ref.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
+import { MemoryLink } from '../../src/testing/network/memory-link.ts';
 import { A, B, virtualWorld } from '../api/virtual-nodes.ts';
 import { inGate } from '../support/gate.ts';
 import { spawnOn, startPair } from './actor-pair.ts';
@@ -13,7 +14,7 @@ const NEW = 'new-secret-of-16-bytes';
 const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1]);
 
 /** Two nodes with hops of 5 to 60 ms. An actor on each node notes its messages. */
-async function noters(seed: number, limits: { readonly closeTimeoutMs?: number } = {}) {
+async function noters(seed: number, limits: { readonly closeTimeoutMs?: number } = {}, pace = {}) {
   const world = virtualWorld(seed, { min: 5, max: 60 });
   const ends = [];
   for (const host of [A, B]) {
@@ -27,7 +28,7 @@ async function noters(seed: number, limits: { readonly closeTimeoutMs?: number }
   }
   const [a, b] = ends;
   if (!a || !b) throw new Error('there are two ends');
-  const shared = { clusterSecret: [OLD], limits: { secretGraceMs: 1_000, ...limits } };
+  const shared = { clusterSecret: [OLD], limits: { secretGraceMs: 1_000, ...limits }, ...pace };
   await world.start(a.node, { host: A, ...shared });
   await world.start(b.node, { host: B, seeds: [A_ID], ...shared });
   await world.advance(500);
@@ -191,6 +192,103 @@ describe('while one link takes the place of another', () => {
     expect([...closed]).toEqual(['replaced']);
     await world.advance(500);
     expect(closed).toEqual(['replaced', 'tampered']);
+  });
+});
+
+describe.each(['a', 'b'] as const)('a flood from %s over a narrow line', (from) => {
+  async function flooded(seed: number) {
+    const { world, a, b, toA, toB, opened } = await noters(seed, {}, { heartbeatMissThreshold: 9 });
+    const letters: unknown[] = [];
+    for (const { node } of [a, b]) {
+      node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
+    }
+    const [ref, receiver, source, sink] = from === 'a' ? [toB, b, A, B] : [toA, a, B, A];
+    const narrow = { latencyMs: { min: 5, max: 5 }, bytesPerSecond: 200_000 };
+    world.network.setConditions(source, sink, narrow);
+    const sizes: number[] = [];
+    const floodUntilRenewed = async () => {
+      for (const before = opened(); opened() === before; await world.advance(20)) {
+        while (ref.queuedBytes < 500_000) {
+          sizes.push(10_000 + sizes.length);
+          ref.send(new Uint8Array(sizes.at(-1) ?? 0));
+        }
+      }
+    };
+    const renew = async (secrets: string[]) => {
+      for (const { node } of [a, b]) node.cluster.setSecrets(secrets);
+      await floodUntilRenewed();
+    };
+    return { world, b, receiver, letters, sizes, renew, floodUntilRenewed };
+  }
+
+  test.each(SEEDS)('loses nothing when new links follow at once (world %d)', async (seed) => {
+    const { world, receiver, letters, sizes, renew } = await flooded(seed);
+    for (const first of [NEW, OLD, NEW, OLD]) await renew([first, first === NEW ? OLD : NEW]);
+    await world.advance(10_000);
+    expect(letters).toEqual([]);
+    expect(receiver.heard).toEqual(sizes);
+  });
+
+  test.each(['a new secret', 'a pause'])('loses nothing in a pause after %s', async (cause) => {
+    const { world, b, receiver, letters, sizes, renew, floodUntilRenewed } = await flooded(1);
+    const pause = async ({ node }: typeof b, ms: number) => {
+      node.clock.freeze();
+      await world.advance(ms);
+      node.clock.thaw();
+    };
+    if (cause === 'a pause') {
+      // Long enough for `a` to dial a new link.
+      await pause(b, 7_000);
+      await floodUntilRenewed();
+    } else await renew([NEW, OLD]);
+    await world.advance(700);
+    await pause(receiver, 3_000);
+    await world.advance(10_000);
+    expect(letters).toEqual([]);
+    expect(receiver.heard).toEqual(sizes);
+  });
+});
+
+describe('a replaced link over which nothing comes any more', () => {
+  /** `swallow` makes the present link drop everything, in both directions. */
+  async function withLink() {
+    const reads = vi.spyOn(MemoryLink.prototype, 'receiveData');
+    const pair = await noters(1, { closeTimeoutMs: 200 });
+    reads.mockClear();
+    await pair.world.advance(1_100);
+    const ends = new Set(reads.mock.contexts);
+    reads.mockRestore();
+    const letters: unknown[] = [];
+    pair.b.node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
+    const deaf = { receiveData() {}, receiveFin() {}, receiveReset() {} };
+    const swallow = () => {
+      for (const end of ends) Object.assign(end as MemoryLink, deaf);
+      pair.toB.send('swallowed');
+    };
+    /** The time from the new link to the arrival of its first message. */
+    const delayMs = async () => {
+      while (pair.opened() === 0) await pair.world.advance(10);
+      pair.toB.send('later');
+      const since = pair.world.clock.now();
+      while (pair.b.heard.length === 0) await pair.world.advance(10);
+      expect(pair.b.heard).toEqual(['later']);
+      expect(letters).toMatchObject([{ reason: 'lost', from: A_ID, count: 1 }]);
+      return pair.world.clock.now() - since;
+    };
+    return { ...pair, swallow, delayMs };
+  }
+
+  test('is given up after `closeTimeoutMs` if it was replaced for its silence', async () => {
+    const { swallow, delayMs } = await withLink();
+    swallow();
+    expect(await delayMs()).toBeLessThan(300);
+  });
+
+  test('is given up after the silence limit if it was replaced for its secret', async () => {
+    const { changeSecret, swallow, delayMs } = await withLink();
+    changeSecret();
+    swallow();
+    expect(Math.floor((await delayMs()) / 500)).toBe(6);
   });
 });
 

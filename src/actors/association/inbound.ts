@@ -1,5 +1,5 @@
 /** Reads the messages of one life of a peer in order, even while its session is replaced. */
-import type { Limits } from '../../limits.ts';
+import { FIXED, type Limits } from '../../limits.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
@@ -14,21 +14,29 @@ type InboundSession = Pick<Session, 'isOver' | 'outbox' | 'receiver' | 'cut' | '
 
 type HeldLimits = Pick<Limits, 'maxDataQueueBytes' | 'maxMessageBytes'>;
 
+/** A session, and its records that wait for the end of all earlier links. */
+interface Source {
+  readonly session: InboundSession;
+  readonly held: Uint8Array[];
+}
+
 export class Inbound implements DataReceiver {
   readonly association: Association;
-  /** The peer has gone. Its life ends when the previous link has been read to its end. */
+  /** The peer has gone. Its life ends when the previous links have been read to their ends. */
   isGone = false;
-  #session: InboundSession;
-  /** The previous session, until its link has ended. Its messages come first. */
-  #formerSession: InboundSession | null = null;
-  #held: Uint8Array[] = [];
+  /** The session whose messages are read at once: the oldest with a link that has not ended. */
+  #first: InboundSession;
+  /** The sessions that have replaced the first one, in order. The last is the present session. */
+  readonly #later: Source[] = [];
   #heldBytes = 0;
+  /** Held records are being read. A handler that ends a session must not disturb their order. */
+  #isCatchingUp = false;
   /**
-   * Beyond this limit the previous link is cut. A peer may queue `maxDataQueueBytes` and one
-   * message more, so a peer within its own limit never loses the previous link.
+   * Beyond this limit the oldest link is cut. A peer may queue `maxDataQueueBytes` and one message
+   * more, so its whole queue can move to a new link.
    */
   readonly #maxHeldBytes: number;
-  readonly #ended: () => void;
+  #ended: (() => void) | null;
 
   /** `ended` is called once the peer has gone and all its messages were read. */
   constructor(
@@ -38,7 +46,7 @@ export class Inbound implements DataReceiver {
     ended: () => void,
   ) {
     this.association = association;
-    this.#session = session;
+    this.#first = session;
     this.#maxHeldBytes = limits.maxDataQueueBytes + limits.maxMessageBytes;
     this.#ended = ended;
     session.receiver = this;
@@ -46,51 +54,65 @@ export class Inbound implements DataReceiver {
 
   /** The same life of the peer continues over another link. */
   move(to: InboundSession): void {
-    // Only the last of the previous links is waited for.
-    this.cutFormer();
-    this.#formerSession = this.#session.isOver ? null : this.#session;
-    this.#session = to;
+    this.#later.push({ session: to, held: [] });
     to.receiver = this;
     this.association.move(to.outbox);
+    if (this.#later.length > FIXED.maxReplacedLinks) this.#first.cut();
+    this.over();
   }
 
   received(session: InboundSession, body: Bytes): string | null {
     if (this.association.isClosed) return null;
-    if (this.#formerSession === null || session === this.#formerSession) {
-      // On Node.js 20, a socket keeps a context that a handler has entered.
-      return runWithoutContext(() => this.association.receive(body));
-    }
+    // On Node.js 20, a socket keeps a context that a handler has entered.
+    if (session === this.#first) return runWithoutContext(() => this.association.receive(body));
     const held = new Uint8Array(joined(body));
-    this.#held.push(held);
-    this.#heldBytes += held.length + HELD_RECORD_BYTES;
-    if (this.#heldBytes > this.#maxHeldBytes) this.cutFormer();
+    this.#later.find((source) => source.session === session)?.held.push(held);
+    this.#heldBytes += cost(held);
+    if (this.#heldBytes > this.#maxHeldBytes) this.#first.cut();
     return null;
   }
 
-  /** The peer's life is over. Its goodbye may have overtaken messages on the previous link. */
+  /** The peer's life is over. Its goodbye may have overtaken messages on previous links. */
   gone(): void {
     this.isGone = true;
-    if (this.#formerSession === null) this.#ended();
+    this.#endIfRead();
   }
 
-  /** The end of the previous link makes this class read the waiting records. */
+  /** Cuts all previous links. Their ends make this class read the waiting records. */
   cutFormer(): void {
-    this.#formerSession?.cut();
+    const sessions = [this.#first, ...this.#later.map(({ session }) => session)];
+    for (const session of sessions.slice(0, -1)) session.cut();
   }
 
-  over(session: InboundSession): void {
-    if (session !== this.#formerSession || this.association.isClosed) return;
-    this.#formerSession = null;
-    const held = this.#held;
-    this.#held = [];
-    this.#heldBytes = 0;
+  /** A link has ended. A later link may end before an earlier one, and still waits for its turn. */
+  over(): void {
+    if (this.#isCatchingUp || !this.#first.isOver || this.association.isClosed) return;
+    const next = this.#later.shift();
+    if (next === undefined) return;
+    const { session, held } = next;
+    this.#first = session;
+    for (const body of held) this.#heldBytes -= cost(body);
     // A malformed record ends the session that brought the record.
     let isRead = false;
+    this.#isCatchingUp = true;
     try {
-      isRead = held.every((body) => this.association.receive(body) === null);
+      isRead = held.every((body) => this.received(session, body) === null);
     } finally {
-      if (!isRead) this.#session.reject();
-      if (this.isGone && !this.association.isClosed) this.#ended();
+      this.#isCatchingUp = false;
+      if (!isRead) session.reject();
+      this.over();
+      this.#endIfRead();
     }
   }
+
+  #endIfRead(): void {
+    if (!this.isGone || this.#later.length > 0 || this.#isCatchingUp) return;
+    const ended = this.#ended;
+    this.#ended = null;
+    if (!this.association.isClosed) ended?.();
+  }
+}
+
+function cost(held: Uint8Array): number {
+  return held.length + HELD_RECORD_BYTES;
 }

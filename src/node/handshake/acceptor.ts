@@ -208,6 +208,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
         dialled: null,
         isIntroduction: isFirstMeeting,
         isGuest: this.#greeting.guest,
+        isRenewal: this.#greeting.renew,
         keys: answer.keys,
         confirmed: (isOpen) => {
           if (isOpen) this.#confirmed(session, peer);

@@ -283,6 +283,7 @@ class DialAttempt implements Contender, ChannelOwner {
       initiator: 'local',
       dialled,
       isIntroduction: isIntroduction(expectedPeer),
+      isRenewal: purpose === 'renew',
       keys,
     });
     this.#channel = null;

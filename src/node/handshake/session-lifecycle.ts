@@ -76,14 +76,18 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
    * link now, the peer could see the end before the new link, and report a loss.
    */
   #replace(replaced: Session, session: Session): void {
-    const { config, pings } = this.parts;
+    const { clock, config, pings } = this.parts;
+    // A silent link is given up soon, since the messages of the new link wait for its end.
+    const isHeard = replaced.liveness.judge(clock.now(), 0) === 'fresh';
+    replaced.isSound = session.isRenewal && (isHeard || session.secretId !== replaced.secretId);
     if (session.initiator === 'local') {
       this.#retiring.add(replaced);
-      const end = () => {
+      const end = (roundTripMs: number | null) => {
         this.#retiring.delete(replaced);
+        replaced.isSound &&= roundTripMs !== null;
         replaced.retire();
       };
-      if (!pings.send(session, config.silenceLimitMs, end)) end();
+      if (!pings.send(session, config.silenceLimitMs, end)) end(null);
     }
     this.#report(replaced, 'replaced');
   }

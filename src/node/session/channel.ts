@@ -38,6 +38,8 @@ export class Channel implements LinkHandlers {
   #linger: Timer = null;
   /** How many more times moving bytes extend the close. Never for a stranger. */
   #looks = 1;
+  /** How long the close goes on without moving bytes, if longer than `closeTimeoutMs`. */
+  #patienceMs = 0;
   #isHandedOver = false;
   #isClosed = false;
   #together: Uint8Array[] | null = null;
@@ -126,8 +128,9 @@ export class Channel implements LinkHandlers {
   }
 
   /** Closes this direction. Data of the peer is read until the peer closes, too. */
-  finish(): void {
+  finish(patienceMs = 0): void {
     if (this.#isClosed) return;
+    this.#patienceMs = patienceMs;
     this.link.end();
     this.#planDestroy();
   }
@@ -141,20 +144,21 @@ export class Channel implements LinkHandlers {
     this.#planDestroy();
   }
 
-  #planDestroy(): void {
+  #planDestroy(quietMs = 0): void {
     const { clock, closeTimeoutMs } = this.#host;
     const movedBytes = this.#movedBytes;
     clock.clearTimeout(this.#linger);
     // After a pause of this process, timers run before the readable data is read.
     this.#linger = clock.setTimeout(
-      () => clock.afterPoll(() => this.#destroyIfQuiet(movedBytes)),
+      () => clock.afterPoll(() => this.#destroyIfQuiet(movedBytes, quietMs + closeTimeoutMs)),
       closeTimeoutMs,
     );
   }
 
-  #destroyIfQuiet(movedBytes: number): void {
+  #destroyIfQuiet(movedBytes: number, quietMs: number): void {
     this.#looks -= 1;
     if (this.#looks > 0 && this.#movedBytes > movedBytes) this.#planDestroy();
+    else if (this.#looks > 0 && quietMs < this.#patienceMs) this.#planDestroy(quietMs);
     else this.link.destroy();
   }
 

@@ -64,6 +64,8 @@ export interface SessionInput {
   readonly isIntroduction: boolean;
   /** The peer is a guest of the cluster. */
   readonly isGuest?: boolean | undefined;
+  /** The dialer holds a session with this life, and wants only a new link. */
+  readonly isRenewal?: boolean | undefined;
   readonly keys: SessionKeys;
   /** Identifies the secret of the proof without revealing it. Null without a secret. */
   readonly secretId: string | null;
@@ -77,6 +79,7 @@ export class Session {
   readonly dialled: string | null;
   readonly isIntroduction: boolean;
   readonly isGuest: boolean;
+  readonly isRenewal: boolean;
   readonly secretId: string | null;
   readonly openedAt: number;
 
@@ -85,6 +88,8 @@ export class Session {
   /** Set by the data plane. Data without a receiver is dropped. */
   receiver: DataReceiver | null = null;
   hasGreeted = false;
+  /** The link worked when it was replaced, so a rest in its bytes only shows a busy node. */
+  isSound = false;
   beats = 0;
   beatsHeard = 0;
   /** The view sent in `hello`, kept until the peer confirms. Then the peer gets the news since. */
@@ -126,6 +131,7 @@ export class Session {
     this.dialled = input.dialled;
     this.isIntroduction = input.isIntroduction;
     this.isGuest = input.isGuest ?? false;
+    this.isRenewal = input.isRenewal ?? false;
     this.secretId = input.secretId;
     this.openedAt = ports.clock.now();
     this.liveness = new PeerLiveness(limits, this.openedAt);
@@ -330,7 +336,7 @@ export class Session {
     if (!this.#isOpen) return;
     this.flush();
     this.#isOpen = false;
-    this.#channel.finish();
+    this.#channel.finish(this.isSound ? this.#limits.silenceLimitMs : 0);
   }
 
   /** Sends the queued messages and closes. The owner gets no `ended`. */

@@ -68,7 +68,8 @@ describe('what comes over the later of two links', () => {
     const record = new Uint8Array(recordOf('second'));
     inbound.received(present, record);
     record.fill(0);
-    inbound.over(former);
+    former.isOver = true;
+    inbound.over();
     expect(peer.heard).toEqual(['second']);
   });
 
@@ -78,7 +79,7 @@ describe('what comes over the later of two links', () => {
     inbound.received(former, recordOf('first'));
     expect(peer.heard).toEqual(['first']);
     former.isOver = true;
-    inbound.over(former);
+    inbound.over();
     inbound.received(present, recordOf('third'));
     expect(peer.heard).toEqual(['first', 'second', 'third']);
   });
@@ -93,7 +94,7 @@ describe('what comes over the later of two links', () => {
     inbound.received(present, recordOf('more'));
     expect([former.cuts, present.cuts]).toEqual([1, 0]);
     former.isOver = true;
-    inbound.over(former);
+    inbound.over();
     expect(peer.heard.map((text) => String(text).trimEnd())).toEqual([
       ...['0', '1', '2', '3', '4', '5', '6', '7', '8', '9', '10', '11', '12', '13', '14', '15'],
       'more',
@@ -107,7 +108,7 @@ describe('what comes over the later of two links', () => {
     inbound.received(former, recordOf('first'));
     expect(peer.heard).toEqual(['first']);
     former.isOver = true;
-    inbound.over(former);
+    inbound.over();
     expect(peer.heard).toEqual(['first', 'second', 'the end']);
   });
 
@@ -118,7 +119,7 @@ describe('what comes over the later of two links', () => {
       throw new Error('a bug');
     });
     former.isOver = true;
-    expect(() => inbound.over(former)).toThrow('a bug');
+    expect(() => inbound.over()).toThrow('a bug');
     expect(present.cuts).toBe(1);
   });
 
@@ -126,10 +127,101 @@ describe('what comes over the later of two links', () => {
     const { inbound, former, present } = startMoved();
     for (let n = 0; n < 12; n += 1) inbound.received(present, recordOf('x'.padEnd(65_000)));
     former.isOver = true;
-    inbound.over(former);
+    inbound.over();
     const next = new Carrier();
     inbound.move(next);
     for (let n = 0; n < 12; n += 1) inbound.received(next, recordOf('x'.padEnd(65_000)));
     expect(present.cuts).toBe(0);
   });
+});
+
+describe('what comes over the latest of three links', () => {
+  function startMovedTwice() {
+    const { present: second, ...moved } = startMoved();
+    const third = new Carrier();
+    moved.inbound.move(third);
+    const end = (carrier: Carrier) => {
+      carrier.isOver = true;
+      moved.inbound.over();
+    };
+    return { ...moved, second, third, end };
+  }
+
+  test('waits for both others, and neither is cut', () => {
+    const { peer, inbound, former, second, third, end } = startMovedTwice();
+    inbound.received(third, recordOf(4));
+    inbound.received(second, recordOf(2));
+    inbound.received(former, recordOf(1));
+    end(former);
+    inbound.received(second, recordOf(3));
+    expect(peer.heard).toEqual([1, 2, 3]);
+    end(second);
+    expect(peer.heard).toEqual([1, 2, 3, 4]);
+    expect([former.cuts, second.cuts, third.cuts]).toEqual([0, 0, 0]);
+  });
+
+  test('keeps its place when the second link ends first, and the peer has gone', () => {
+    const { peer, inbound, former, second, third, end } = startMovedTwice();
+    inbound.received(third, recordOf(3));
+    inbound.received(second, recordOf(2));
+    inbound.gone();
+    end(third);
+    end(second);
+    inbound.received(former, recordOf(1));
+    end(former);
+    expect(peer.heard).toEqual([1, 2, 3, 'the end']);
+  });
+
+  test('keeps its place when a handler hangs up while the waiting records are read', () => {
+    const { peer, inbound, former, second, third, end } = startMovedTwice();
+    for (const n of [1, 2]) inbound.received(second, recordOf(n));
+    inbound.received(third, recordOf(3));
+    end(second);
+    const receive = inbound.association.receive.bind(inbound.association);
+    vi.spyOn(inbound.association, 'receive').mockImplementation((body) => {
+      inbound.gone();
+      end(third);
+      return receive(body);
+    });
+    end(former);
+    expect(peer.heard).toEqual([1, 2, 3, 'the end']);
+  });
+
+  test('shares the limit with the second link; beyond it the oldest is cut', () => {
+    const { inbound, former, second, third, end } = startMovedTwice();
+    const fill = (carrier: Carrier, count: number) => {
+      for (let n = 0; n < count; n += 1) inbound.received(carrier, recordOf('x'.padEnd(65_000)));
+    };
+    fill(second, 9);
+    fill(third, 8);
+    expect([former.cuts, second.cuts]).toEqual([1, 0]);
+    end(former);
+    fill(third, 8);
+    expect(second.cuts).toBe(0);
+    fill(third, 1);
+    expect([second.cuts, third.cuts]).toEqual([1, 0]);
+  });
+
+  test('is heard although the second link has brought a malformed record', () => {
+    const { peer, inbound, former, second, third, end } = startMovedTwice();
+    inbound.received(second, Uint8Array.of(99));
+    inbound.received(third, recordOf('sound'));
+    end(second);
+    end(former);
+    expect([peer.heard, second.cuts, third.cuts]).toEqual([['sound'], 1, 0]);
+  });
+
+  test('waits for no other link once the peer has returned', () => {
+    const { inbound, former, second, third } = startMovedTwice();
+    inbound.cutFormer();
+    expect([former.cuts, second.cuts, third.cuts]).toEqual([1, 1, 0]);
+  });
+});
+
+test('eight replaced links are read at most; a ninth cuts the oldest', () => {
+  const { inbound, former, present } = startMoved();
+  for (let replaced = 1; replaced < 8; replaced += 1) inbound.move(new Carrier());
+  expect(former.cuts).toBe(0);
+  inbound.move(new Carrier());
+  expect([former.cuts, present.cuts]).toEqual([1, 0]);
 });

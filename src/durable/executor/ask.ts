@@ -10,6 +10,8 @@ export class Ask {
   answer: Answer | null = null;
   /** The event has been stored. */
   isRecorded = false;
+  /** The last record has the answer. An answer that comes during its write is in the next one. */
+  isWritten = false;
   /** The answer has been stored. */
   isStored = false;
   /** Only effects hold `replyTo`. If they run without an answer, the answer is `undefined`. */

@@ -167,6 +167,7 @@ export class Asks implements AnswerHost {
     for (const ask of this.#asks.values()) {
       if (ask.isOpen) settle(ask, held, output);
       const { id, print, answer, until, isLent, isStored } = ask;
+      ask.isWritten = answer !== null;
       // The store has the answers of questions with `once` for longer, in a table of its own.
       if (isStored && (until <= now || print !== null)) this.#asks.delete(id);
       else stored.push({ id, print, answer, until, isLent });
@@ -189,8 +190,8 @@ export class Asks implements AnswerHost {
   release(): void {
     for (const ask of this.#leaving) {
       ask.isRecorded = true;
-      ask.isStored = !ask.isOpen;
-      ask.tell();
+      ask.isStored = ask.isWritten;
+      if (ask.isStored) ask.tell();
     }
   }
 

@@ -12,6 +12,8 @@ import {
 } from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
+import type { Question } from '../../../src/durable/executor/asks.ts';
+import type { Written } from '../../../src/durable/executor/execution.ts';
 import { OnceConflictError } from '../../../src/errors/durable.ts';
 import { entity, MemoryStore, openShop, recordIn } from './process.ts';
 import { count, tick, VirtualClock } from './world.ts';
@@ -52,6 +54,34 @@ test('an answer leaves when its state is stored', async () => {
   stored();
   await tick();
   expect(answer).toEqual([1]);
+});
+
+/** The event `ANSWER` comes while the record with the open question is on its way to the store. */
+async function answerDuringWrite(about: Partial<Question>) {
+  const writes: { readonly written: Written; readonly done: () => void }[] = [];
+  const store = (written: Written) => new Promise<void>((done) => writes.push({ written, done }));
+  const { ask } = openShop(patient, new MemoryStore(), { store });
+  const answer = settled(ask({ type: 'ASK' }, about));
+  await tick();
+  settled(ask({ type: 'ANSWER' }));
+  writes[0]?.done();
+  await tick();
+  return { answer, second: writes[1] };
+}
+
+test('an answer that comes during a write waits for the next write', async () => {
+  const { answer, second } = await answerDuringWrite({});
+  expect(answer).toEqual([]);
+  second?.done();
+  await tick();
+  expect(answer).toEqual([{ type: 'LATE' }]);
+});
+
+test('an answer to an event with `once` goes to the store, if it comes during a write', async () => {
+  const { second } = await answerDuringWrite({ id: '=payment', print: 'a' });
+  expect(second?.written.answers).toEqual([
+    { id: '=payment', print: 'a', answer: { value: { type: 'LATE' } } },
+  ]);
 });
 
 test('a question runs once, however often and wherever it is repeated', async () => {

@@ -324,3 +324,20 @@ test('own work that leads to an unstorable state ends the execution as if it had
   await clock.advance(20);
   expect(reasons).toMatchObject([{ question: null, cause: { path: 'context.f' } }]);
 });
+
+test('a question that a message holds stays open after an action that held it, too', async () => {
+  const machine = createMachine({
+    on: {
+      GO: {
+        actions: [
+          sendTo(entity('2'), ({ event }) => ({ type: 'PASSED', back: Object(event).replyTo })),
+          () => {},
+        ],
+      },
+    },
+  });
+  const { ask } = openShop(machine, new MemoryStore(), { deliver: () => new Promise(() => {}) });
+  const answer = settled(ask({ type: 'GO' }));
+  await tick();
+  expect(answer).toEqual([]);
+});

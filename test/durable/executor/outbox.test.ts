@@ -146,3 +146,18 @@ test('a child has no address outside', async () => {
     cause: { path: 'kid', reason: expect.stringContaining('no address outside') },
   });
 });
+
+test('the refusal of a child names its place in the message', async () => {
+  const kid = fromTransition((state: number) => state, 0);
+  const machine = setup({ actors: { kid } }).createMachine({
+    context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),
+    on: {
+      TELL: {
+        actions: sendTo(outside, ({ context }) => ({ type: 'KIDS', list: [{}, context] })),
+      },
+    },
+  });
+  await expect(openShop(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
+    cause: { path: 'list[1].kid' },
+  });
+});

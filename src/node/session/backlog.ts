@@ -9,6 +9,7 @@ import { FRAME } from '../../wire/framing/frame.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
 import type { Slab } from '../../wire/payload/slabs.ts';
 import { Fifo } from './fifo.ts';
+import { TargetCounts } from './target-counts.ts';
 
 const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;
 /** The memory of an entry besides its bytes, or tiny entries would far exceed the queue's limit. */
@@ -43,8 +44,8 @@ export class Backlog {
   readonly #records = new Fifo<Entry>();
   /** Messages sent in parts, and messages which must not overtake them. */
   readonly #large = new Fifo<Large>();
-  /** The actors with messages in `#large`, and their number of messages. */
-  readonly #targets = new Map<number, number>();
+  /** The actors with messages in `#large`. */
+  readonly #targets = new TargetCounts();
   #put = 0;
   #taken = 0;
   #isLargeNext = false;
@@ -80,7 +81,7 @@ export class Backlog {
   putLarge(roomy: Buffer, letters: number, slab: Slab | null, target: number | null): void {
     this.#large.push({ roomy, letters, slab, target, after: this.#put, writtenBytes: 0 });
     this.#bytes += cost(roomy);
-    if (target !== null) this.#targets.set(target, (this.#targets.get(target) ?? 0) + 1);
+    if (target !== null) this.#targets.add(target);
   }
 
   next(): Piece | null {
@@ -139,10 +140,7 @@ export class Backlog {
   #left({ target }: Large): void {
     this.#large.shift();
     this.#bytes -= ENTRY_BYTES;
-    if (target === null) return;
-    const others = (this.#targets.get(target) ?? 0) - 1;
-    if (others > 0) this.#targets.set(target, others);
-    else this.#targets.delete(target);
+    if (target !== null) this.#targets.remove(target);
   }
 }
 

@@ -74,15 +74,17 @@ function note(told: Told): void {
   }
 }
 
+/** Reads only the fields of each type, as V8 is slow with objects of so many shapes. */
 function pass(told: Told): void {
-  const { type, actorRef, sourceRef, event, snapshot } = told;
+  const { type } = told;
   if (type === '@xstate.microstep') {
     const edges = edgesIn(told);
-    if (edges.length > 0) recorderOf(actorRef)?.took(edges, event?.type ?? '');
+    if (edges.length > 0) recorderOf(told.actorRef)?.took(edges, told.event?.type ?? '');
   } else if (type === '@xstate.snapshot') {
+    const { actorRef, snapshot } = told;
     if (isMachineSnapshot(snapshot)) known(actorRef, snapshot)?.rested(snapshot);
-  } else if (type === '@xstate.event' && isFailure(event?.type)) {
-    if (sourceRef) recorderOf(sourceRef)?.ended();
+  } else if (type === '@xstate.event' && told.sourceRef && isFailure(told.event?.type)) {
+    recorderOf(told.sourceRef)?.ended();
   }
 }
 

@@ -14,7 +14,7 @@ export class UsualStay {
   #total = 0;
 
   add(ms: number): void {
-    const step = Math.floor(Math.log2(Math.max(1, ms)) * STEPS_PER_DOUBLE);
+    const step = ms > 1 ? Math.floor(Math.log2(ms) * STEPS_PER_DOUBLE) : 0;
     const place = Math.min(step, STEPS - 1);
     this.#counts[place] = (this.#counts[place] ?? 0) + 1;
     this.#total += 1;

@@ -59,8 +59,7 @@ export class LogicActor implements LocalActor {
 
   receiveAsk(message: unknown, replyTo: ReplyTo): void {
     if (!isEvent(message)) return replyTo.fail('not_an_event', 'no');
-    const event = writable(message);
-    event.replyTo = replyTo;
+    const event = withReplyTo(message, replyTo);
     const before: unknown = this.actor.getSnapshot();
     this.actor.send(event);
     if (replyTo.isDone) return;
@@ -116,9 +115,14 @@ export class LogicActor implements LocalActor {
 }
 
 /** Every message is a copy, even on the same node. But a schema may have frozen the copy. */
-function writable<T extends object>(event: T): T {
-  if (Object.isExtensible(event)) return event;
-  return Object.assign(Object.create(Object.getPrototypeOf(event)), event);
+function withReplyTo<T extends object>(event: T & { replyTo?: unknown }, replyTo: ReplyTo): T {
+  try {
+    // `Object.isExtensible` takes longer than this attempt.
+    event.replyTo = replyTo;
+    return event;
+  } catch {
+    return Object.assign(Object.create(Object.getPrototypeOf(event)), { ...event, replyTo });
+  }
 }
 
 /** The part of an XState snapshot for other nodes, without child actors. */

@@ -1,75 +1,107 @@
 // The least work for large byte strings in a process with a node: one copy into reused memory at
-// the sender, one copy into a new array at the receiver, and a new turn after each full read.
-// There are no records, checks or time limits, so chartmesh cannot be faster than this.
+// the sender, reads straight into a new array at the receiver, and a new turn after 128 KiB, as
+// heartbeats need. There are no records, checks or time limits, so chartmesh cannot be faster.
+// With `isCopied`, reads go into one buffer and are copied from there, as in chartmesh.
 import { once } from 'node:events';
-import { connect as connectSocket, createServer } from 'node:net';
-import { LocalCluster, readIntoSharedBuffer, SHARED_BYTES, systemPorts } from '../../dist/parts.js';
+import { connect as connectSocket, createServer, Socket } from 'node:net';
+import { setTimeout as wait } from 'node:timers/promises';
+import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { duel } from '../messaging/duel.mjs';
 
-const [ASK, SEND] = [1, 2];
-/** A kind, and the length as a power of two. */
-const HEAD_BYTES = 2;
+/** The first byte of a message. `RESIZE` gives the length of later ones as a power of two. */
+const [ASK, SEND, RESIZE] = [1, 2, 3];
+const FIRST_BYTES = 2;
+const TURN_BYTES = 131_072;
 const BUSY_BYTES = 1_048_576;
+const WARM_UP_ASKS = 5_000;
 
 function writerOf(socket) {
-  const free = [];
+  let [free, length] = [[], FIRST_BYTES];
   socket.setNoDelay(true).on('error', () => {});
   return (kind, bytes) => {
-    const length = HEAD_BYTES + bytes.length;
-    const last = free.pop();
-    const frame = last?.length === length ? last : Buffer.allocUnsafeSlow(length);
-    frame.set([kind, Math.log2(bytes.length)]);
-    frame.set(bytes, HEAD_BYTES);
-    socket.write(frame, () => free.push(frame));
-  };
-}
-
-function read(socket, receive) {
-  let [kind, bytes, filled] = [0, null, 0];
-  const take = (chunk, at) => {
-    if (kind === 0) kind = chunk[at];
-    else if (bytes === null) bytes = Buffer.allocUnsafeSlow(2 ** chunk[at]);
-    else {
-      const copied = chunk.copy(bytes, filled, at);
-      filled += copied;
-      if (filled < bytes.length) return copied;
-      receive(kind, bytes);
-      [kind, bytes, filled] = [0, null, 0];
-      return copied;
+    if (bytes.length !== length) {
+      socket.write(Buffer.alloc(length, Buffer.of(RESIZE, Math.log2(bytes.length))));
+      [free, length] = [[], bytes.length];
     }
-    return 1;
+    const frame = free.pop() ?? Buffer.allocUnsafeSlow(length);
+    frame.set(bytes);
+    frame[0] = kind;
+    const pool = free;
+    socket.write(frame, () => pool.push(frame));
   };
-  readIntoSharedBuffer(socket, (chunk) => {
-    for (let at = 0; at < chunk.length; ) at += take(chunk, at);
-    if (chunk.length < SHARED_BYTES) return;
-    socket.pause();
-    setImmediate(() => socket.resume());
-  });
-  socket.resume();
 }
 
-const node = new LocalCluster({ ...systemPorts(), allowPortZero: true });
-await node.start({ nodeName: 'idle', host: '127.0.0.1', port: 0 });
+/** The option `onread` of the socket that `socketOf` returns. */
+function readerOf({ isCopied }, socketOf, receive) {
+  let [bytes, filled, turnBytes] = [Buffer.alloc(FIRST_BYTES), 0, 0];
+  const fill = (count) => {
+    filled += count;
+    if (filled < bytes.length) return count;
+    const whole = bytes;
+    bytes = Buffer.allocUnsafeSlow(whole[0] === RESIZE ? 2 ** whole[1] : whole.length);
+    filled = 0;
+    if (whole[0] !== RESIZE) receive(whole[0], whole);
+    return count;
+  };
+  const callback = (count, buffer) => {
+    if (!isCopied) fill(count);
+    else for (let at = 0; at < count; ) at += fill(buffer.copy(bytes, filled, at, count));
+    turnBytes += count;
+    if (turnBytes < TURN_BYTES) return true;
+    turnBytes = 0;
+    setImmediate(() => socketOf().resume());
+    return false;
+  };
+  const next = () => bytes.subarray(filled, filled + TURN_BYTES);
+  return { buffer: isCopied ? Buffer.alloc(TURN_BYTES) : next, callback };
+}
 
+/** The code that has run makes the heap as large as that of a working node, which V8 must mark. */
+async function useNodes() {
+  const start = async (nodeName, seeds) => {
+    const ports = { ...systemPorts(), allowPortZero: true };
+    const cluster = new LocalCluster(ports);
+    await cluster.start({ nodeName, host: '127.0.0.1', port: 0, seeds });
+    ports.actors.behaviors.register('echo', (message) => message);
+    return { cluster, actors: ports.actors, id: cluster.getLocalNodeId() };
+  };
+  const { id } = await start('server', []);
+  const { cluster, actors } = await start('client', [id]);
+  while (!cluster.isNodeConnected(id)) await wait(5);
+  const echo = await actors.spawn('echo', { on: id });
+  for (let asks = 0; asks < WARM_UP_ASKS; asks += 1) await echo.ask(asks);
+}
+
+await useNodes();
 await duel({
-  async serve(_, hit) {
-    const server = createServer((socket) => {
+  async serve(options, hit) {
+    const server = createServer({ pauseOnConnect: true }, (accepted) => {
+      const onread = readerOf(
+        options,
+        () => socket,
+        (kind, bytes) => {
+          hit();
+          if (kind === ASK) write(ASK, bytes);
+        },
+      );
+      // A server cannot give `onread` to its sockets.
+      const socket = new Socket({ handle: accepted._handle, onread });
       const write = writerOf(socket);
-      read(socket, (kind, bytes) => {
-        hit();
-        if (kind === ASK) write(ASK, bytes);
-      });
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     return server.address().port;
   },
 
-  async connect(port) {
-    const socket = connectSocket(port, '127.0.0.1');
+  async connect(port, options) {
+    const waiting = [];
+    const onread = readerOf(
+      options,
+      () => socket,
+      (_, bytes) => waiting.shift()(bytes),
+    );
+    const socket = connectSocket({ port, host: '127.0.0.1', onread });
     await once(socket, 'connect');
     const write = writerOf(socket);
-    const waiting = [];
-    read(socket, (_, bytes) => waiting.shift()(bytes));
     return {
       ask: (bytes) =>
         new Promise((resolve) => {

@@ -37,6 +37,7 @@ const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
   { name: 'floor', file: file('floor.mjs'), only: LARGE },
+  { name: 'floor, copied', file: file('floor.mjs'), isCopied: true, only: LARGE },
   { name: 'chartmesh, loaded', file: ours, target: 'handler', ...LOADED },
   ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
 ];

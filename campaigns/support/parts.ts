@@ -10,7 +10,6 @@ export {
 export { WRITE } from '../../src/durable/store/postgres/sql.ts';
 export { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 export { systemKeys } from '../../src/system/keys.ts';
-export { readIntoSharedBuffer, SHARED_BYTES } from '../../src/transport/shared-buffer.ts';
 export { encode } from '../../src/wire/codec.ts';
 export { FRAME, FrameReader, frame, HEADER_BYTES } from '../../src/wire/framing/frame.ts';
 export { Opener, Sealer } from '../../src/wire/framing/record.ts';

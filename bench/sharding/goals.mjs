@@ -12,6 +12,9 @@ const GOALS = [
   { variant: 'mesh, remote', goal: 5 * CLSTR_GO },
   { variant: 'memory, local', goal: 150_000 },
   { variant: 'NATS, remote', of: 'bare NATS', goal: 0.85 },
+  // Runs of the same code differ by a tenth.
+  { variant: 'mesh, remote', of: 'release, mesh', goal: 0.9 },
+  { variant: 'memory, local', of: 'release, memory', goal: 0.9 },
 ];
 
 /** The results for the measured variants. */
@@ -23,8 +26,9 @@ export function goalsOf(rows) {
   return payloads.flatMap((payload) =>
     GOALS.flatMap(({ variant, of, goal }) => {
       const rate = rates.get(`${payload} ${variant}`);
-      if (rate === undefined) return [];
-      const measured = of ? rate / rates.get(`${payload} ${of}`) : rate;
+      const base = of ? rates.get(`${payload} ${of}`) : 1;
+      if (rate === undefined || base === undefined) return [];
+      const measured = rate / base;
       const says = of ? `${variant} / ${of}` : `${variant}, requests/s`;
       return [{ payload, says, measured, goal, ok: measured >= goal }];
     }),

@@ -1,17 +1,15 @@
 // Keyed requests over one of the carriers, to an owner in another process, or in this process with
-// `isLocal`.
+// `isLocal`. `parts` names the build, if it is not today's.
 import { setTimeout as wait } from 'node:timers/promises';
-import {
-  Client,
-  memoryTransport,
-  meshTransport,
-  Node,
-  natsTransport,
-} from '../../dist/sharding/index.js';
-import { createTestCluster } from '../../dist/testing/index.js';
 import { duel } from '../messaging/duel.mjs';
 import { startNatsServer } from '../support/nats-server.mjs';
 import { decode, encode } from '../support/payload.mjs';
+
+const { parts = import.meta.resolve('../../dist/parts.js') } = JSON.parse(process.argv[2]).options;
+const built = (file) => import(new URL(file, parts));
+const { Client, memoryTransport, meshTransport, Node, natsTransport } =
+  await built('sharding/index.js');
+const { createTestCluster } = await built('testing/index.js');
 
 const NUM_SHARDS = 64;
 const KEYS = Array.from({ length: 1_000 }, (_, index) => `user-${index}`);

@@ -1,5 +1,6 @@
 // Measures keyed requests over each carrier, to an owner in the same process and in another
-// process. Compares plain asks, the raw connection, and plain request and reply over NATS.
+// process. Compares plain asks, the raw connection, request and reply over NATS, and release
+// 1a1867f.
 //   node bench/sharding/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,bytes,1k]
 //     [--json file]
 import { execFileSync } from 'node:child_process';
@@ -8,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
+import { ofRelease } from '../support/release.mjs';
 import { duels, nodeCommand, rowsOf, short } from '../support/rounds.mjs';
 import { goalsOf } from './goals.mjs';
 
@@ -37,6 +39,10 @@ const VARIANTS = [
   { name: 'memory, local', ...keyed, carrier: 'memory', isLocal: true },
   { name: 'mesh, local', ...keyed, carrier: 'mesh', isLocal: true },
   { name: 'mesh, remote', ...keyed, carrier: 'mesh' },
+  ...ofRelease([
+    { name: 'release, memory', ...keyed, carrier: 'memory', isLocal: true },
+    { name: 'release, mesh', ...keyed, carrier: 'mesh' },
+  ]),
 ];
 const OVER_NATS = [
   { name: 'NATS, local', ...keyed, carrier: 'nats', isLocal: true },

@@ -54,7 +54,11 @@ export function left(actor: AnyActorRef): void {
 
 /** All systems share this function. */
 function hear(told: Told): void {
-  note(told);
+  try {
+    pass(told);
+  } catch {
+    // What is noted for people must not stop an actor.
+  }
   let root = told.sourceRef ?? told.actorRef;
   for (let parent = parentOf(root); parent; parent = parentOf(root)) root = parent;
   recorderOf(root)?.tell?.(told);
@@ -64,14 +68,6 @@ function hear(told: Told): void {
 export function recorderOf(actor: ActorRefLike): Recorder | undefined {
   const { [RECORDER]: recorder }: Recorded = actor;
   return recorder;
-}
-
-function note(told: Told): void {
-  try {
-    pass(told);
-  } catch {
-    // What is noted for people must not stop an actor.
-  }
 }
 
 /** Reads only the fields of each type, as V8 is slow with objects of so many shapes. */

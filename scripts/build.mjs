@@ -108,7 +108,6 @@ if (tsc.status === 0) {
     plugins: [
       { name: 'libraries', setup: (bundler) => redirect(bundler, origins) },
       { name: 'bases', setup: addBases },
-      { name: 'valibot', setup: copyValibot },
     ],
   });
   for (const { path, contents } of outputFiles) {
@@ -159,18 +158,6 @@ function addBases(bundler) {
     const contents = `${readFileSync(path, 'utf8')}import ${JSON.stringify(bases.get(path))};\n`;
     return { contents, loader: 'ts' };
   });
-}
-
-/**
- * The output holds the used functions of valibot, with their licence. The package is one large file,
- * and the code uses a tenth of it. The declarations still import the package.
- */
-function copyValibot(bundler) {
-  const path = fileURLToPath(import.meta.resolve('valibot'));
-  const licence = readFileSync(join(path, '../../LICENSE.md'), 'utf8');
-  const contents = `${readFileSync(path, 'utf8')}\n/*! valibot: ${licence}*/\n`;
-  bundler.onResolve({ filter: /^valibot$/ }, () => ({ path, sideEffects: false }));
-  bundler.onLoad({ filter: /valibot/ }, (file) => (file.path === path ? { contents } : undefined));
 }
 
 /** Creates two files with all exports used by the code: one for Node.js, one for bundlers. */

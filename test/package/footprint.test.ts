@@ -48,12 +48,14 @@ test.each([
   expect(new Set(code.match(/chunk-\w+\.js/g)).size).toBe(count);
 });
 
-test('the code holds its parts of valibot, with their licence', () => {
+// The files of a dependency lie elsewhere in each installation.
+test('source maps name only files of the package', () => {
   const folder = join(ENTRY, '../chunks');
-  const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
-  const code = files.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
-  expect(code.includes('from "valibot"')).toBe(false);
-  expect(code.match(/valibot: MIT License\s+Copyright \(c\) Fabian Hiller/g)).toHaveLength(1);
+  const sources = readdirSync(folder)
+    .filter((name) => name.endsWith('.map'))
+    .flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).sources);
+  expect(sources).toContain('../../src/wire/codec.ts');
+  expect(sources.filter((path) => !path.startsWith('../../src/'))).toEqual([]);
 });
 
 test('its observables are those of the rxjs that a service imports', () => {

@@ -3,7 +3,7 @@ const SPARE_TARGETS = 64;
 
 /**
  * Counts the waiting messages of each target. A count of 0 stays for a while: V8 rebuilds a `Map`
- * as entries come and go, and beside large messages this doubles its full garbage collections.
+ * as entries come and go, and beside large messages this causes more full garbage collections.
  */
 export class TargetCounts {
   readonly #counts = new Map<number, number>();

@@ -21,8 +21,8 @@ export interface FinalAnswer {
   readonly answer: Answer;
 }
 
-/** The parts of a record that may hold a `replyTo`. Of several, the highest counts. */
-export const HOLDER = { state: 1, effects: 2, messages: 3 } as const;
+/** The parts of a record that may hold a `replyTo`, as bits: several parts may hold the same. */
+export const HOLDER = { state: 1, effects: 2, messages: 4 } as const;
 
 /** The holders by the ids of questions: these may still be answered. */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;

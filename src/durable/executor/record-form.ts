@@ -149,7 +149,7 @@ export class RecordForm {
   #toParts(value: object): readonly unknown[] | null {
     if (value instanceof EntityReplyTo) {
       const { id, from, timeoutMs } = value.question;
-      this.#held.set(id, Math.max(this.#holder, this.#held.get(id) ?? 0));
+      this.#held.set(id, this.#holder | (this.#held.get(id) ?? 0));
       return [KIND.replyTo, id, from, timeoutMs];
     }
     const place = isActor(value) ? this.#places?.placeOf(value) : null;

@@ -341,3 +341,44 @@ test('a question that a message holds stays open after an action that held it, t
   await tick();
   expect(answer).toEqual([]);
 });
+
+test('a question that the context keeps stays open after an action that held it, too', async () => {
+  const machine = createMachine({
+    context: (): MachineContext => ({ asker: null }),
+    on: {
+      ASK: { actions: [assign({ asker: ({ event }) => event.replyTo }), () => {}] },
+      ANSWER: { actions: sendTo(({ context }) => context.asker, { type: 'LATE' }) },
+    },
+  });
+  const { ask, clock } = openShop(machine);
+  const answer = settled(ask({ type: 'ASK' }));
+  await clock.advance(10);
+  expect(answer).toEqual([]);
+  await ask({ type: 'ANSWER' });
+  expect(answer).toEqual([{ type: 'LATE' }]);
+});
+
+test.each([
+  [
+    'the answer of its last action',
+    'by hand',
+    ({ asker }: MachineContext) => asker.send('by hand'),
+  ],
+  ['the output, if its last action is silent', 'output', () => {}],
+])('a question that a finished entity keeps gets %s', async (_, wanted, last) => {
+  const machine = createMachine({
+    context: (): MachineContext => ({ asker: null }),
+    initial: 'on',
+    states: {
+      on: {
+        on: { ASK: { target: 'off', actions: assign({ asker: ({ event }) => event.replyTo }) } },
+      },
+      off: { type: 'final', entry: ({ context }) => last(context) },
+    },
+    output: 'output',
+  });
+  const { ask, clock } = openShop(machine);
+  const answer = settled(ask({ type: 'ASK' }));
+  await clock.advance(10);
+  expect(answer).toEqual([wanted]);
+});

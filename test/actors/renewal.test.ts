@@ -256,26 +256,26 @@ describe('a replaced link over which nothing comes any more', () => {
     const pair = await noters(1, { closeTimeoutMs: 200 });
     reads.mockClear();
     await pair.world.advance(1_100);
-    const ends = new Set(reads.mock.contexts);
+    const ends = new Set(reads.mock.contexts as MemoryLink[]);
     reads.mockRestore();
     const letters: unknown[] = [];
     pair.b.node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
     const deaf = { receiveData() {}, receiveFin() {}, receiveReset() {} };
     const swallow = () => {
-      for (const end of ends) Object.assign(end as MemoryLink, deaf);
+      for (const end of ends) Object.assign(end, deaf);
       pair.toB.send('swallowed');
     };
     /** The time from the new link to the arrival of its first message. */
-    const delayMs = async () => {
+    const delayMs = async (lost = [{ reason: 'lost', from: A_ID, count: 1 }]) => {
       while (pair.opened() === 0) await pair.world.advance(10);
       pair.toB.send('later');
       const since = pair.world.clock.now();
       while (pair.b.heard.length === 0) await pair.world.advance(10);
       expect(pair.b.heard).toEqual(['later']);
-      expect(letters).toMatchObject([{ reason: 'lost', from: A_ID, count: 1 }]);
+      expect(letters).toMatchObject(lost);
       return pair.world.clock.now() - since;
     };
-    return { ...pair, swallow, delayMs };
+    return { ...pair, ends, swallow, delayMs };
   }
 
   test('is given up after `closeTimeoutMs` if it was replaced for its silence', async () => {
@@ -289,6 +289,32 @@ describe('a replaced link over which nothing comes any more', () => {
     changeSecret();
     swallow();
     expect(Math.floor((await delayMs()) / 500)).toBe(6);
+  });
+
+  test('is given up after `closeTimeoutMs` if the new link is no renewal', async () => {
+    const { a, ends, changeSecret, swallow, delayMs } = await withLink();
+    swallow();
+    // Only `a` sees the end, and joins again. After a renewal, the new secret would make `b` wait.
+    changeSecret();
+    [...ends].find(({ clock }) => clock === a.node.clock)?.timedOut();
+    // `a` has learned of the gap by a `nodeDown`, so `b` gets no dead letter.
+    expect(await delayMs([])).toBeLessThan(300);
+  });
+
+  test('is given up after `closeTimeoutMs` if no pong comes over the new link', async () => {
+    const { world, b, toB, changeSecret, swallow, opened } = await withLink();
+    changeSecret();
+    swallow();
+    const failures: unknown[] = [];
+    // The ask fails when the last link has ended.
+    toB.ask('open', { timeoutMs: 60_000 }).catch((error) => failures.push(error));
+    while (opened() === 0) await world.advance(1);
+    b.node.clock.freeze();
+    const since = world.clock.now();
+    while (failures.length === 0) await world.advance(10);
+    expect(failures).toMatchObject([{ reason: 'node_down' }]);
+    // The ping has the silence limit of 3 s. The old link must not get that time once more.
+    expect(world.clock.now() - since).toBe(3_200);
   });
 });
 

@@ -301,6 +301,16 @@ const MACHINES = [
       ),
     ],
   },
+  {
+    name: 'machines: an answer that comes during a write leaves with that write',
+    edits: [
+      edit(
+        'src/durable/executor/asks.ts',
+        'ask.isStored = ask.isWritten;',
+        'ask.isStored = !ask.isOpen;',
+      ),
+    ],
+  },
 ];
 
 export const ENTITY_MUTANTS = [...OWNERSHIP, ...MACHINES].map(({ name, edits }) => ({

@@ -2,7 +2,7 @@
 import { DURABLE, LIMITS } from '../../src/limits.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from './draw.ts';
-import { disturbStore, recall } from './entities/nemesis.ts';
+import { disturbStore, recall, relay } from './entities/nemesis.ts';
 import { type EntitiesPlan, entitiesPlanOf, hasEntities, MOST_NODES } from './entities/plan.ts';
 import { isMourning, limitsOf, type PlanLimits } from './limits.ts';
 import { blackout, type Fault, type Malice, nemesis, readdress, sprinkled } from './nemesis.ts';
@@ -171,6 +171,7 @@ const RARE: readonly {
   { label: 'addresses', malice: readdress, count: 4, isDrawn: isReaddressed },
   { label: 'store', malice: disturbStore, count: 12, isDrawn: isServed },
   { label: 'recall', malice: recall, count: 1, isDrawn: isServed },
+  { label: 'relay', malice: relay, count: 6, isDrawn: isKeeping },
   { label: 'clocks set back', malice: setBack, count: 1, isDrawn: (seed) => seed % 10 === 6 },
 ];
 
@@ -195,6 +196,11 @@ type Shape = Pick<
   Plan,
   'reconnectMaxDelayMs' | 'silenceLimitMs' | 'nodes' | 'limits' | 'isBalanced'
 >;
+
+/** One in four of the seeds with entities. */
+function isKeeping(seed: number): boolean {
+  return isServed(seed) && seed % 4 === 2;
+}
 
 function isServed(seed: number): boolean {
   return hasEntities(seed, seed % 50 === 7);

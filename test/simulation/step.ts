@@ -1,6 +1,7 @@
 /** What can be done to the world. Plain values, so that a plan can be cut down and printed. */
 import type { FaultPoint } from '../../src/ports.ts';
 import type { StoreConditions } from '../../src/testing/index.ts';
+import type { Take } from './entities/post.ts';
 
 /** From one node to another, by their numbers. */
 export type Direction = readonly [from: number, to: number];
@@ -73,12 +74,12 @@ export type Action =
   | { readonly type: 'store date'; readonly byMs: number }
   /** The store ends the life of a node that is well, so that others take its shards. */
   | { readonly type: 'store evict'; readonly node: number }
-  /** All nodes ask one entity all the time, for work if `isWork`. */
+  /** All nodes ask one entity all the time. */
   | {
       readonly type: 'throng';
       readonly key: number;
       readonly forMs: number;
-      readonly isWork?: true;
+      readonly wish?: Take['wish'];
     };
 
 export type Step = Action & { readonly atMs: number };

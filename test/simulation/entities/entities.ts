@@ -96,11 +96,11 @@ export class Entities {
   }
 
   /** Everybody asks one entity for a while. */
-  throng({ key, forMs, isWork }: Omit<Throng, 'atMs'>): void {
+  throng({ key, forMs, wish = 'none' }: Omit<Throng, 'atMs'>): void {
     const untilMs = this.#scene.now() + forMs;
     const name = this.keys[key % this.keys.length];
     if (name === undefined) return;
-    for (const host of this.#running()) host.throng(name, untilMs, isWork ? 'work' : 'none');
+    for (const host of this.#running()) host.throng(name, untilMs, wish);
   }
 
   /** The store ends the life of a node without a reason. */

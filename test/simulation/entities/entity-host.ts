@@ -160,7 +160,10 @@ export class EntityHost implements Clerk {
           { type: 'take', number, wish, forMs },
           { timeoutMs: PATIENCE_MS, signal: this.#life.signal, once },
         );
-      ledger.answered(asked, answer, once === undefined);
+      const count = typeof answer === 'number' ? answer : answer.count;
+      ledger.answered(asked, count, once === undefined);
+      // An answer that has left too early shows only until the next write ends.
+      if (wish === 'keep') void this.read(key);
       return true;
     } catch (error) {
       ledger.failed(asked, error);

@@ -5,6 +5,14 @@
 import { EntityError, type EntityErrorReason } from '../../../src/errors/durable.ts';
 import type { Diary, Take } from './post.ts';
 
+/** What the answers of an entity have promised so far. */
+interface Promised {
+  /** Of the acknowledged events. */
+  readonly numbers: ReadonlySet<number>;
+  /** The entity has taken at least so many events. An answer may count unacknowledged ones. */
+  readonly count: number;
+}
+
 export interface Asked {
   readonly number: number;
   readonly key: string;
@@ -12,8 +20,8 @@ export interface Asked {
   readonly atMs: number;
   /** The process that has asked. Its events for one entity have an order. */
   readonly asker: object;
-  /** Events that the entity had acknowledged before. */
-  readonly promised: ReadonlySet<number>;
+  /** Before this event was asked. */
+  readonly promised: Promised;
 }
 
 /** What comes of an event when nodes, links or the store are away. */
@@ -38,6 +46,8 @@ export class Ledger {
   readonly #host: LedgerHost;
   readonly #asked: Asked[] = [];
   readonly #acknowledged = new Map<string, Set<number>>();
+  /** The highest count in an answer of each entity. */
+  readonly #counts = new Map<string, number>();
   /** Events that have failed: whether each attempt was said to have come to nothing. */
   readonly #refused = new Map<number, boolean>();
   /** Keys of effects, by the numbers of their events. */
@@ -54,9 +64,9 @@ export class Ledger {
     return this.#asked.length;
   }
 
-  /** Numbers of the events that the entity has acknowledged so far. */
-  acknowledged(key: string): ReadonlySet<number> {
-    return new Set(this.#acknowledged.get(key));
+  acknowledged(key: string): Promised {
+    const numbers = new Set(this.#acknowledged.get(key));
+    return { numbers, count: Math.max(numbers.size, this.#counts.get(key) ?? 0) };
   }
 
   ask(key: string, wish: Take['wish'], asker: object): Asked {
@@ -73,8 +83,9 @@ export class Ledger {
   answered({ number, key, promised }: Asked, count: number, isNew: boolean): void {
     const known = this.#acknowledged.get(key) ?? new Set();
     this.#acknowledged.set(key, known.add(number));
-    if (count > promised.size || !isNew) return;
-    this.#host.broken('E2', `${key} has answered ${number} as event ${count} of ${promised.size}`);
+    this.#counts.set(key, Math.max(count, this.#counts.get(key) ?? 0));
+    if (count > promised.count || !isNew) return;
+    this.#host.broken('E2', `${key} has answered ${number} as event ${count} of ${promised.count}`);
   }
 
   failed({ number, key }: Asked, error: unknown): void {
@@ -106,10 +117,16 @@ export class Ledger {
   }
 
   /** E2: an answer is not older than what was acknowledged before the question. */
-  read(key: string, promised: ReadonlySet<number>, diary: Diary | undefined): void {
+  read(key: string, promised: Promised, diary: Diary | undefined): void {
     const took = new Set(diary?.took);
-    const missing = [...promised].filter((number) => !took.has(number));
+    const missing = [...promised.numbers].filter((number) => !took.has(number));
     if (missing.length > 0) this.#host.broken('E2', `${key} shows a state without ${missing}`);
+    else if (took.size < promised.count) {
+      this.#host.broken(
+        'E2',
+        `${key} shows ${took.size} events, and has told of ${promised.count}`,
+      );
+    }
   }
 
   /** All is well, and what was begun is over. */

@@ -112,16 +112,24 @@ const coup: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** New work replaces the former faster than the store writes, so promises end meanwhile. */
-export const recall: Malice = (random, target, atMs): Fault => {
-  const nodes = Array.from({ length: target.nodes }, (_, node) => node);
-  const conditions = { latencyMs: { min: 100, max: 200 } };
-  return [
-    { type: 'store wear', nodes, conditions, atMs },
-    { ...throng(random, atMs, 2_000), isWork: true },
-    { type: 'store wear', nodes, conditions: null, atMs: atMs + 3_000 },
-  ];
-};
+/** Events with this wish come faster than the store writes. */
+function rush(wish: NonNullable<Throng['wish']>): Malice {
+  return (random, target, atMs): Fault => {
+    const nodes = Array.from({ length: target.nodes }, (_, node) => node);
+    const conditions = { latencyMs: { min: 100, max: 200 } };
+    return [
+      { type: 'store wear', nodes, conditions, atMs },
+      { ...throng(random, atMs, 2_000), wish },
+      { type: 'store wear', nodes, conditions: null, atMs: atMs + 3_000 },
+    ];
+  };
+}
+
+/** New work replaces the former during a write, so promises end meanwhile. */
+export const recall = rush('work');
+
+/** A later event answers a kept question while the record with the open question is written. */
+export const relay = rush('keep');
 
 /** The date of the store's machine jumps, which means nothing to entities. */
 const date: Malice = (random, _target, atMs): Fault => [

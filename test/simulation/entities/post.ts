@@ -1,5 +1,14 @@
 /** The machine of all entities of the campaign: it remembers what happens to it. */
-import { assign, createMachine, fromPromise, raise, sendParent, sendTo, setup } from 'xstate';
+import {
+  assign,
+  createMachine,
+  enqueueActions,
+  fromPromise,
+  raise,
+  sendParent,
+  sendTo,
+  setup,
+} from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { type EntityRef, invocationKey } from '../../../src/durable/index.ts';
@@ -8,12 +17,19 @@ export interface Take {
   readonly type: 'take';
   readonly number: number;
   /**
-   * `ring`: a delay begins; `work`: a promise, which replaces the one that runs; `send`: a message.
+   * `ring`: a delay begins; `work`: a promise, which replaces the one that runs; `send`: a message;
+   * `keep`: the next event answers this one.
    */
-  readonly wish: 'none' | 'ring' | 'work' | 'send';
+  readonly wish: 'none' | 'ring' | 'work' | 'send' | 'keep';
   /** Of the delay, or of the promise. */
   readonly forMs: number;
-  readonly replyTo?: ReplyTo<number>;
+  readonly replyTo?: ReplyTo<number | Late>;
+}
+
+/** The answer to a kept question. The count includes the later event that has answered. */
+interface Late {
+  readonly type: 'late';
+  readonly count: number;
 }
 
 interface Ring {
@@ -55,6 +71,8 @@ export interface Diary {
   readonly sent: number;
   /** Numbers of the messages of other entities, by their keys. */
   readonly parcels: Readonly<Record<string, readonly number[]>>;
+  /** The question that waits for the next event. */
+  readonly kept?: Take['replyTo'];
 }
 
 /** What the machine needs of the process it runs in. */
@@ -76,7 +94,8 @@ const child = createMachine({
 export type PostMachine = ReturnType<typeof postMachine>;
 
 export function postMachine(clerk: Clerk) {
-  const took = ['note', 'tellChild', 'act', 'answer'] as const;
+  const noted = ['note', 'tellChild', 'act', 'answerKept'] as const;
+  const took = [...noted, 'answer'] as const;
   return setup({
     types: {} as {
       context: Diary;
@@ -101,6 +120,12 @@ export function postMachine(clerk: Clerk) {
         if (event.type === 'take') clerk.acted(context.key, event.number, Reflect.get(args, 'key'));
       },
       answer: reply(({ context }) => context.took.length),
+      answerKept: enqueueActions(({ context: { kept, took }, enqueue }) => {
+        if (!kept) return;
+        const late: Late = { type: 'late', count: took.length };
+        enqueue.sendTo(kept as never, late as never);
+        enqueue.assign({ kept: undefined });
+      }),
       count: assign({ sent: ({ context }) => context.sent + 1 }),
       send: sendTo(
         ({ context }) => clerk.next(context.key),
@@ -159,6 +184,10 @@ export function postMachine(clerk: Clerk) {
           ],
         },
         { guard: { type: 'wants', params: 'send' }, actions: [...took, 'count', 'send'] },
+        {
+          guard: { type: 'wants', params: 'keep' },
+          actions: [...noted, assign({ kept: ({ event }) => event.replyTo })],
+        },
         { actions: [...took] },
       ],
       // Without an event from outside, an entity sends a message, too.

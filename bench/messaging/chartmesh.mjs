@@ -2,7 +2,7 @@
 // or one that changes its state and context with each event. With `asked: 'bytes'`, a plain handler
 // gets the data of keyed requests; with `asked: 'request'`, also the rest of a keyed request.
 // `parts` names the build, if it is not today's.
-import { setTimeout as wait } from 'node:timers/promises';
+import { setImmediate as turn, setTimeout as wait } from 'node:timers/promises';
 import { assign, fromTransition, setup } from 'xstate';
 import { decode, encode } from '../support/payload.mjs';
 import { duel } from './duel.mjs';
@@ -93,6 +93,8 @@ await duel({
       ask: asks[options.asked ?? 'value'],
       send: (value) => ref.send(event(value)),
       pressure: async () => {
+        // Messages leave at the end of their turn. The raw line does not count them before that.
+        if (ref.queuedBytes > BUSY_BYTES) await turn();
         while (ref.queuedBytes > BUSY_BYTES) await wait(1);
       },
     };

@@ -73,6 +73,8 @@ export type Bytes = Uint8Array | readonly Uint8Array[];
 export interface LinkHandlers {
   /** After `keep`, the chunk is valid only during the call. */
   data(chunk: Uint8Array): void;
+  /** Where the next bytes belong, if known. A link may read into it, and give that to `data`. */
+  room?(): Uint8Array | null;
   /** The network takes data again after `write` has returned false. */
   drain(): void;
   /** Called exactly once and last, whichever side ended the link. */

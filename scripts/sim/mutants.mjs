@@ -41,11 +41,7 @@ export const MUTANTS = [
   {
     name: 'records: the tag is not compared',
     edits: [
-      edit(
-        'src/wire/framing/record.ts',
-        '!this.#chain.macKey.verifies([this.#prefix, bodyAndTag])',
-        'false',
-      ),
+      edit('src/wire/framing/record.ts', '!this.#chain.macKey.verifies(parts, begun)', 'false'),
     ],
   },
   {

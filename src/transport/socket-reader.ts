@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream';
+import { DirectReader, type Room } from './direct-reader.ts';
 import { countRead, mayReadNow, type ScheduledReader, scheduleRead } from './read-scheduler.ts';
 import { readIntoSharedBuffer, SHARED_BYTES } from './shared-buffer.ts';
 
@@ -15,6 +16,7 @@ export class SocketReader implements ScheduledReader {
   readonly #deliver: (chunk: Uint8Array) => void;
   #waiting: Uint8Array | null = null;
   #buffer: 'own' | 'wanted' | 'shared' = 'own';
+  #direct: DirectReader | null = null;
   #onDelivered: (() => void) | null = null;
 
   constructor(stream: Duplex, isStranger: boolean, deliver: (chunk: Uint8Array) => void) {
@@ -29,13 +31,18 @@ export class SocketReader implements ScheduledReader {
       if (this.#buffer !== 'wanted' || this.hasUnread) return;
       // Chunks in the stream must come first, and after a full read Node.js reads on at once.
       if (this.#stream.readableLength > 0 || chunk.length >= FULL_TURN_BYTES) return;
-      const isShared = readIntoSharedBuffer(this.#stream, (read) => this.#take(read));
+      const isShared = readIntoSharedBuffer(
+        this.#stream,
+        (read) => this.#take(read),
+        () => this.#direct?.isWanted === true,
+      );
       this.#buffer = isShared ? 'shared' : 'own';
     });
   }
 
   /** From now on, a chunk may be valid only during its delivery. Not for a stream with TLS. */
-  shareBuffer(): void {
+  shareBuffer(room: Room): void {
+    this.#direct = new DirectReader(this.#stream, room, this.#deliver);
     if (this.#buffer === 'own') this.#buffer = 'wanted';
   }
 
@@ -47,8 +54,15 @@ export class SocketReader implements ScheduledReader {
   #take(chunk: Uint8Array): void {
     if (!mayReadNow(this)) return this.#wait(chunk);
     const since = performance.now();
-    this.#deliver(chunk);
+    if (this.#deliverAndReadOn(chunk)) this.yieldTurn();
     countRead(since);
+  }
+
+  /** Returns true if the link should yield its turn. */
+  #deliverAndReadOn(chunk: Uint8Array): boolean {
+    this.#deliver(chunk);
+    // Before the change of the buffer, the stream may hold bytes that come first.
+    return this.#buffer === 'shared' && this.#direct?.readOn(chunk.length) === true;
   }
 
   get hasUnread(): boolean {
@@ -76,7 +90,7 @@ export class SocketReader implements ScheduledReader {
     const chunk = this.#waiting;
     this.#waiting = null;
     try {
-      if (chunk) this.#deliver(chunk);
+      if (chunk) this.#deliverAndReadOn(chunk);
     } finally {
       if (this.#onDelivered) this.#onDelivered();
       else if (this.isStranger) this.#stream.resume();

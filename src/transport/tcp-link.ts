@@ -88,7 +88,7 @@ class TcpLink implements Link {
 
   keep(): void {
     this.#reader.isStranger = false;
-    this.#reader.shareBuffer();
+    this.#reader.shareBuffer(() => this.#handlers?.room?.() ?? null);
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true);
   }

@@ -3,7 +3,7 @@ import { NodeId } from '../../src/membership/node-id.ts';
 import { Channel } from '../../src/node/session/channel.ts';
 import { LinkSet } from '../../src/node/session/link-set.ts';
 import { Session, type SessionLimits } from '../../src/node/session/session.ts';
-import type { Link } from '../../src/ports.ts';
+import type { Clock, Link } from '../../src/ports.ts';
 import { createCounters } from '../../src/system/counters.ts';
 import { noFaults } from '../../src/system/faults.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
@@ -30,10 +30,10 @@ const noForeign = { toParts: () => null, fromParts: () => undefined };
 
 export const KEYS = { outward: new Uint8Array(32).fill(1), inward: new Uint8Array(32).fill(2) };
 
-export interface End {
+export interface End<TClock = NodeClock> {
   readonly session: Session;
   readonly link: Link;
-  readonly clock: NodeClock;
+  readonly clock: TClock;
   readonly counters: ReturnType<typeof createCounters>;
   readonly messages: ControlMessage[];
   readonly ends: SessionCause[];
@@ -61,49 +61,60 @@ export function sessionPair(limits: Partial<SessionLimits> = {}) {
   const [near, far] = links;
   if (!near || !far) throw new Error('the memory network did not connect');
 
-  const end = (link: Link, ownClock: NodeClock, initiator: 'local' | 'remote'): End => {
-    const counters = createCounters();
-    const messages: ControlMessage[] = [];
-    const ends: SessionCause[] = [];
-    const log: string[] = [];
-    const host = {
-      clock: ownClock,
-      counters,
-      links: new LinkSet(),
-      closeTimeoutMs: 1_000,
-      failed: (error: unknown) => log.push(`failed ${String(error)}`),
-    };
-    const idle = { frame: () => false, broken: () => {}, closed: () => {} };
-    const keys = { psk: null, features: 0, wire: 1 };
-    const session = new Session(
-      {
-        number: 1,
-        peerId: NodeId.parse(initiator === 'local' ? 'b@10.0.0.2:4369' : 'a@10.0.0.1:4369'),
-        peerUid: '00'.repeat(16),
-        initiator,
-        dialled: null,
-        isIntroduction: false,
-        keys:
-          initiator === 'local'
-            ? { ...keys, send: KEYS.outward, receive: KEYS.inward }
-            : { ...keys, send: KEYS.inward, receive: KEYS.outward },
-        secretId: null,
-      },
-      new Channel(link, 1_024, host, idle),
-      {
-        confirmed: () => log.push('confirmed'),
-        message: (_, message) => {
-          log.push(message.type);
-          messages.push(message);
-          self.react();
-        },
-        ended: (_, cause) => ends.push(cause),
-      },
-      { clock: ownClock, counters, faults: noFaults, foreign: noForeign },
-      { ...LIMITS, ...limits },
-    );
-    const self = { session, link, clock: ownClock, counters, messages, ends, log, react: () => {} };
-    return self;
+  const [a, b] = [
+    sessionEnd(near, clockA, 'local', limits),
+    sessionEnd(far, clockB, 'remote', limits),
+  ];
+  return { clock, network, a, b };
+}
+
+export function sessionEnd<TClock extends Clock>(
+  link: Link,
+  ownClock: TClock,
+  initiator: 'local' | 'remote',
+  limits: Partial<SessionLimits> = {},
+  secrets: Readonly<Record<keyof typeof KEYS, Uint8Array | null>> = KEYS,
+): End<TClock> {
+  const counters = createCounters();
+  const messages: ControlMessage[] = [];
+  const ends: SessionCause[] = [];
+  const log: string[] = [];
+  const host = {
+    clock: ownClock,
+    counters,
+    links: new LinkSet(),
+    closeTimeoutMs: 1_000,
+    failed: (error: unknown) => log.push(`failed ${String(error)}`),
   };
-  return { clock, network, a: end(near, clockA, 'local'), b: end(far, clockB, 'remote') };
+  const idle = { frame: () => false, broken: () => {}, closed: () => {} };
+  const keys = { psk: null, features: 0, wire: 1 };
+  const session = new Session(
+    {
+      number: 1,
+      peerId: NodeId.parse(initiator === 'local' ? 'b@10.0.0.2:4369' : 'a@10.0.0.1:4369'),
+      peerUid: '00'.repeat(16),
+      initiator,
+      dialled: null,
+      isIntroduction: false,
+      keys:
+        initiator === 'local'
+          ? { ...keys, send: secrets.outward, receive: secrets.inward }
+          : { ...keys, send: secrets.inward, receive: secrets.outward },
+      secretId: null,
+    },
+    new Channel(link, 1_024, host, idle),
+    {
+      confirmed: () => log.push('confirmed'),
+      message: (_, message) => {
+        log.push(message.type);
+        messages.push(message);
+        self.react();
+      },
+      ended: (_, cause) => ends.push(cause),
+    },
+    { clock: ownClock, counters, faults: noFaults, foreign: noForeign },
+    { ...LIMITS, ...limits },
+  );
+  const self = { session, link, clock: ownClock, counters, messages, ends, log, react: () => {} };
+  return self;
 }

@@ -1,44 +1,31 @@
 /** The change of a socket to the shared buffer loses no chunk, and keeps their order. */
-import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Room } from '../../src/transport/direct-reader.ts';
 import { readIntoSharedBuffer, SHARED_BYTES } from '../../src/transport/shared-buffer.ts';
 import { FULL_TURN_BYTES, SocketReader } from '../../src/transport/socket-reader.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
-
-async function sockets(): Promise<{ near: Socket; far: Socket }> {
-  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const far = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
-  const [near] = await once(server, 'connection');
-  server.close();
-  onTestFinished(() => {
-    far.destroy();
-    near.destroy();
-  });
-  return { near, far };
-}
+import { endTurn, sockets } from './sockets.ts';
 
 /** The reader of a member, in a turn in which no other link waits. */
-async function member(deliver: (chunk: Uint8Array) => void = () => {}) {
+async function member(deliver: (chunk: Uint8Array) => void = () => {}, room: Room = () => null) {
   const { near } = await sockets();
   const reader = new SocketReader(near, false, deliver);
-  reader.shareBuffer();
+  reader.shareBuffer(room);
   reader.open();
   near.resume();
   await new Promise(setImmediate);
   return { near, reader, isShared: () => reader.fullBytes === SHARED_BYTES };
 }
 
-/** Blocks the process for longer than the reads of one turn may take. */
-function endTurn(): void {
-  const until = performance.now() + 6;
-  while (performance.now() < until);
-}
-
 test('a stream without the fields of a socket keeps its own buffers', () => {
-  expect(readIntoSharedBuffer(new PassThrough(), () => {})).toBe(false);
+  expect(
+    readIntoSharedBuffer(
+      new PassThrough(),
+      () => {},
+      () => false,
+    ),
+  ).toBe(false);
 });
 
 test('the buffer changes after a short read, and not after a full one', async () => {
@@ -53,6 +40,14 @@ test('the buffer does not change while chunks are in the stream', async () => {
   near.pause().push('later');
   near.emit('data', Buffer.from('now'));
   expect(isShared()).toBe(false);
+});
+
+test('no direct read overtakes chunks in the stream', async () => {
+  const room = vi.fn(() => null);
+  const { near } = await member(() => {}, room);
+  near.pause().push('later');
+  near.emit('data', Buffer.alloc(256));
+  expect(room).not.toHaveBeenCalled();
 });
 
 test('the buffer does not change while a chunk waits for its turn', async () => {

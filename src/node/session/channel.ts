@@ -1,5 +1,5 @@
 import type { Bytes, Clock, Counters, Link, LinkError, LinkHandlers, Timer } from '../../ports.ts';
-import { FrameReader } from '../../wire/framing/frame.ts';
+import { FrameReader, type Shortcut } from '../../wire/framing/frame.ts';
 import { joined, lengthOf, piecesOf } from '../../wire/payload/bytes.ts';
 import type { LinkSet } from './link-set.ts';
 
@@ -9,6 +9,7 @@ export interface ChannelOwner {
    * of the chunk is then dropped.
    */
   frame(type: number, body: Uint8Array): boolean;
+  readonly shortcut?: Shortcut;
   /** The received bytes are invalid. Close the link. */
   broken(detail: string): void;
   /** The network takes data again. */
@@ -54,13 +55,17 @@ export class Channel implements LinkHandlers {
     link.open(this);
   }
 
-  /** This method and the next two are only for the link. */
+  /** This method and the next three are only for the link. */
   data(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#heardBytes += chunk.length;
     this.#host.counters.add('bytes.in', chunk.length);
     const problem = this.#read(chunk);
     if (problem && !this.#isClosed) this.#owner.broken(problem);
+  }
+
+  room(): Uint8Array | null {
+    return this.#isClosed ? null : this.#reader.room();
   }
 
   drain(): void {
@@ -99,6 +104,7 @@ export class Channel implements LinkHandlers {
   handOver(owner: ChannelOwner, limitBytes: number): void {
     this.#owner = owner;
     this.#reader.limitBytes = limitBytes;
+    this.#reader.shortcut = owner.shortcut ?? null;
     this.#isHandedOver = true;
     this.#looks = MAX_CLOSE_TIMEOUTS;
     this.link.keep();

@@ -3,13 +3,15 @@ import type { Bytes } from '../../ports.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
 import { Gathering } from '../../wire/framing/gathering.ts';
 import { unfilledBytes } from '../../wire/payload/byte-strings.ts';
+import { cut } from '../../wire/payload/bytes.ts';
 
 /** In MessagePack, this byte and a u32 length stand before a byte string of 64 KiB or more. */
 const LONG_BYTE_STRING = 0xc6;
-const LONG_HEAD_BYTES = 5;
 /** The start of a message, in which a long byte string is looked for. */
 const SEARCHED_BYTES = 1_024;
 const NOTHING = new Uint8Array(0);
+
+type Fault = 'too_large' | 'too_small';
 
 /**
  * Reads messages from data frames. A message larger than one record comes in parts. If it begins
@@ -22,31 +24,32 @@ export class Inflow {
   #long: Uint8Array = NOTHING;
   #longAt = 0;
   #filledBytes = 0;
+  /** How many more bytes are searched for a long byte string, and the last four of them. */
+  #unsearchedBytes = 0;
+  #lastFour = 0;
+  #isBegun = false;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
   /**
-   * Takes a frame `data`, `part` or `last`. Gives each complete body to `read`, which must copy the
-   * bytes that it keeps. Returns null, the fault of the frame, or the result of `read`.
+   * Takes a frame `data`, `part` or `last`, or the rest of a begun frame. Gives each complete body
+   * to `read`, which must copy the bytes that it keeps. Returns null, the fault of the frame, or
+   * the result of `read`.
    */
   take<TFault>(
     type: number,
     body: Uint8Array,
     read: (whole: Bytes) => TFault | null,
-  ): TFault | 'too_large' | 'too_small' | null {
+  ): TFault | Fault | null {
     if (type === FRAME.data) return read(body);
-    // All parts except the last fill a record. Otherwise empty parts could pile up.
-    if (type === FRAME.part && body.length < FIXED.maxRecordBytes) return 'too_small';
-    const bytes = this.#around.length + this.#filledBytes;
-    const isTooLarge = bytes + body.length > this.#maxBytes;
-    // Five bytes in a frame `last` must not reserve the memory of a whole message.
-    const isFirst = bytes === 0 && type === FRAME.part;
-    if (!isTooLarge) this.#add(isFirst ? this.#begin(body) : body);
-    if (!isTooLarge && type === FRAME.part) return null;
+    const fault = this.#isBegun ? null : this.begin(type, body.length);
+    this.#isBegun = false;
+    if (fault === null) this.add(body);
+    if (fault === null && type === FRAME.part) return null;
     try {
-      return isTooLarge ? 'too_large' : read(this.#pieces());
+      return fault ?? read(this.#pieces());
     } finally {
       this.#around.clear();
       this.#long = NOTHING;
@@ -55,36 +58,63 @@ export class Inflow {
     }
   }
 
-  /**
-   * Guesses the place of a long byte string, and returns the part from there on. A wrong guess only
-   * costs a copy, since the reader takes a message that is cut anywhere.
-   */
-  #begin(part: Uint8Array): Uint8Array {
-    const start = Buffer.from(part.buffer, part.byteOffset, Math.min(part.length, SEARCHED_BYTES));
-    for (let at = LONG_HEAD_BYTES; at <= start.length; at += 1) {
-      if (start[at - LONG_HEAD_BYTES] !== LONG_BYTE_STRING) continue;
-      const length = start.readUInt32BE(at - 4);
-      if (length < FIXED.maxRecordBytes || at + length > this.#maxBytes) continue;
-      this.#around.add(part.subarray(0, at), this.#maxBytes);
-      this.#long = unfilledBytes(length);
-      this.#longAt = at;
-      return part.subarray(at);
-    }
-    return part;
+  /** Begins a frame `part` or `last` whose start goes to `add`. After a fault nothing is begun. */
+  begin(type: number, bodyBytes: number): Fault | null {
+    // All parts except the last fill a record. Otherwise empty parts could pile up.
+    if (type === FRAME.part && bodyBytes < FIXED.maxRecordBytes) return 'too_small';
+    const bytes = this.#around.length + this.#filledBytes;
+    if (bytes + bodyBytes > this.#maxBytes) return 'too_large';
+    // Five bytes in a frame `last` must not reserve the memory of a whole message.
+    this.#unsearchedBytes = bytes === 0 && type === FRAME.part ? SEARCHED_BYTES : 0;
+    this.#isBegun = true;
+    return null;
   }
 
-  #add(bytes: Uint8Array): void {
-    const forLong = Math.min(bytes.length, this.#long.length - this.#filledBytes);
-    this.#long.set(bytes.subarray(0, forLong), this.#filledBytes);
-    this.#filledBytes += forLong;
-    this.#around.add(bytes.subarray(forLong), this.#maxBytes);
+  add(piece: Uint8Array): void {
+    const from = this.#unsearchedBytes > 0 ? this.#search(piece) : 0;
+    const to = Math.min(piece.length, from + this.#long.length - this.#filledBytes);
+    const isElsewhere = to > from && piece.buffer !== this.#long.buffer;
+    if (isElsewhere) this.#long.set(cut(piece, from, to), this.#filledBytes);
+    this.#filledBytes += to - from;
+    if (to < piece.length) this.#around.add(cut(piece, to, piece.length), this.#maxBytes);
+  }
+
+  /** The place of the next bytes in the long byte string. `add` copies no piece from there. */
+  room(maxBytes: number): Uint8Array | null {
+    if (this.#filledBytes === this.#long.length) return null;
+    return this.#long.subarray(this.#filledBytes, this.#filledBytes + maxBytes);
+  }
+
+  /**
+   * Guesses the place of a long byte string, and returns the number of bytes taken before it. A
+   * wrong guess only costs a copy, since the reader takes a message that is cut anywhere.
+   */
+  #search(piece: Uint8Array): number {
+    let at = 0;
+    while (at < piece.length && this.#unsearchedBytes > 0) {
+      const mark = this.#lastFour >>> 24;
+      this.#lastFour = (this.#lastFour << 8) | (piece[at] ?? 0);
+      at += 1;
+      this.#unsearchedBytes -= 1;
+      if (mark === LONG_BYTE_STRING) this.#reserve(this.#around.length + at, this.#lastFour >>> 0);
+    }
+    this.#around.add(cut(piece, 0, at), this.#maxBytes);
+    return at;
+  }
+
+  #reserve(at: number, length: number): void {
+    if (length < FIXED.maxRecordBytes || at + length > this.#maxBytes) return;
+    this.#long = unfilledBytes(length);
+    this.#longAt = at;
+    this.#unsearchedBytes = 0;
   }
 
   #pieces(): Bytes {
     const around = this.#around.bytes;
     if (this.#long === NOTHING) return around;
     // The unfilled end holds old bytes of this process.
-    const long = this.#long.subarray(0, this.#filledBytes);
+    const long = cut(this.#long, 0, this.#filledBytes);
+    if (this.#longAt === around.length) return [around, long];
     return [around.subarray(0, this.#longAt), long, around.subarray(this.#longAt)];
   }
 }

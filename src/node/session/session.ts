@@ -162,6 +162,14 @@ export class Session {
     channel.handOver(
       {
         frame: (type, body) => this.#receive(type, body),
+        shortcut: {
+          claim: (type, length) => this.#claim(type, length),
+          take: (piece) => {
+            this.#opener.add(piece);
+            this.#inflow.add(piece);
+          },
+          room: (maxBytes) => this.#inflow.room(maxBytes),
+        },
         broken: () => this.#fail('tampered'),
         drain: () => this.#drained(),
         closed: () => {
@@ -275,6 +283,16 @@ export class Session {
     this.#channel.write(this.#sealer.seal(FRAME.rekey, new Uint8Array(0)));
     this.#sealer.ratchet();
     this.#keyedAt = now;
+  }
+
+  /** A part goes to its place as it arrives. Nothing reads it before `#receive` has verified it. */
+  #claim(type: number, length: number): number {
+    const bodyBytes = length - this.#opener.tagBytes;
+    const isPart = type === FRAME.part || type === FRAME.last;
+    if (!isPart || bodyBytes <= 0) return 0;
+    if (this.#inflow.begin(type, bodyBytes) !== null) return 0;
+    this.#opener.begin(type, length);
+    return bodyBytes;
   }
 
   #receive(type: number, sealed: Uint8Array): boolean {

@@ -2,6 +2,7 @@
  * Cuts a stream into frames. A frame is a u32 big-endian length, a u8 type, and then `length`
  * bytes: the body and, on a signed record, its tag.
  */
+import { cut } from '../payload/bytes.ts';
 import { Gathering } from './gathering.ts';
 
 export const HEADER_BYTES = 5;
@@ -46,14 +47,28 @@ export function writeHeader(into: Uint8Array, at: number, length: number, type: 
 /** The body is valid only during the call. Returns false to stop reading. */
 export type OnFrame = (type: number, body: Uint8Array) => boolean;
 
+/** Takes the start of an incomplete frame as it arrives, which saves copying it together. */
+export interface Shortcut {
+  /** Returns how many bytes of this frame it takes. `OnFrame` gets only the rest as the body. */
+  claim(type: number, length: number): number;
+  /** The piece is valid only during the call. */
+  take(piece: Uint8Array): void;
+  /** The memory in which the next bytes belong, at most `maxBytes`. Null: any memory will do. */
+  room(maxBytes: number): Uint8Array | null;
+}
+
 /** Reads frames from chunks. Copies the bytes of an incomplete frame, and keeps no chunk. */
 export class FrameReader {
   /** The highest length of a frame. Raised after the proof of the peer. */
   limitBytes: number;
+  shortcut: Shortcut | null = null;
   /** The header of an incomplete frame. */
   #header: Uint8Array = NOTHING;
   #headerBytes = 0;
   readonly #body = new Gathering();
+  /** The bytes of an incomplete frame that the shortcut has yet to get, and those behind them. */
+  #claimedBytes = 0;
+  #restBytes = 0;
   #hasStopped = false;
   #error: FrameError | null = null;
 
@@ -64,6 +79,11 @@ export class FrameReader {
   /** Buffered bytes of an incomplete frame. */
   get bufferedBytes(): number {
     return this.#headerBytes + this.#body.length;
+  }
+
+  /** The memory in which the next bytes of the stream belong, or null. */
+  room(): Uint8Array | null {
+    return (this.#claimedBytes > 0 && this.shortcut?.room(this.#claimedBytes)) || null;
   }
 
   /**
@@ -96,17 +116,18 @@ export class FrameReader {
 
   /** Goes on with an incomplete frame, header first. */
   #goOn(chunk: Uint8Array, at: number, onFrame: OnFrame): number {
-    const from = this.#readHeader(chunk, at);
+    let from = this.#headerBytes < HEADER_BYTES ? this.#readHeader(chunk, at) : at;
     if (this.#headerBytes < HEADER_BYTES) return from;
-    const length = readLength(this.#header, 0);
-    const type = this.#header[4] ?? 0;
-    if (!this.#isFine(length, type)) return chunk.length;
-    const end = Math.min(from + length - this.#body.length, chunk.length);
-    this.#body.add(chunk.subarray(from, end), this.limitBytes);
-    if (this.#body.length < length) return end;
+    const taken = Math.min(this.#claimedBytes, chunk.length - from);
+    if (taken > 0) this.shortcut?.take(cut(chunk, from, from + taken));
+    this.#claimedBytes -= taken;
+    from += taken;
+    const end = Math.min(from + this.#restBytes - this.#body.length, chunk.length);
+    if (end > from) this.#body.add(cut(chunk, from, end), this.limitBytes);
+    if (this.#claimedBytes > 0 || this.#body.length < this.#restBytes) return end;
     this.#headerBytes = 0;
     try {
-      this.#hasStopped = !onFrame(type, this.#body.bytes);
+      this.#hasStopped = !onFrame(this.#header[4] ?? 0, this.#body.bytes);
     } finally {
       this.#body.clear();
     }
@@ -118,6 +139,12 @@ export class FrameReader {
     const taken = Math.min(HEADER_BYTES - this.#headerBytes, chunk.length - at);
     for (let i = 0; i < taken; i += 1) this.#header[this.#headerBytes + i] = chunk[at + i] ?? 0;
     this.#headerBytes += taken;
+    if (this.#headerBytes < HEADER_BYTES) return at + taken;
+    const length = readLength(this.#header, 0);
+    const type = this.#header[4] ?? 0;
+    if (!this.#isFine(length, type)) return chunk.length;
+    this.#claimedBytes = this.shortcut?.claim(type, length) ?? 0;
+    this.#restBytes = length - this.#claimedBytes;
     return at + taken;
   }
 

@@ -2,7 +2,7 @@
  * HMAC-SHA256 (RFC 2104), made of its two hashes. For a short message the HMAC object of Node.js
  * takes twice as long as both hashes, and nearly all messages are short.
  */
-import { createHash, createHmac, hash } from 'node:crypto';
+import { createHash, createHmac, type Hmac, hash } from 'node:crypto';
 
 export const MAC_BYTES = 32;
 
@@ -38,12 +38,20 @@ export class MacKey {
     writeCode(last, last.length - MAC_BYTES, this.#code(parts));
   }
 
-  /** Looks at all bytes of the code, so the time does not tell which byte is wrong. */
-  verifies(parts: Coded): boolean {
+  /** Begins the code of a message whose parts are not all there yet. */
+  begin(): Hmac {
+    return createHmac('sha256', this.#key);
+  }
+
+  /**
+   * Looks at all bytes of the code, so the time does not tell which byte is wrong. `begun` has the
+   * start of the message.
+   */
+  verifies(parts: Coded, begun: Hmac | null = null): boolean {
     const last = parts.at(-1) ?? NOTHING;
     const at = last.length - MAC_BYTES;
     if (at < 0) return false;
-    const code = this.#code(parts);
+    const code = begun ? finish(begun, parts) : this.#code(parts);
     let difference = 0;
     for (let i = 0; i < MAC_BYTES; i += 1) difference |= code.charCodeAt(i) ^ (last[at + i] ?? 0);
     return difference === 0;
@@ -52,7 +60,7 @@ export class MacKey {
   #code(parts: Coded): string {
     let end = BLOCK_BYTES;
     for (const part of parts) {
-      if (end + part.length > inner.length) return this.#codeOfLong(parts);
+      if (end + part.length > inner.length) return finish(this.begin(), parts);
       inner.set(part, end);
       end += part.length;
     }
@@ -61,14 +69,13 @@ export class MacKey {
     writeCode(outer, BLOCK_BYTES, hash('sha256', startOfInner(end - MAC_BYTES), 'binary'));
     return hash('sha256', outer, 'binary');
   }
+}
 
-  #codeOfLong(parts: Coded): string {
-    const hmac = createHmac('sha256', this.#key);
-    for (const [at, part] of parts.entries()) {
-      hmac.update(at < parts.length - 1 ? part : part.subarray(0, -MAC_BYTES));
-    }
-    return hmac.digest('binary');
+function finish(hmac: Hmac, parts: Coded): string {
+  for (const [at, part] of parts.entries()) {
+    hmac.update(at < parts.length - 1 ? part : part.subarray(0, -MAC_BYTES));
   }
+  return hmac.digest('binary');
 }
 
 /** The code of all parts, joined to one message. */

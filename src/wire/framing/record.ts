@@ -2,6 +2,7 @@
  * Signed records: the body, then HMAC-SHA256(key, u64 seq + u32 length + u8 type + body). The
  * sequence number is not sent, so a lost, repeated or moved record fails its check.
  */
+import type { Hmac } from 'node:crypto';
 import { HEADER_BYTES, writeHeader } from './frame.ts';
 import { nextKey } from './keys.ts';
 import { MAC_BYTES, MacKey } from './mac.ts';
@@ -100,20 +101,41 @@ export class Opener {
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #opened = 0;
   #isBroken = false;
+  #begun: Hmac | null = null;
 
   constructor(key: Uint8Array | null) {
     this.#chain = key && new Chain(key);
+  }
+
+  get tagBytes(): number {
+    return this.#chain ? TAG_BYTES : 0;
+  }
+
+  /** Begins a record whose start goes to `add`. `open` gets the rest, and verifies all of it. */
+  begin(type: number, length: number): void {
+    this.#begun = this.#chain?.macKey.begin().update(this.#prefixOf(type, length)) ?? null;
+  }
+
+  add(piece: Uint8Array): void {
+    this.#begun?.update(piece);
   }
 
   /** Returns the verified body. After the first invalid record the result is always null. */
   open(type: number, bodyAndTag: Uint8Array): Uint8Array | null {
     if (!this.#chain) return bodyAndTag;
     if (this.#isBroken) return null;
-    writeSequence(this.#prefix, this.#opened);
-    writeHeader(this.#prefix, SEQUENCE_BYTES, bodyAndTag.length, type);
-    this.#isBroken = !this.#chain.macKey.verifies([this.#prefix, bodyAndTag]);
+    const begun = this.#begun;
+    const parts = begun ? [bodyAndTag] : [this.#prefixOf(type, bodyAndTag.length), bodyAndTag];
+    this.#begun = null;
+    this.#isBroken = !this.#chain.macKey.verifies(parts, begun);
     this.#opened += 1;
     return this.#isBroken ? null : bodyAndTag.subarray(0, -TAG_BYTES);
+  }
+
+  #prefixOf(type: number, length: number): Buffer {
+    writeSequence(this.#prefix, this.#opened);
+    writeHeader(this.#prefix, SEQUENCE_BYTES, length, type);
+    return this.#prefix;
   }
 
   ratchet(): void {

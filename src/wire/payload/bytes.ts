@@ -13,3 +13,8 @@ export function piecesOf(bytes: Bytes): readonly Uint8Array[] {
 export function joined(bytes: Bytes): Uint8Array {
   return bytes instanceof Uint8Array ? bytes : Buffer.concat(bytes);
 }
+
+/** `subarray`, without a new view if nothing is cut off. */
+export function cut(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  return from === 0 && to === bytes.length ? bytes : bytes.subarray(from, to);
+}

@@ -1,0 +1,102 @@
+/** The parts of a large message go to their place as they arrive, and count only once verified. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { FRAME } from '../../../src/wire/framing/frame.ts';
+import { Sealer } from '../../../src/wire/framing/record.ts';
+import { encodeControl } from '../../../src/wire/messages.ts';
+import { piecesOf } from '../../../src/wire/payload/bytes.ts';
+import { KEYS, sessionPair } from '../session-pair.ts';
+
+/** Three bytes, a byte string of 140,000 bytes, and two more bytes. */
+const MESSAGE = Buffer.alloc(140_010).map((_, at) => at % 199);
+MESSAGE.set([1, 2, 3, 0xc6, 0, 0x02, 0x22, 0xe0]);
+
+/** The frames of a ping, and of the message with a ping between its parts. */
+function frames(): Uint8Array[] {
+  const sealer = new Sealer(KEYS.outward);
+  const ping = (nonce: number) =>
+    sealer.seal(FRAME.control, encodeControl([{ type: 'ping', nonce }]));
+  return [
+    ping(1),
+    sealer.seal(FRAME.part, MESSAGE.subarray(0, 65_536)),
+    ping(2),
+    sealer.seal(FRAME.part, MESSAGE.subarray(65_536, 131_072)),
+    sealer.seal(FRAME.last, MESSAGE.subarray(131_072)),
+  ];
+}
+
+/** Gives the stream to a session, cut at these places. */
+function heard(stream: Uint8Array, cuts: readonly number[], maxMessageBytes = 1_048_576) {
+  const { clock, a, b } = sessionPair({ maxMessageBytes });
+  const bodies: Buffer[][] = [];
+  b.session.receiver = {
+    received(_, body) {
+      bodies.push(piecesOf(body).map((piece) => Buffer.from(piece)));
+      return null;
+    },
+    over() {},
+  };
+  let from = 0;
+  for (const to of [...cuts.toSorted((x, y) => x - y), stream.length]) {
+    if (to > from) a.link.write(stream.subarray(from, to));
+    from = to;
+    clock.advance(5);
+  }
+  return { bodies, ends: b.ends, pings: b.messages.length };
+}
+
+const STREAM = Buffer.concat(frames());
+const borders = frames().map((_, at, all) => Buffer.concat(all.slice(0, at + 1)).length);
+/** Places in and around headers, tags and the length of the byte string. */
+const place = fc
+  .tuple(fc.constantFrom(...borders), fc.integer({ min: -40, max: 20 }))
+  .map(([border, by]) => Math.min(border + by, STREAM.length - 1));
+const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
+
+test('a message arrives with its byte string apart, wherever the stream is cut', () => {
+  fc.assert(
+    fc.property(cuts, (places) => {
+      const { bodies, ends, pings } = heard(STREAM, places);
+      expect([ends, pings, bodies.map((body) => body.map(({ length }) => length))]).toEqual([
+        [],
+        2,
+        [[8, 140_000, 2]],
+      ]);
+      expect(Buffer.concat(bodies.flat()).equals(MESSAGE)).toBe(true);
+    }),
+    { numRuns: 150 },
+  );
+});
+
+test('no message arrives after a changed bit, wherever the stream is cut', () => {
+  fc.assert(
+    fc.property(cuts, fc.oneof(place, fc.nat(STREAM.length - 1)), (places, at) => {
+      const changed = Buffer.concat([STREAM, Buffer.alloc(70_000)]);
+      changed[at] = (changed[at] ?? 0) ^ 1;
+      expect(heard(changed, places)).toMatchObject({ bodies: [], ends: ['tampered'] });
+    }),
+    { numRuns: 150 },
+  );
+});
+
+test('a message beyond the limit ends the session, wherever the stream is cut', () => {
+  fc.assert(
+    fc.property(cuts, (places) => {
+      expect(heard(STREAM, places, 100_000)).toMatchObject({ bodies: [], ends: ['too_large'] });
+    }),
+    { numRuns: 50 },
+  );
+});
+
+test('a part before the first control message ends the session', () => {
+  const part = new Sealer(KEYS.outward).seal(FRAME.last, MESSAGE.subarray(0, 100));
+  expect(heard(part, [50])).toMatchObject({ bodies: [], ends: ['tampered'] });
+});
+
+test('a last part shorter than a tag ends the session', () => {
+  const stream = Buffer.concat([
+    ...frames().slice(0, 2),
+    Buffer.of(0, 0, 0, 3, FRAME.last, 1, 2, 3),
+  ]);
+  expect(heard(stream, [stream.length - 2])).toMatchObject({ bodies: [], ends: ['tampered'] });
+});

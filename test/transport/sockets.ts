@@ -1,0 +1,23 @@
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { onTestFinished } from 'vitest';
+
+/** Both ends of a connection over loopback, until the test ends. */
+export async function sockets(): Promise<{ near: Socket; far: Socket }> {
+  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const far = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
+  const [[near]] = await Promise.all([once(server, 'connection'), once(far, 'connect')]);
+  server.close();
+  onTestFinished(() => {
+    far.destroy();
+    near.destroy();
+  });
+  return { near, far };
+}
+
+/** Blocks the process for longer than the reads of one turn may take. */
+export function endTurn(): void {
+  const until = performance.now() + 6;
+  while (performance.now() < until);
+}

@@ -19,12 +19,12 @@ export class HandlerActor implements LocalActor {
     this.#host = host;
   }
 
-  get #isFull(): boolean {
+  #isFull(): boolean {
     return this.#unsettled >= this.#maxMailbox;
   }
 
   receive(message: unknown, from: Sender): void {
-    if (this.#isFull) return this.#host.deadLetter('mailbox_full', message, from);
+    if (this.#isFull()) return this.#host.deadLetter('mailbox_full', message, from);
     try {
       const result = this.#handler(message, undefined);
       if (!isThenable(result)) return;
@@ -36,7 +36,7 @@ export class HandlerActor implements LocalActor {
   }
 
   receiveAsk(message: unknown, replyTo: ReplyTo): void {
-    if (this.#isFull) return replyTo.fail('busy', 'no');
+    if (this.#isFull()) return replyTo.fail('busy', 'no');
     try {
       const result = this.#handler(message, replyTo);
       if (isThenable(result)) this.#answerLater(result, replyTo);

@@ -56,9 +56,9 @@ export class Slots<T extends Worker> {
     const { shard, bytes } = worker;
     const hasPlace = this.#shardSlots.hasRoom(shard);
     const isNext =
-      hasPlace && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots > 0;
+      hasPlace && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots() > 0;
     // A started worker may park and then counts as waiting, so the queue needs room for this too.
-    const isSpare = isNext && this.#freeSlots > this.parked.size;
+    const isSpare = isNext && this.#freeSlots() > this.parked.size;
     if (!isSpare && !this.#canWait(bytes)) return false;
     if (isNext) {
       this.#shardSlots.take(shard);
@@ -140,13 +140,13 @@ export class Slots<T extends Worker> {
     do {
       this.#resumeParked();
       this.#startReady();
-    } while (this.#freeSlots > 0 && this.#resuming.size > 0);
+    } while (this.#freeSlots() > 0 && this.#resuming.size > 0);
     this.#isStarting = false;
   }
 
   #resumeParked(): void {
     for (const next of this.#resuming) {
-      if (this.#freeSlots <= 0) break;
+      if (this.#freeSlots() <= 0) break;
       this.#resuming.delete(next);
       this.parked.delete(next);
       this.#waitingBytes -= next.bytes;
@@ -158,7 +158,7 @@ export class Slots<T extends Worker> {
   /** Stops for a parked worker ready to continue, which goes first. */
   #startReady(): void {
     for (const next of this.#ready) {
-      if (this.#freeSlots <= 0 || this.#resuming.size > 0) break;
+      if (this.#freeSlots() <= 0 || this.#resuming.size > 0) break;
       this.#ready.delete(next);
       this.waiting.delete(next);
       this.#waitingBytes -= next.bytes;
@@ -167,7 +167,7 @@ export class Slots<T extends Worker> {
     }
   }
 
-  get #freeSlots(): number {
+  #freeSlots(): number {
     return this.#limits.maxConcurrentHandlers - this.working + this.#lent;
   }
 

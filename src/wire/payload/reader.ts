@@ -71,10 +71,11 @@ export class Reader {
   }
 
   get isAtEnd(): boolean {
-    return this.#unreadBytes === 0;
+    return this.#unreadBytes() === 0;
   }
 
-  get #unreadBytes(): number {
+  /** Not a getter: V8 leaves its optimized code for each private getter. */
+  #unreadBytes(): number {
     return this.#end - this.#at + this.#restBytes;
   }
 
@@ -215,7 +216,7 @@ export class Reader {
 
   /** Each value takes at least one byte, so a claimed length cannot exceed the remaining bytes. */
   #enter(values: number, depth: number): void {
-    if (values > this.#unreadBytes) throw new MalformedError('a length exceeds the bytes');
+    if (values > this.#unreadBytes()) throw new MalformedError('a length exceeds the bytes');
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     this.#claim(values);
   }
@@ -259,10 +260,10 @@ export class Reader {
 
   #extension(length: number, depth: number): unknown {
     const code = this.#byte();
-    const behind = this.#unreadBytes - length;
+    const behind = this.#unreadBytes() - length;
     if (behind < 0) throw new MalformedError('a length exceeds the bytes');
     const value = this.#extended(code, length, behind, depth);
-    if (this.#unreadBytes !== behind) throw new MalformedError('an extension has another length');
+    if (this.#unreadBytes() !== behind) throw new MalformedError('an extension has another length');
     return value;
   }
 
@@ -304,7 +305,7 @@ export class Reader {
   #parts(behind: number, depth: number): unknown[] {
     if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
     const parts: unknown[] = [];
-    while (this.#unreadBytes > behind) {
+    while (this.#unreadBytes() > behind) {
       this.#claim(1);
       parts.push(this.#value(depth + 1));
     }

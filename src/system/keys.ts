@@ -19,10 +19,12 @@ const MAX_REMEMBERED = 32;
  */
 export const systemKeys: Keys = {
   pair: () => {
+    // DER would take longer than making the pair.
     const { privateKey, publicKey }: { privateKey: KeyObject; publicKey: unknown } =
-      generateKeyPairSync('x25519', { publicKeyEncoding: { type: 'spki', format: 'der' } });
-    if (!(publicKey instanceof Uint8Array)) throw new TypeError('the public key is not encoded');
-    return keyPair(privateKey, new Uint8Array(publicKey.subarray(-KEY_BYTES)));
+      generateKeyPairSync('x25519', { publicKeyEncoding: { format: 'jwk' } });
+    const { x }: { x: unknown } = Object(publicKey);
+    if (typeof x !== 'string') throw new TypeError('the public key is not encoded');
+    return keyPair(privateKey, new Uint8Array(Buffer.from(x, 'base64url')));
   },
   stretch: rememberingStretch(),
 };

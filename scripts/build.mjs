@@ -50,9 +50,20 @@ const BUILDS_ON = {
  * imports these modules through one short file, `#libraries` in package.json. This saves a fifth of
  * the package's load time.
  */
-const HANDED_ON = /^(rxjs\/.*|xstate|node:(crypto|dns|tls))$/;
-/** Loaded by the first call, since many nodes make none. The code imports only its functions. */
-const LOADED_LATE = 'node:tls';
+const HANDED_ON = /^(rxjs\/internal\/(operators\/)?\w+|xstate|node:(crypto|dns|tls))$/;
+/**
+ * Loaded by the first call, since many nodes make none. So the code may only call their functions
+ * and constructors: `instanceof`, `extends` and static members would meet a stand-in.
+ */
+const LOADED_LATE = /^(rxjs\/|node:tls$)/;
+const LATE = `function late(load) {
+  let real;
+  return function (...args) {
+    real ??= load();
+    return new.target ? new real(...args) : real(...args);
+  };
+}
+`;
 
 /** Everything that the output depends on. */
 const INPUTS = [
@@ -97,6 +108,10 @@ if (tsc.status === 0) {
     platform: 'node',
     format: 'esm',
     target: 'node20',
+    // A process reads all of the text, and keeps it in its heap. Names stay for stack traces, and
+    // lines stay short, because Node.js prints the line of an uncaught error.
+    minifyWhitespace: true,
+    lineLimit: 100,
     packages: 'external',
     sourcemap: true,
     // The package contains the sources as files. Stack traces can name these files, and editors can
@@ -108,6 +123,7 @@ if (tsc.status === 0) {
     plugins: [
       { name: 'libraries', setup: (bundler) => redirect(bundler, origins) },
       { name: 'bases', setup: addBases },
+      { name: 'valibot', setup: copyValibot },
     ],
   });
   for (const { path, contents } of outputFiles) {
@@ -160,22 +176,36 @@ function addBases(bundler) {
   });
 }
 
+/**
+ * valibot is one large file, and the code uses a tenth of it. So the output holds the used
+ * functions. Source maps name a whole copy in dist/, with its licence, which no process loads.
+ */
+function copyValibot(bundler) {
+  const origin = fileURLToPath(import.meta.resolve('valibot'));
+  const licence = readFileSync(join(origin, '../../LICENSE.md'), 'utf8');
+  const contents = `${readFileSync(origin, 'utf8')}\n/*! valibot: ${licence}*/\n`;
+  writeFileSync(`${fresh}/valibot.mjs`, contents);
+  const path = join(root, 'dist/valibot.mjs');
+  bundler.onResolve({ filter: /^valibot$/ }, () => ({ path, sideEffects: false }));
+  bundler.onLoad({ filter: /dist.valibot\.mjs$/ }, () => ({ contents }));
+}
+
 /** Creates two files with all exports used by the code: one for Node.js, one for bundlers. */
 function handOn(origins, code) {
-  const imports = code.matchAll(/import \{([^}]*)\} from "#libraries"/g);
+  const imports = code.matchAll(/import ?\{([^}]*)\}\s*from\s*"#libraries"/g);
   const names = [...imports].flatMap(([, list]) =>
-    list.split(',').map((each) => each.trim().split(' ')[0]),
+    list.split(',').map((each) => each.trim().split(/\s/)[0]),
   );
   const lines = [...new Set(names)].sort().map((name) => {
     const [path, another] = origins.filter((each) => name in require(each));
     if (!path || another) throw new Error(`${name} is from ${path ?? 'nowhere'}, or ${another}`);
     const value = `require('${path}').${name}`;
     return [
-      `exports.${name} = ${path === LOADED_LATE ? `(...args) => ${value}(...args)` : value};\n`,
+      `exports.${name} = ${LOADED_LATE.test(path) ? `late(() => ${value})` : value};\n`,
       `export { ${name} } from '${path}';\n`,
     ];
   });
-  writeFileSync(`${fresh}/libraries.cjs`, lines.map(([commonJs]) => commonJs).join(''));
+  writeFileSync(`${fresh}/libraries.cjs`, LATE + lines.map(([commonJs]) => commonJs).join(''));
   writeFileSync(`${fresh}/libraries.mjs`, lines.map(([, module]) => module).join(''));
 }
 

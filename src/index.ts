@@ -47,7 +47,7 @@ export type {
   RestartingHandler,
 } from './api/monitoring.ts';
 export type { Readiness, UnreadyReason } from './api/readiness.ts';
-export type { NodeDown } from './api/reports/reports.ts';
+export type { NodeDown } from './api/reports/streams.ts';
 export {
   ActorLimitError,
   ActorLinkError,

@@ -1,16 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Observable, Subject } from 'rxjs';
 import { expect, test } from 'vitest';
 import { createCluster } from '../../src/index.ts';
+import { freePort } from '../support/free-port.ts';
 
 const ENTRY = fileURLToPath(new URL('../../dist/index.js', import.meta.url));
 /** CommonJS files of other packages. */
-const LIST_LOADED = `
+const listLoaded = (work: string) => `
   import { createRequire } from 'node:module';
-  await import(process.argv[1]);
+  const { Cluster } = await import(process.argv[1]);
+  ${work}
   console.log(Object.keys(createRequire(import.meta.url).cache).join('\\n'));
 `;
 
@@ -20,13 +22,21 @@ const LIST_BUILT_IN = `
 `;
 
 /** The lines of a program that imports the package. */
-function linesOf(program: string): string[] {
-  const args = ['--input-type=module', '-e', program, ENTRY];
+function linesOf(program: string, ...flags: string[]): string[] {
+  const args = [...flags, '--input-type=module', '-e', program, ENTRY];
   return execFileSync(process.execPath, args, { encoding: 'utf8' }).trim().split('\n');
 }
 
-test('loading the package loads the few files of rxjs it uses, and no native addon', () => {
-  const loaded = linesOf(LIST_LOADED);
+test('a node whose program uses no observable does not load rxjs', async () => {
+  const config = { nodeName: 'a', host: '127.0.0.1', port: await freePort() };
+  const work = `await Cluster.start(${JSON.stringify(config)}); await Cluster.stop();`;
+  const loaded = linesOf(listLoaded(work));
+  expect(loaded.some((path) => path.includes('/xstate/'))).toBe(true);
+  expect(loaded.filter((path) => path.includes('/rxjs/'))).toEqual([]);
+});
+
+test('an observable loads the few files of rxjs it uses, and no native addon', () => {
+  const loaded = linesOf(listLoaded('Cluster.nodes$.subscribe();'));
   const ofRxjs = loaded.filter((path) => path.includes('/rxjs/'));
   expect(ofRxjs.length).toBeGreaterThan(5);
   expect(ofRxjs.length).toBeLessThan(40);
@@ -55,7 +65,41 @@ test('source maps name only files of the package', () => {
     .filter((name) => name.endsWith('.map'))
     .flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).sources);
   expect(sources).toContain('../../src/wire/codec.ts');
-  expect(sources.filter((path) => !path.startsWith('../../src/'))).toEqual([]);
+  expect(sources.filter((path) => !path.startsWith('../../src/'))).toEqual(['../valibot.mjs']);
+  expect(sources.filter((path) => !existsSync(join(folder, path)))).toEqual([]);
+});
+
+test('the code holds its parts of valibot, with their licence', () => {
+  const folder = join(ENTRY, '../chunks');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
+  const code = files.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
+  expect(/from\s*"valibot"/.test(code)).toBe(false);
+  expect(code.match(/valibot: MIT License\s+Copyright \(c\) Fabian Hiller/g)).toHaveLength(1);
+});
+
+test('a stack trace names the functions of the package, and with source maps its sources', () => {
+  const program = `
+    const { Cluster } = await import(process.argv[1]);
+    await Cluster.start({}).catch((error) => console.log(error.stack));
+  `;
+  expect(linesOf(program).join()).toMatch(/at parseConfig \(\S+chunk-\w+\.js:\d+:\d{1,3}\)/);
+  const mapped = linesOf(program, '--enable-source-maps');
+  expect(mapped.join()).toMatch(/at parseConfig \(\S+config\.ts:\d+:\d+\)/);
+});
+
+test('the observables of the build are those of rxjs, and the same at each access', () => {
+  const program = `
+    const { Cluster } = await import(process.argv[1]);
+    const { Observable } = await import('rxjs');
+    const all = () => [
+      ...['status$', 'nodes$', 'connectedNodes$', 'nodeUp$', 'nodeDown$', 'events$'].map(
+        (name) => Cluster[name],
+      ),
+      ...['nameLost$', 'deadLetters$', 'busy$'].map((name) => Cluster.actors[name]),
+    ];
+    console.log(all().filter((each, at) => each instanceof Observable && each === all()[at]).length);
+  `;
+  expect(linesOf(program)).toEqual(['9']);
 });
 
 test('its observables are those of the rxjs that a service imports', () => {

@@ -7,21 +7,13 @@
  * nodeUp and nodeDown wait until `start` has resolved. Each announcement ends before the next
  * begins, so all observers see the same order, even when a callback causes the next change.
  */
-import { isDeepStrictEqual } from 'node:util';
-import { BehaviorSubject } from 'rxjs/internal/BehaviorSubject';
-import type { Observable } from 'rxjs/internal/Observable';
-import { distinctUntilChanged } from 'rxjs/internal/operators/distinctUntilChanged';
-import { Subject } from 'rxjs/internal/Subject';
 import type { AnyActorRef } from 'xstate';
-import { Listeners } from '../../actors/association/listeners.ts';
 import { oncePerTurn } from '../../actors/association/planned.ts';
-import { currentAndChanges } from '../../actors/refs/observe.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/node-info.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { CoreOwner } from '../../node/core.ts';
-import type { KnownNodes } from '../../node/view/known-nodes.ts';
 import type { Logger } from '../../ports.ts';
 import type { ClusterPorts } from '../config/cluster-ports.ts';
 import type { ResolvedConfig } from '../config/config.ts';
@@ -29,26 +21,12 @@ import { Callbacks } from './callbacks.ts';
 import { InspectorBridge } from './inspector.ts';
 import { Alarms, logEvent } from './log.ts';
 import { News } from './news.ts';
+import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
-
-export interface NodeDown {
-  readonly nodeId: NodeId;
-  readonly reason: NodeDownReason;
-}
 
 type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn'>;
 
-/** The lists that the queries return now. Undefined while the node does not run. */
-type NodeLists = () => Pick<KnownNodes, 'connected' | 'others'> | undefined;
-
 export class Reports implements CoreOwner {
-  readonly status$ = new BehaviorSubject<ClusterStatus>('stopped');
-  readonly nodes$: Observable<readonly NodeInfo[]>;
-  readonly connectedNodes$: Observable<readonly NodeInfo[]>;
-  readonly nodeUp$ = new Subject<NodeInfo>();
-  readonly nodeDown$ = new Subject<NodeDown>();
-  readonly events$ = new Subject<ClusterEvent>();
-
   readonly onUp = new Callbacks<[NodeInfo]>(this.failureOf('onNodeUp'));
   readonly onDown = new Callbacks<[NodeId, NodeDownReason]>(this.failureOf('onNodeDown'));
   readonly onStatus = new Callbacks<[ClusterStatus]>(this.failureOf('onStatusChange'));
@@ -58,9 +36,10 @@ export class Reports implements CoreOwner {
   readonly news: News;
   /** Refreshes once at the end of the turn, for all changes of the turn. */
   readonly changed: () => void;
-  readonly #nodesChanged = new Listeners<void>();
-  readonly #connectedChanged = new Listeners<void>();
   readonly #ports: ReportPorts;
+  readonly #lists: NodeLists;
+  #streams: Streams | null = null;
+  #status: ClusterStatus = 'stopped';
   #alarms: Alarms;
   #logger: Logger | undefined;
   /** Waiting announcements, in order. */
@@ -71,29 +50,19 @@ export class Reports implements CoreOwner {
 
   constructor(ports: ReportPorts, lists: NodeLists) {
     this.#ports = ports;
+    this.#lists = lists;
     this.changed = oncePerTurn(ports.clock, () => this.refresh());
     this.troubles = new Troubles(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
     const prefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
     this.inspector = new InspectorBridge(prefix, this.failureOf('inspect'));
-    this.nodes$ = this.#listOf(() => lists()?.others(), this.#nodesChanged, isDeepStrictEqual);
-    this.connectedNodes$ = this.#listOf(
-      () => lists()?.connected(),
-      this.#connectedChanged,
-      (a, b) => a.length === b.length && a.every(({ id }, index) => id === b[index]?.id),
-    );
   }
 
-  /** A list as an observable: the current list, then each different list. */
-  #listOf(
-    read: () => readonly NodeInfo[] | undefined,
-    changes: Listeners<void>,
-    isSame: (a: readonly NodeInfo[], b: readonly NodeInfo[]) => boolean,
-  ): Observable<readonly NodeInfo[]> {
-    const list = () => (this.#isMuted ? [] : (read() ?? []));
-    const lists$ = currentAndChanges(list, (changed) => changes.add(changed));
-    return lists$.pipe(distinctUntilChanged(isSame));
+  /** Made at first use, so that a program without observables does not load RxJS. */
+  get streams(): Streams {
+    this.#streams ??= new Streams(this.#status, () => (this.#isMuted ? undefined : this.#lists()));
+    return this.#streams;
   }
 
   /** Begins a life of the node: announcements wait until `release`. The inspector sees `chart`. */
@@ -118,12 +87,13 @@ export class Reports implements CoreOwner {
     this.#isMuted = true;
     this.#isHeld = false;
     this.#queue = [];
-    this.#connectedChanged.notify();
-    this.#nodesChanged.notify();
+    this.#streams?.connectedChanged.notify();
+    this.#streams?.nodesChanged.notify();
   }
 
   status(status: ClusterStatus): void {
-    this.status$.next(status);
+    this.#status = status;
+    this.#streams?.status.next(status);
     this.onStatus.call(status);
   }
 
@@ -131,7 +101,7 @@ export class Reports implements CoreOwner {
     if (this.#isMuted) return;
     this.refresh();
     this.announce(() => {
-      this.nodeUp$.next(info);
+      this.#streams?.nodeUp.next(info);
       this.onUp.call(info);
     });
   }
@@ -140,7 +110,7 @@ export class Reports implements CoreOwner {
     if (this.#isMuted) return;
     this.refresh();
     this.announce(() => {
-      this.nodeDown$.next({ nodeId, reason });
+      this.#streams?.nodeDown.next({ nodeId, reason });
       this.onDown.call(nodeId, reason);
     });
   }
@@ -150,7 +120,7 @@ export class Reports implements CoreOwner {
     this.#alarms.check(event);
     this.troubles.note(event);
     this.news.add(event);
-    this.events$.next(event);
+    this.#streams?.events.next(event);
   }
 
   /** Reports each warning as an event, and as a warning of the process. */
@@ -172,8 +142,8 @@ export class Reports implements CoreOwner {
   /** Makes the observables of state emit the lists of the queries, if these have changed. */
   refresh(): void {
     if (this.#isMuted) return;
-    this.#nodesChanged.notify();
-    this.#connectedChanged.notify();
+    this.#streams?.nodesChanged.notify();
+    this.#streams?.connectedChanged.notify();
   }
 
   /** Calls back after all announcements of earlier changes. */

@@ -33,10 +33,10 @@ function announcer() {
   }));
   const hold = () => all.begin(chart, { inspect: undefined, logger: undefined });
   hold();
-  all.nodes$.subscribe((list) => seen.push(`nodes ${list.length}`));
-  all.connectedNodes$.subscribe((list) => seen.push(`connected ${list.length}`));
-  all.nodeUp$.subscribe(({ id }) => seen.push(`up$ ${NodeId.getName(id)}`));
-  all.nodeDown$.subscribe(({ nodeId }) => seen.push(`down$ ${NodeId.getName(nodeId)}`));
+  all.streams.nodes$.subscribe((list) => seen.push(`nodes ${list.length}`));
+  all.streams.connectedNodes$.subscribe((list) => seen.push(`connected ${list.length}`));
+  all.streams.nodeUp$.subscribe(({ id }) => seen.push(`up$ ${NodeId.getName(id)}`));
+  all.streams.nodeDown$.subscribe(({ nodeId }) => seen.push(`down$ ${NodeId.getName(nodeId)}`));
   all.onUp.add(({ id }) => seen.push(`onUp ${NodeId.getName(id)}`));
   all.onDown.add((id, reason) => seen.push(`onDown ${NodeId.getName(id)} ${reason}`));
   seen.length = 0;
@@ -167,4 +167,14 @@ describe('announcer', () => {
     all.mute();
     expect(seen).toEqual([]);
   });
+});
+
+it('gives the present status to the first use of an observable', () => {
+  const ports = { clock: new TestClock().node(), random: seededRandom(1), warn: () => {} };
+  const reports = new Reports(ports, () => undefined);
+  const seen: string[] = [];
+  reports.status('starting');
+  reports.streams.status$.subscribe((status) => seen.push(status));
+  reports.status('running');
+  expect(seen).toEqual(['starting', 'running']);
 });

@@ -1,0 +1,58 @@
+/** The observables of a Cluster object, and their sources. */
+import { isDeepStrictEqual } from 'node:util';
+import { BehaviorSubject } from 'rxjs/internal/BehaviorSubject';
+import type { Observable } from 'rxjs/internal/Observable';
+import { distinctUntilChanged } from 'rxjs/internal/operators/distinctUntilChanged';
+import { Subject } from 'rxjs/internal/Subject';
+import { Listeners } from '../../actors/association/listeners.ts';
+import { currentAndChanges } from '../../actors/refs/observe.ts';
+import type { ClusterEvent } from '../../inspect/events.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/node-info.ts';
+import type { KnownNodes } from '../../node/view/known-nodes.ts';
+
+export interface NodeDown {
+  readonly nodeId: NodeId;
+  readonly reason: NodeDownReason;
+}
+
+/** The lists that the queries return now. Undefined while the node does not run. */
+export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others'> | undefined;
+
+export class Streams {
+  readonly status: BehaviorSubject<ClusterStatus>;
+  readonly nodeUp = new Subject<NodeInfo>();
+  readonly nodeDown = new Subject<NodeDown>();
+  readonly events = new Subject<ClusterEvent>();
+  readonly nodesChanged = new Listeners<void>();
+  readonly connectedChanged = new Listeners<void>();
+
+  readonly status$: Observable<ClusterStatus>;
+  readonly nodeUp$ = this.nodeUp.asObservable();
+  readonly nodeDown$ = this.nodeDown.asObservable();
+  readonly events$ = this.events.asObservable();
+  readonly nodes$: Observable<readonly NodeInfo[]>;
+  readonly connectedNodes$: Observable<readonly NodeInfo[]>;
+
+  constructor(status: ClusterStatus, lists: NodeLists) {
+    this.status = new BehaviorSubject(status);
+    this.status$ = this.status.asObservable();
+    this.nodes$ = listOf(() => lists()?.others(), this.nodesChanged, isDeepStrictEqual);
+    this.connectedNodes$ = listOf(
+      () => lists()?.connected(),
+      this.connectedChanged,
+      (a, b) => a.length === b.length && a.every(({ id }, index) => id === b[index]?.id),
+    );
+  }
+}
+
+/** A list as an observable: the current list, then each different list. */
+function listOf(
+  read: () => readonly NodeInfo[] | undefined,
+  changes: Listeners<void>,
+  isSame: (a: readonly NodeInfo[], b: readonly NodeInfo[]) => boolean,
+): Observable<readonly NodeInfo[]> {
+  const list = () => read() ?? [];
+  const lists$ = currentAndChanges(list, (changed) => changes.add(changed));
+  return lists$.pipe(distinctUntilChanged(isSame));
+}

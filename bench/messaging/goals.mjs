@@ -29,6 +29,11 @@ const GOALS = [
     })),
   ),
   ...LARGE.flatMap((payload) =>
+    ['x64 asks/s', 'sends/s'].map((metric) => ({
+      ...{ payload, variant: PLAIN, metric, of: RAW, atLeast: 0.8 },
+    })),
+  ),
+  ...LARGE.flatMap((payload) =>
     ['loaded', 'loaded, secret'].flatMap((kind) =>
       ['x64 asks/s', 'sends/s'].map((metric) => ({
         ...{ payload, variant: `${PLAIN}, ${kind}`, metric, of: `${RAW}, ${kind}`, atLeast: 0.8 },

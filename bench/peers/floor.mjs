@@ -1,7 +1,6 @@
 // The least work for large byte strings in a process with a node: one copy into reused memory at
-// the sender, reads straight into a new array at the receiver, and a new turn after 128 KiB, as
+// the sender, reads straight into a new array at the receiver, and a new turn after 1 MiB, as
 // heartbeats need. There are no records, checks or time limits, so chartmesh cannot be faster.
-// With `isCopied`, reads go into one buffer and are copied from there, as in chartmesh.
 import { once } from 'node:events';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -11,7 +10,7 @@ import { duel } from '../messaging/duel.mjs';
 /** The first byte of a message. `RESIZE` gives the length of later ones as a power of two. */
 const [ASK, SEND, RESIZE] = [1, 2, 3];
 const FIRST_BYTES = 2;
-const TURN_BYTES = 131_072;
+const TURN_BYTES = 1_048_576;
 const BUSY_BYTES = 1_048_576;
 const WARM_UP_ASKS = 5_000;
 
@@ -32,28 +31,25 @@ function writerOf(socket) {
 }
 
 /** The option `onread` of the socket that `socketOf` returns. */
-function readerOf({ isCopied }, socketOf, receive) {
+function readerOf(socketOf, receive) {
   let [bytes, filled, turnBytes] = [Buffer.alloc(FIRST_BYTES), 0, 0];
   const fill = (count) => {
     filled += count;
-    if (filled < bytes.length) return count;
+    if (filled < bytes.length) return;
     const whole = bytes;
     bytes = Buffer.allocUnsafeSlow(whole[0] === RESIZE ? 2 ** whole[1] : whole.length);
     filled = 0;
     if (whole[0] !== RESIZE) receive(whole[0], whole);
-    return count;
   };
-  const callback = (count, buffer) => {
-    if (!isCopied) fill(count);
-    else for (let at = 0; at < count; ) at += fill(buffer.copy(bytes, filled, at, count));
+  const callback = (count) => {
+    fill(count);
     turnBytes += count;
     if (turnBytes < TURN_BYTES) return true;
     turnBytes = 0;
     setImmediate(() => socketOf().resume());
     return false;
   };
-  const next = () => bytes.subarray(filled, filled + TURN_BYTES);
-  return { buffer: isCopied ? Buffer.alloc(TURN_BYTES) : next, callback };
+  return { buffer: () => bytes.subarray(filled), callback };
 }
 
 /** The code that has run makes the heap as large as that of a working node, which V8 must mark. */
@@ -74,10 +70,9 @@ async function useNodes() {
 
 await useNodes();
 await duel({
-  async serve(options, hit) {
+  async serve(_, hit) {
     const server = createServer({ pauseOnConnect: true }, (accepted) => {
       const onread = readerOf(
-        options,
         () => socket,
         (kind, bytes) => {
           hit();
@@ -92,10 +87,9 @@ await duel({
     return server.address().port;
   },
 
-  async connect(port, options) {
+  async connect(port) {
     const waiting = [];
     const onread = readerOf(
-      options,
       () => socket,
       (_, bytes) => waiting.shift()(bytes),
     );

@@ -33,11 +33,13 @@ const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 const ours = file('../messaging/chartmesh.mjs');
 const LARGE = ['64k', '1m'];
 const LOADED = { isLoaded: true, only: LARGE };
+/** V8 then marks the heap of a node as seldom as the small heaps of `raw` and `zeromq`. */
+const UNMARKED = { flags: ['--heap-growing-percent=1000'], only: LARGE };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
   { name: 'floor', file: file('floor.mjs'), only: LARGE },
-  { name: 'floor, copied', file: file('floor.mjs'), isCopied: true, only: LARGE },
+  { name: 'chartmesh, unmarked', file: ours, target: 'handler', ...UNMARKED },
   { name: 'chartmesh, loaded', file: ours, target: 'handler', ...LOADED },
   ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
 ];

@@ -65,12 +65,13 @@ function cpuSeconds() {
  * received message. `connect(info, options)` resolves to `{ask(payload), send(payload),
  * pressure()}`. Only the phase `sends` uses `send` and `pressure`.
  *
- * With the option `isLoaded`, both processes hold many objects. V8 never marks a heap below 8 MB,
- * which hides half of the cost of large messages.
+ * V8 never marks a heap below 8 MB, which hides half of the cost of large messages. With the option
+ * `isLoaded` both processes hold many objects, and with `hasNode` the heap of a node.
  */
 export async function duel({ serve, connect }) {
   const { role, options } = JSON.parse(process.argv[2] ?? '{}');
   for (let id = 0; options.isLoaded && id < OBJECTS; id += 1) heap.push({ id, name: `name ${id}` });
+  if (options.hasNode) await (await import('./resting-nodes.mjs')).useNodes();
   if (role === 'server') return runServer(serve, options);
   return runClient(serve, connect, options);
 }

@@ -3,8 +3,6 @@
 // heartbeats need. There are no records, checks or time limits, so chartmesh cannot be faster.
 import { once } from 'node:events';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
-import { setTimeout as wait } from 'node:timers/promises';
-import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { duel } from '../messaging/duel.mjs';
 
 /** The first byte of a message. `RESIZE` gives the length of later ones as a power of two. */
@@ -12,7 +10,6 @@ const [ASK, SEND, RESIZE] = [1, 2, 3];
 const FIRST_BYTES = 2;
 const TURN_BYTES = 1_048_576;
 const BUSY_BYTES = 1_048_576;
-const WARM_UP_ASKS = 5_000;
 
 function writerOf(socket) {
   let [free, length] = [[], FIRST_BYTES];
@@ -52,23 +49,6 @@ function readerOf(socketOf, receive) {
   return { buffer: () => bytes.subarray(filled), callback };
 }
 
-/** The code that has run makes the heap as large as that of a working node, which V8 must mark. */
-async function useNodes() {
-  const start = async (nodeName, seeds) => {
-    const ports = { ...systemPorts(), allowPortZero: true };
-    const cluster = new LocalCluster(ports);
-    await cluster.start({ nodeName, host: '127.0.0.1', port: 0, seeds });
-    ports.actors.behaviors.register('echo', (message) => message);
-    return { cluster, actors: ports.actors, id: cluster.getLocalNodeId() };
-  };
-  const { id } = await start('server', []);
-  const { cluster, actors } = await start('client', [id]);
-  while (!cluster.isNodeConnected(id)) await wait(5);
-  const echo = await actors.spawn('echo', { on: id });
-  for (let asks = 0; asks < WARM_UP_ASKS; asks += 1) await echo.ask(asks);
-}
-
-await useNodes();
 await duel({
   async serve(_, hit) {
     const server = createServer({ pauseOnConnect: true }, (accepted) => {

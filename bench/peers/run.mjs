@@ -32,15 +32,15 @@ const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
 const ours = file('../messaging/chartmesh.mjs');
 const LARGE = ['64k', '1m'];
-const LOADED = { isLoaded: true, only: LARGE };
+const WITH_NODE = { hasNode: true, only: LARGE };
 /** V8 then marks the heap of a node as seldom as the small heaps of `raw` and `zeromq`. */
 const UNMARKED = { flags: ['--heap-growing-percent=1000'], only: LARGE };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
-  { name: 'floor', file: file('floor.mjs'), only: LARGE },
+  { name: 'floor', file: file('floor.mjs'), ...WITH_NODE },
   { name: 'chartmesh, unmarked', file: ours, target: 'handler', ...UNMARKED },
-  { name: 'chartmesh, loaded', file: ours, target: 'handler', ...LOADED },
+  { name: 'raw, with a node', file: file('../messaging/raw.mjs'), ...WITH_NODE },
   ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
 ];
 const PEERS = [
@@ -68,7 +68,9 @@ const payloads = values.payloads.split(',');
 const others = present.flatMap(({ name }) => [
   { name, file: file(`${name}.mjs`) },
   // Its processes are the fastest, and so small that V8 never marks their heap.
-  ...(name === 'zeromq' ? [{ name: 'zeromq, loaded', file: file('zeromq.mjs'), ...LOADED }] : []),
+  ...(name === 'zeromq'
+    ? [{ name: 'zeromq, with a node', file: file('zeromq.mjs'), ...WITH_NODE }]
+    : []),
 ]);
 const found = await duels([...OURS, ...others], {
   rounds,

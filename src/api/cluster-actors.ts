@@ -31,6 +31,7 @@ import {
 } from './config/arguments.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
 import { Group } from './group.ts';
+import { defineLate } from './late-fields.ts';
 import {
   callOf,
   type DownHandler,
@@ -72,15 +73,28 @@ export interface UnregisterOptions extends RegisterOptions {
 }
 
 export class ClusterActors extends ActorsOwner {
+  /**
+   * Actors of this node that lost their name. Two unconnected nodes can give the same name. Once
+   * connected, all nodes keep the older registration.
+   */
+  declare readonly nameLost$: Observable<NameLost>;
+  /**
+   * Dead letters: messages without a receiver, reported by the node that notices the loss. A failed
+   * ask rejects instead. Dead letters from a subscriber's own call are counted, but not reported.
+   */
+  declare readonly deadLetters$: Observable<DeadLetter>;
+  /**
+   * Nodes with a long queue of messages: the busy nodes at once, then every change. A node becomes
+   * busy when more than half of `limits.maxDataQueueBytes` waits for it, or when a call throws
+   * OverloadedError. The node stays busy until at most an eighth of the limit waits. Changes are
+   * reported at the end of a turn. A node without a connection is not busy.
+   */
+  declare readonly busy$: Observable<NodeBusy>;
   readonly #actors: Actors;
   readonly #naming: Naming;
   readonly #counters: Counters;
   /** Reports an error of a monitor's handler. */
   readonly #failed: (error: unknown) => void;
-  // Made at first use, so that a program without observables does not load RxJS.
-  #nameLost: Observable<NameLost> | undefined;
-  #deadLetters: Observable<DeadLetter> | undefined;
-  #busy: Observable<NodeBusy> | undefined;
 
   constructor({ actors, clock, random, counters }: ClusterPorts, failed: (error: unknown) => void) {
     super({ actors, clock, random, counters });
@@ -88,44 +102,21 @@ export class ClusterActors extends ActorsOwner {
     this.#naming = new Naming(actors);
     this.#counters = counters;
     this.#failed = failed;
-  }
-
-  /**
-   * Actors of this node that lost their name. Two unconnected nodes can give the same name. Once
-   * connected, all nodes keep the older registration.
-   */
-  get nameLost$(): Observable<NameLost> {
-    this.#nameLost ??= eventsOf((listener) => this.#actors.directoryWatch.nameLost.add(listener));
-    return this.#nameLost;
-  }
-
-  /**
-   * Dead letters: messages without a receiver, reported by the node that notices the loss. A failed
-   * ask rejects instead. Dead letters from a subscriber's own call are counted, but not reported.
-   */
-  get deadLetters$(): Observable<DeadLetter> {
-    this.#deadLetters ??= eventsOf((listener) => this.#actors.deadLetters.add(listener));
-    return this.#deadLetters;
-  }
-
-  /**
-   * Nodes with a long queue of messages: the busy nodes at once, then every change. A node becomes
-   * busy when more than half of `limits.maxDataQueueBytes` waits for it, or when a call throws
-   * OverloadedError. The node stays busy until at most an eighth of the limit waits. Changes are
-   * reported at the end of a turn. A node without a connection is not busy.
-   */
-  get busy$(): Observable<NodeBusy> {
-    const actors = this.#actors;
-    this.#busy ??= new Observable((subscriber) => {
-      const present = [...actors.busyNodes];
-      // Subscribed first: a subscriber that acts on the first values must see the next change.
-      const end = actors.busyChanges.add((change) => subscriber.next(change));
-      for (const nodeId of present) {
-        if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
-      }
-      return end;
+    // A program without observables does not load RxJS.
+    defineLate<ClusterActors>(this, {
+      nameLost$: () => eventsOf((listener) => actors.directoryWatch.nameLost.add(listener)),
+      deadLetters$: () => eventsOf((listener) => actors.deadLetters.add(listener)),
+      busy$: () =>
+        new Observable((subscriber) => {
+          const present = [...actors.busyNodes];
+          // Subscribed first: a subscriber that acts on the first values must see the next change.
+          const end = actors.busyChanges.add((change) => subscriber.next(change));
+          for (const nodeId of present) {
+            if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
+          }
+          return end;
+        }),
     });
-    return this.#busy;
   }
 
   /** The number of dead letters, with or without subscribers. A restart does not reset it. */

@@ -1,10 +1,19 @@
-import { firstValueFrom } from 'rxjs';
+import { EMPTY, firstValueFrom } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../../src/inspect/events.ts';
 import type { NodeInfo } from '../../src/membership/node-info.ts';
 import { A, B, virtualPair, virtualWorld } from './virtual-nodes.ts';
 
 const ids = (nodes: readonly NodeInfo[]) => nodes.map(({ id }) => id);
+
+it('has observables as fields, which can be spread, wrapped and replaced', () => {
+  const { cluster } = virtualWorld().node(A);
+  const names = (owner: object) => Object.keys({ ...owner }).filter((name) => name.endsWith('$'));
+  expect(names(cluster).join()).toBe('status$,nodes$,connectedNodes$,nodeUp$,nodeDown$,events$');
+  expect(names(cluster.actors).join()).toBe('nameLost$,deadLetters$,busy$');
+  expect(new Proxy(cluster.actors, {}).busy$).toBe(cluster.actors.busy$);
+  expect(Object.assign(cluster, { nodeUp$: EMPTY }).nodeUp$).toBe(EMPTY);
+});
 
 describe('observables of state', () => {
   it('replay the present to whoever subscribes late', async () => {

@@ -66,6 +66,7 @@ export class Inflow {
     if (bytes + bodyBytes > this.#maxBytes) return 'too_large';
     // Five bytes in a frame `last` must not reserve the memory of a whole message.
     this.#unsearchedBytes = bytes === 0 && type === FRAME.part ? SEARCHED_BYTES : 0;
+    this.#lastFour = 0;
     this.#isBegun = true;
     return null;
   }

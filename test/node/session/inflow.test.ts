@@ -58,6 +58,14 @@ test.each<[string, (bytes: Uint8Array) => unknown, (value: never) => unknown]>([
   expect.assertions(3);
 });
 
+test('the length of one byte string is no mark for the next message', () => {
+  const inflow = new Inflow(1_048_576);
+  const lengths = (whole: Bytes) => piecesOf(whole).map(({ length }) => length);
+  flow(inflow, written(counting(0x01_c6_00)), lengths);
+  const next = Buffer.concat([Buffer.of(2, 0, 0), written(counting(200_000))]);
+  expect(flow(inflow, next, lengths)).toEqual([8, 200_000]);
+});
+
 test('each message arrives as it was sent, and stays so, whatever looks like a long byte string', () => {
   const decoy = fc.integer({ min: 60_000, max: 300_000 }).map((length) => {
     const bytes = Buffer.from('c600000000', 'hex');

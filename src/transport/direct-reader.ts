@@ -8,9 +8,10 @@
 import { readvSync } from 'node:fs';
 import type { Duplex } from 'node:stream';
 import { cut } from '../wire/payload/bytes.ts';
+import { hasTimeLeft } from './read-scheduler.ts';
 import { handleOf, SHARED_BYTES, SHORT_BYTES, shortBuffer } from './shared-buffer.ts';
 
-/** After this many bytes, timers and other links get a turn. With a secret they take about 1 ms. */
+/** Timers and other links get a turn after this many bytes, or earlier if handlers are slow. */
 const TURN_BYTES = 1_048_576;
 
 /** The memory in which the next bytes of the stream belong, or null. */
@@ -31,13 +32,16 @@ export class DirectReader {
     this.#deliver = deliver;
   }
 
-  /** Goes on after a delivered read of Node.js. Returns true if the link should yield its turn. */
-  readOn(afterBytes: number): boolean {
+  /**
+   * Goes on after a read of Node.js whose delivery began at `since`. Returns true if the link
+   * should yield its turn.
+   */
+  readOn(afterBytes: number, since: number): boolean {
     let room = this.#nextRoom();
     this.isWanted = room !== null;
     // Only a full read leaves bytes in the socket.
     let isFull = afterBytes === SHORT_BYTES || afterBytes === SHARED_BYTES;
-    while (room && isFull && this.#turnBytes < TURN_BYTES) {
+    while (room && isFull && this.#turnBytes < TURN_BYTES && hasTimeLeft(since)) {
       isFull = this.#fill(room);
       room = this.#nextRoom();
     }
@@ -71,7 +75,7 @@ export class DirectReader {
     try {
       return readvSync(this.#fd(), buffers);
     } catch (error) {
-      // The next read of Node.js finds the end of a broken link.
+      // From now on only Node.js reads this link. It also finds the end of a broken link.
       if ((error as NodeJS.ErrnoException).code !== 'EAGAIN') this.#hasFailed = true;
       return 0;
     }

@@ -3,8 +3,8 @@
  * garbage collection takes half of the time of large messages.
  *
  * This is the option `onread` of `net.Socket`. A server cannot give the option to its sockets, so
- * this file sets the same fields as the constructor does. Only the length of the buffer changes:
- * after an uncaught error in the turn of a read, Node.js goes on with the former buffer.
+ * this file sets the same fields as the constructor does. After an uncaught error in the turn of a
+ * read, Node.js goes on with the former buffer. So the whole and the short one begin at one byte.
  */
 import type { Duplex } from 'node:stream';
 

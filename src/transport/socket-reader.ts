@@ -54,15 +54,15 @@ export class SocketReader implements ScheduledReader {
   #take(chunk: Uint8Array): void {
     if (!mayReadNow(this)) return this.#wait(chunk);
     const since = performance.now();
-    if (this.#deliverAndReadOn(chunk)) this.yieldTurn();
+    if (this.#deliverAndReadOn(chunk, since)) this.yieldTurn();
     countRead(since);
   }
 
   /** Returns true if the link should yield its turn. */
-  #deliverAndReadOn(chunk: Uint8Array): boolean {
+  #deliverAndReadOn(chunk: Uint8Array, since: number): boolean {
     this.#deliver(chunk);
     // Before the change of the buffer, the stream may hold bytes that come first.
-    return this.#buffer === 'shared' && this.#direct?.readOn(chunk.length) === true;
+    return this.#buffer === 'shared' && this.#direct?.readOn(chunk.length, since) === true;
   }
 
   get hasUnread(): boolean {
@@ -90,7 +90,7 @@ export class SocketReader implements ScheduledReader {
     const chunk = this.#waiting;
     this.#waiting = null;
     try {
-      if (chunk) this.#deliverAndReadOn(chunk);
+      if (chunk) this.#deliverAndReadOn(chunk, performance.now());
     } finally {
       if (this.#onDelivered) this.#onDelivered();
       else if (this.isStranger) this.#stream.resume();

@@ -7,7 +7,7 @@ import { mayReadNow } from '../../src/transport/read-scheduler.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
 import { Reader } from '../../src/wire/payload/reader.ts';
 import { KEYS, sessionEnd } from '../node/session-pair.ts';
-import { sockets } from './sockets.ts';
+import { endTurn, sockets } from './sockets.ts';
 
 vi.mock('node:fs', async (original) => {
   const fs = await original<typeof import('node:fs')>();
@@ -142,6 +142,23 @@ test('timers get a turn after each MiB', async () => {
   onTestFinished(() => clearImmediate(timer));
   await exchange(messages(15, 1_000_000));
   expect(Math.max(...turns)).toBeLessThan(1_048_576 + 2 * 131_072);
+});
+
+test('timers get a turn after a slow handler, or after two whose messages came in one read', async () => {
+  const turns = [0];
+  const { exchange } = await pair(NO_KEYS, (bytes) => {
+    turns.push((turns.pop() ?? 0) + 1);
+    endTurn();
+    return bytes;
+  });
+  const count = () => {
+    turns.push(0);
+    timer = setImmediate(count);
+  };
+  let timer = setImmediate(count);
+  onTestFinished(() => clearImmediate(timer));
+  expect(await exchange(messages(40, 66_000))).toEqual(Array(40).fill(true));
+  expect(turns.reduce((most, handled) => Math.max(most, handled))).toBeLessThanOrEqual(2);
 });
 
 test.each([

@@ -285,7 +285,7 @@ export class Session {
     this.#keyedAt = now;
   }
 
-  /** A part goes to its place as it arrives. Nothing reads it before `#receive` has verified it. */
+  /** A part goes to its place as it arrives. No receiver gets it before it is verified. */
   #claim(type: number, length: number): number {
     const bodyBytes = length - this.#opener.tagBytes;
     const isPart = type === FRAME.part || type === FRAME.last;

@@ -76,7 +76,7 @@ export class FrameReader {
     this.limitBytes = limitBytes;
   }
 
-  /** Buffered bytes of an incomplete frame. */
+  /** Buffered bytes of an incomplete frame, without those that the shortcut took. */
   get bufferedBytes(): number {
     return this.#headerBytes + this.#body.length;
   }

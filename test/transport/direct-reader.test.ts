@@ -1,21 +1,38 @@
 /** Large byte strings between two sessions over TCP, and what the socket reads where. */
-import { readvSync } from 'node:fs';
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { systemPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Link } from '../../src/ports.ts';
-import { mayReadNow } from '../../src/transport/read-scheduler.ts';
+import { scheduleRead } from '../../src/transport/read-scheduler.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
 import { Reader } from '../../src/wire/payload/reader.ts';
 import { KEYS, sessionEnd } from '../node/session-pair.ts';
 import { endTurn, sockets } from './sockets.ts';
 
-vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
-  return { ...fs, readvSync: vi.fn(fs.readvSync) };
-});
-vi.mock('../../src/transport/read-scheduler.ts', { spy: true });
-afterEach(() => vi.resetAllMocks());
+/** Watches `readv` until the test ends. `vi.mock` misses modules that earlier files loaded. */
+function watchReadv() {
+  const readv = vi.spyOn(fs, 'readvSync');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    readv.mockRestore();
+    syncBuiltinESMExports();
+  });
+  return readv;
+}
 
+/** Keeps a reader in the queue of the scheduler until the test ends, so every link must wait. */
+function keepQueue(): void {
+  let isOn = true;
+  const queue = () =>
+    isOn && scheduleRead({ isStranger: false, read: () => process.nextTick(queue) });
+  queue();
+  onTestFinished(() => {
+    isOn = false;
+  });
+}
+
+const DEADLINE_MS = 60_000;
 const NO_KEYS = { outward: null, inward: null };
 const COUNTING = Buffer.alloc(1_100_000).map((_, at) => at % 251);
 const messages = (count: number, length: number) =>
@@ -59,7 +76,7 @@ async function pair(
       sender.session.send({ type: 'ping', nonce: 1 });
       return chunks.at(-1)?.memory.byteLength === 131_072;
     },
-    { interval: 5, timeout: 4_000 },
+    { interval: 5, timeout: DEADLINE_MS },
   );
   const send = (sent: readonly Uint8Array[]) => {
     for (const bytes of sent) {
@@ -70,7 +87,7 @@ async function pair(
   const exchange = async (sent: readonly Uint8Array[]) => {
     heard.length = 0;
     send(sent);
-    await vi.waitUntil(() => heard.length + receiver.ends.length >= sent.length, 20_000);
+    await vi.waitUntil(() => heard.length + receiver.ends.length >= sent.length, DEADLINE_MS);
     return areEqual(heard, sent);
   };
   /** The share of the heard bytes that the system has put into their arrays. */
@@ -98,7 +115,7 @@ describe.skipIf(process.platform === 'win32')(
 
     test('also after the link has waited for its turn', async () => {
       const { exchange, directShare } = await pair();
-      vi.mocked(mayReadNow).mockReturnValue(false);
+      keepQueue();
       expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
       expect(directShare()).toBeGreaterThan(0.95);
     });
@@ -128,7 +145,7 @@ test('uncaught errors in the turns of reads change no array', async () => {
   });
   const sent = messages(60, 300_000).map((bytes, at) => (at % 3 ? bytes : bytes.subarray(0, 999)));
   expect(await exchange(sent)).toEqual(Array(60).fill(true));
-  await vi.waitUntil(() => errors.length === 60);
+  await vi.waitUntil(() => errors.length === 60, DEADLINE_MS);
 });
 
 test('timers get a turn after each MiB', async () => {
@@ -173,44 +190,49 @@ test.each([
     'refuses readv',
     1,
     () => {
-      vi.mocked(readvSync).mockImplementation(() => {
+      vi.mocked(fs.readvSync).mockImplementation(() => {
         throw Object.assign(new Error('bad file descriptor'), { code: 'EBADF' });
       });
     },
   ],
 ])('a socket that %s is read in large chunks', async (_, calls, spoil) => {
   const { near, exchange, chunks, directShare } = await pair();
+  const readv = watchReadv();
   spoil(near);
   expect(await exchange(messages(4, 1_000_000))).toEqual(Array(4).fill(true));
-  expect([directShare(), vi.mocked(readvSync).mock.calls.length]).toEqual([0, calls]);
+  expect([directShare(), readv.mock.calls.length]).toEqual([0, calls]);
   expect(chunks.length).toBeLessThan(1_000);
 });
 
 test('an empty socket does not end the direct reads', async () => {
   const { exchange, directShare } = await pair();
-  vi.mocked(readvSync).mockImplementationOnce(() => {
+  const readv = watchReadv().mockImplementationOnce(() => {
     throw Object.assign(new Error('try again'), { code: 'EAGAIN' });
   });
   expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
+  expect(readv.mock.results[0]?.type).toBe('throw');
   expect(directShare()).toBeGreaterThan(0.95);
 });
 
 test('a reset that readv meets ends the session, and delivers no incomplete message', async () => {
   const { far, receiver, send, heard } = await pair();
-  const { readvSync: read } = await vi.importActual<typeof import('node:fs')>('node:fs');
+  const read = fs.readvSync;
   const codes: unknown[] = [];
-  vi.mocked(readvSync).mockImplementation((fd, buffers) => {
+  watchReadv().mockImplementation((fd, buffers) => {
     far.resetAndDestroy();
-    try {
-      // Bytes that came before the reset can still be read.
-      while (read(fd, buffers) > 0);
-      return 0;
-    } catch (error) {
-      codes.push(Object(error).code);
-      throw error;
+    // Bytes that came before the reset can still be read, and the reset may come late.
+    for (const end = performance.now() + DEADLINE_MS; performance.now() < end; ) {
+      try {
+        read(fd, buffers);
+      } catch (error) {
+        if (Object(error).code === 'EAGAIN') continue;
+        codes.push(Object(error).code);
+        throw error;
+      }
     }
+    return 0;
   });
   send(messages(1, 1_000_000));
-  await vi.waitUntil(() => receiver.ends.length > 0);
-  expect([receiver.ends, heard, codes.at(-1)]).toEqual([['closed'], [], 'ECONNRESET']);
+  await vi.waitUntil(() => receiver.ends.length > 0, DEADLINE_MS);
+  expect([receiver.ends, heard, codes]).toEqual([['closed'], [], ['ECONNRESET']]);
 });

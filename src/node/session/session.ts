@@ -258,10 +258,12 @@ export class Session {
     if (controlBytes > this.#limits.maxControlQueueBytes) return this.#fail('stalled');
     if (this.#ports.faults.strikes('flush')) return true;
     this.#rekeyIfDue();
-    for (const batch of batches(messages)) {
-      this.#ports.counters.add('records.out');
-      this.#channel.write(this.#sealer.seal(FRAME.control, encodeControl(batch)));
-    }
+    const seal = (batch: ControlMessage[]) =>
+      this.#sealer.seal(FRAME.control, encodeControl(batch));
+    const records = batches(messages).map(seal);
+    this.#ports.counters.add('records.out', records.length);
+    // One write, since the answers to a flood of pings fill over a hundred records.
+    this.#channel.write(Buffer.concat(records));
     return true;
   }
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { Sealer } from '../../../src/wire/framing/record.ts';
 import { A, B, KEYS, sessionPair } from '../session-pair.ts';
@@ -28,13 +28,14 @@ describe('a session', () => {
     expect(a.log).toEqual(['ping']);
   });
 
-  it('splits what is too much for one record', () => {
+  it('splits what is too much for one record, and writes the records at once', () => {
     const { clock, a, b } = sessionPair();
+    const write = vi.spyOn(a.link, 'write');
     const nonces = Array.from({ length: 20_000 }, (_, index) => index);
     for (const nonce of nonces) a.session.send(ping(nonce));
     clock.advance(5);
     expect(b.messages).toEqual(nonces.map(ping));
-    expect(a.counters.get('records.out')).toBeGreaterThan(1);
+    expect([a.counters.get('records.out'), write.mock.calls.length]).toEqual([157, 1]);
     expect(b.ends).toEqual([]);
   });
 

@@ -1,13 +1,14 @@
 /** Large byte strings between two sessions over TCP, and what the socket reads where. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Link } from '../../src/ports.ts';
 import { scheduleRead } from '../../src/transport/read-scheduler.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
 import { Reader } from '../../src/wire/payload/reader.ts';
 import { KEYS, sessionEnd } from '../node/session-pair.ts';
+import { describeUnless } from '../support/describe-unless.ts';
 import { endTurn, sockets } from './sockets.ts';
 
 /** Watches `readv` until the test ends. `vi.mock` misses modules that earlier files loaded. */
@@ -33,6 +34,8 @@ function keepQueue(): void {
 }
 
 const DEADLINE_MS = 60_000;
+const NO_DESCRIPTORS =
+  process.platform === 'win32' ? 'sockets on Windows have no descriptor' : null;
 const NO_KEYS = { outward: null, inward: null };
 const COUNTING = Buffer.alloc(1_100_000).map((_, at) => at % 251);
 const messages = (count: number, length: number) =>
@@ -99,28 +102,25 @@ async function pair(
   return { near, far, receiver, chunks, heard, send, exchange, directShare };
 }
 
-describe.skipIf(process.platform === 'win32')(
-  'the system writes into the array of the receiver',
-  () => {
-    test.each([
-      [65_536, 200, 'plain', NO_KEYS],
-      [65_536, 200, 'signed', KEYS],
-      [1_000_000, 12, 'plain', NO_KEYS],
-      [1_000_000, 12, 'signed', KEYS],
-    ])('for %d bytes, %d times, %s', async (length, count, _, keys) => {
-      const { exchange, directShare } = await pair(keys);
-      expect(await exchange(messages(count, length))).toEqual(Array(count).fill(true));
-      expect(directShare()).toBeGreaterThan(0.95);
-    });
+describeUnless(NO_DESCRIPTORS, 'the system writes into the array of the receiver', () => {
+  test.each([
+    [65_536, 200, 'plain', NO_KEYS],
+    [65_536, 200, 'signed', KEYS],
+    [1_000_000, 12, 'plain', NO_KEYS],
+    [1_000_000, 12, 'signed', KEYS],
+  ])('for %d bytes, %d times, %s', async (length, count, _, keys) => {
+    const { exchange, directShare } = await pair(keys);
+    expect(await exchange(messages(count, length))).toEqual(Array(count).fill(true));
+    expect(directShare()).toBeGreaterThan(0.95);
+  });
 
-    test('also after the link has waited for its turn', async () => {
-      const { exchange, directShare } = await pair();
-      keepQueue();
-      expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
-      expect(directShare()).toBeGreaterThan(0.95);
-    });
-  },
-);
+  test('also after the link has waited for its turn', async () => {
+    const { exchange, directShare } = await pair();
+    keepQueue();
+    expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
+    expect(directShare()).toBeGreaterThan(0.95);
+  });
+});
 
 test('a receiver may transfer its array at once', async () => {
   const moved = (bytes: Uint8Array) =>
@@ -178,61 +178,63 @@ test('timers get a turn after a slow handler, or after two whose messages came i
   expect(turns.reduce((most, handled) => Math.max(most, handled))).toBeLessThanOrEqual(2);
 });
 
-test.each([
-  [
-    'has no descriptor',
-    0,
-    (socket: object) => {
-      Object.defineProperty(Reflect.get(socket, '_handle'), 'fd', { value: -1 });
-    },
-  ],
-  [
-    'refuses readv',
-    1,
-    () => {
-      vi.mocked(fs.readvSync).mockImplementation(() => {
-        throw Object.assign(new Error('bad file descriptor'), { code: 'EBADF' });
-      });
-    },
-  ],
-])('a socket that %s is read in large chunks', async (_, calls, spoil) => {
-  const { near, exchange, chunks, directShare } = await pair();
-  const readv = watchReadv();
-  spoil(near);
-  expect(await exchange(messages(4, 1_000_000))).toEqual(Array(4).fill(true));
-  expect([directShare(), readv.mock.calls.length]).toEqual([0, calls]);
-  expect(chunks.length).toBeLessThan(1_000);
-});
-
-test('an empty socket does not end the direct reads', async () => {
-  const { exchange, directShare } = await pair();
-  const readv = watchReadv().mockImplementationOnce(() => {
-    throw Object.assign(new Error('try again'), { code: 'EAGAIN' });
+describeUnless(NO_DESCRIPTORS, 'when readv fails', () => {
+  test.each([
+    [
+      'has no descriptor',
+      0,
+      (socket: object) => {
+        Object.defineProperty(Reflect.get(socket, '_handle'), 'fd', { value: -1 });
+      },
+    ],
+    [
+      'refuses readv',
+      1,
+      () => {
+        vi.mocked(fs.readvSync).mockImplementation(() => {
+          throw Object.assign(new Error('bad file descriptor'), { code: 'EBADF' });
+        });
+      },
+    ],
+  ])('a socket that %s is read in large chunks', async (_, calls, spoil) => {
+    const { near, exchange, chunks, directShare } = await pair();
+    const readv = watchReadv();
+    spoil(near);
+    expect(await exchange(messages(4, 1_000_000))).toEqual(Array(4).fill(true));
+    expect([directShare(), readv.mock.calls.length]).toEqual([0, calls]);
+    expect(chunks.length).toBeLessThan(1_000);
   });
-  expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
-  expect(readv.mock.results[0]?.type).toBe('throw');
-  expect(directShare()).toBeGreaterThan(0.95);
-});
 
-test('a reset that readv meets ends the session, and delivers no incomplete message', async () => {
-  const { far, receiver, send, heard } = await pair();
-  const read = fs.readvSync;
-  const codes: unknown[] = [];
-  watchReadv().mockImplementation((fd, buffers) => {
-    far.resetAndDestroy();
-    // Bytes that came before the reset can still be read, and the reset may come late.
-    for (const end = performance.now() + DEADLINE_MS; performance.now() < end; ) {
-      try {
-        read(fd, buffers);
-      } catch (error) {
-        if (Object(error).code === 'EAGAIN') continue;
-        codes.push(Object(error).code);
-        throw error;
+  test('an empty socket does not end the direct reads', async () => {
+    const { exchange, directShare } = await pair();
+    const readv = watchReadv().mockImplementationOnce(() => {
+      throw Object.assign(new Error('try again'), { code: 'EAGAIN' });
+    });
+    expect(await exchange(messages(12, 1_000_000))).toEqual(Array(12).fill(true));
+    expect(readv.mock.results[0]?.type).toBe('throw');
+    expect(directShare()).toBeGreaterThan(0.95);
+  });
+
+  test('a reset that readv meets ends the session, and delivers no incomplete message', async () => {
+    const { far, receiver, send, heard } = await pair();
+    const read = fs.readvSync;
+    const codes: unknown[] = [];
+    watchReadv().mockImplementation((fd, buffers) => {
+      far.resetAndDestroy();
+      // Bytes that came before the reset can still be read, and the reset may come late.
+      for (const end = performance.now() + DEADLINE_MS; performance.now() < end; ) {
+        try {
+          read(fd, buffers);
+        } catch (error) {
+          if (Object(error).code === 'EAGAIN') continue;
+          codes.push(Object(error).code);
+          throw error;
+        }
       }
-    }
-    return 0;
+      return 0;
+    });
+    send(messages(1, 1_000_000));
+    await vi.waitUntil(() => receiver.ends.length > 0, DEADLINE_MS);
+    expect([receiver.ends, heard, codes]).toEqual([['closed'], [], ['ECONNRESET']]);
   });
-  send(messages(1, 1_000_000));
-  await vi.waitUntil(() => receiver.ends.length > 0, DEADLINE_MS);
-  expect([receiver.ends, heard, codes]).toEqual([['closed'], [], ['ECONNRESET']]);
 });

@@ -287,7 +287,7 @@ export class Session {
     this.#keyedAt = now;
   }
 
-  /** A part goes to its place as it arrives. No receiver gets it before it is verified. */
+  /** The inflow stores a part during its arrival. Receivers get only verified messages. */
   #claim(type: number, length: number): number {
     const bodyBytes = length - this.#opener.tagBytes;
     const isPart = type === FRAME.part || type === FRAME.last;

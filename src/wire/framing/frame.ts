@@ -57,7 +57,7 @@ export interface Shortcut {
   room(maxBytes: number): Uint8Array | null;
 }
 
-/** Reads frames from chunks. Copies the bytes of an incomplete frame, and keeps no chunk. */
+/** Reads frames from chunks, and keeps no chunk. Incomplete frames go to a copy or shortcut. */
 export class FrameReader {
   /** The highest length of a frame. Raised after the proof of the peer. */
   limitBytes: number;
@@ -66,7 +66,7 @@ export class FrameReader {
   #header: Uint8Array = NOTHING;
   #headerBytes = 0;
   readonly #body = new Gathering();
-  /** The bytes of an incomplete frame that the shortcut has yet to get, and those behind them. */
+  /** The shortcut gets the next `#claimedBytes` of a frame, and `#body` gets `#restBytes`. */
   #claimedBytes = 0;
   #restBytes = 0;
   #hasStopped = false;

@@ -371,6 +371,35 @@ test('texts, lists and byte strings of every size arrive', () => {
   for (const size of [15, 16, 17, 26]) expect(carried(keyed(size))).toEqual(keyed(size));
 });
 
+test('a text has the same bytes, with and without room for three bytes a character', () => {
+  const lengths = [1, 10, 11, 15, 16, 31, 32, 49, 85, 86, 127, 128, 256, 21_846, 32_767, 32_768];
+  const texts = lengths.flatMap((length) => ['x', 'ž', '€'].map((it) => it.repeat(length)));
+  for (const text of [...texts, '😀'.repeat(64)]) {
+    const roomy = new Writer(foreign);
+    roomy.begin(0);
+    roomy.put(new Uint8Array(200_000));
+    roomy.truncate(0);
+    roomy.payload(text);
+    const expected = Buffer.from(encode(text));
+    expect([expected.equals(roomy.finish(0)), expected.equals(written(text))]).toEqual([
+      true,
+      true,
+    ]);
+  }
+});
+
+test('a text arrives whole when only its characters, not its bytes, fit into the memory', () => {
+  const text = '€'.repeat(2_000);
+  expect(carried(text)).toBe(text);
+});
+
+test('a character beyond ASCII arrives from every place of a short text', () => {
+  const texts = ['\u0080', 'Ā', '\u8000'].flatMap((character) =>
+    Array.from({ length: 9 }, (_, at) => `${'a'.repeat(at)}${character}`.padEnd(9, 'b')),
+  );
+  expect(carried([...texts, 'abcdefghi'])).toEqual([...texts, 'abcdefghi']);
+});
+
 describe('a record that comes in pieces', () => {
   const values = [
     [1, 'a text that is longer than a head', new Uint8Array(300).fill(7), 'ž', -5, 1e300],

@@ -4,43 +4,62 @@ import { MalformedError } from './malformed.ts';
 /** Shorter ASCII texts are built here, which is faster than a call of the system. */
 const SHORT_TEXT = 24;
 const SCRATCH: number[][] = Array.from({ length: SHORT_TEXT + 1 }, (_, n) => new Array(n).fill(0));
-const PLACE_BITS = 10;
-/** For each place: the length, the last word, and the words before it of up to 32 bytes. */
-const WORDS = 9;
 
-/** The last short texts with their bytes, which are compared four at a time. */
+/** `toString` checks its arguments, and then calls this method. Node.js does not document it. */
+interface SlicingBuffer extends Buffer {
+  utf8Slice?(from: number, to: number): string;
+}
+
+/**
+ * The last short texts with their bytes, which are compared four at a time. There are 1,024 places
+ * with 9 words each: the length, the last word, and the words before it of up to 32 bytes.
+ *
+ * These numbers are literals, because the build makes variables of constants, which are slower.
+ */
 class RecentTexts {
-  readonly #texts: string[] = new Array(2 ** PLACE_BITS).fill('');
-  readonly #words = new Int32Array(WORDS * 2 ** PLACE_BITS);
+  readonly #texts: string[] = new Array(1_024).fill('');
+  readonly #words = new Int32Array(9 * 1_024);
   readonly #areKeys: boolean;
 
   constructor(areKeys: boolean) {
     this.#areKeys = areKeys;
   }
 
-  /** A text replaces the previous one in its place. `view` shows the same memory as `bytes`. */
+  /** `view` shows the same memory as `bytes`. */
   at(bytes: Buffer, view: DataView, from: number, length: number): string {
     const words = this.#words;
     const lastAt = from + length - 4;
-    const last = length < 4 ? shortWord(bytes, from, length) : view.getInt32(lastAt, true);
-    const first = length < 4 ? 0 : view.getInt32(from, true);
-    const place =
-      Math.imul(Math.imul(first, 31) + last + length, 0x9e37_79b1) >>> (32 - PLACE_BITS);
-    const start = place * WORDS;
-    let isSame = words[start] === length && words[start + 1] === last;
-    for (let at = from, word = start + 2; isSame && at < lastAt; at += 4, word += 1) {
-      isSame = words[word] === view.getInt32(at, true);
+    let first = 0;
+    let last = 0;
+    if (length >= 4) {
+      first = view.getInt32(from, true);
+      last = view.getInt32(lastAt, true);
+    } else if (length > 0) {
+      first = view.getUint8(from) | (view.getUint8(from + (length >> 1)) << 8);
+      last = view.getUint8(lastAt + 3);
     }
-    if (isSame) return this.#texts[place] ?? '';
-
-    const text = newText(bytes, from, length);
-    // A remembered key need not be checked again.
-    this.#texts[place] = this.#areKeys ? checkKey(text) : text;
+    // The highest 10 bits of the product.
+    const place = Math.imul((Math.imul(first, 31) + last + length) | 0, 0x9e37_79b1 | 0) >>> 22;
+    const start = 9 * place;
+    if (words[start] === length && words[start + 1] === last && words[start + 2] === first) {
+      let at = from + 4;
+      let word = start + 3;
+      for (; at < lastAt && words[word] === view.getInt32(at, true); at += 4) word += 1;
+      if (at >= lastAt) return this.#texts[place] ?? '';
+    }
+    const text = this.#remember(place, newText(bytes, from, length));
     words[start] = length;
     words[start + 1] = last;
-    for (let at = from, word = start + 2; at < lastAt; at += 4, word += 1) {
+    words[start + 2] = first;
+    for (let at = from + 4, word = start + 3; at < lastAt; at += 4, word += 1) {
       words[word] = view.getInt32(at, true);
     }
+    return text;
+  }
+
+  /** A text replaces the previous one in its place. A remembered key needs no further check. */
+  #remember(place: number, text: string): string {
+    this.#texts[place] = this.#areKeys ? checkKey(text) : text;
     return text;
   }
 }
@@ -59,23 +78,20 @@ export function checkKey(key: string): string {
 }
 
 export function textAt(bytes: Buffer, view: DataView, from: number, length: number): string {
-  return length > SHORT_TEXT ? newText(bytes, from, length) : TEXTS.at(bytes, view, from, length);
+  return length > SHORT_TEXT ? utf8At(bytes, from, length) : TEXTS.at(bytes, view, from, length);
 }
 
 function newText(bytes: Buffer, from: number, length: number): string {
-  if (length > SHORT_TEXT) return bytes.toString('utf8', from, from + length);
+  if (length > SHORT_TEXT) return utf8At(bytes, from, length);
   const codes = SCRATCH[length] ?? [];
   for (let i = 0; i < length; i += 1) {
     const code = bytes[from + i] ?? 0;
-    if (code >= 0x80) return bytes.toString('utf8', from, from + length);
+    if (code >= 0x80) return utf8At(bytes, from, length);
     codes[i] = code;
   }
   return String.fromCharCode.apply(String, codes);
 }
 
-/** Up to three bytes as one number. */
-function shortWord(bytes: Buffer, from: number, length: number): number {
-  let word = 0;
-  for (let i = 0; i < length; i += 1) word = (word << 8) | (bytes[from + i] ?? 0);
-  return word;
+function utf8At(bytes: SlicingBuffer, from: number, length: number): string {
+  return bytes.utf8Slice?.(from, from + length) ?? bytes.toString('utf8', from, from + length);
 }

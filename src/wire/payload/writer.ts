@@ -12,6 +12,8 @@ import { MAX_CAUSES, MAX_PAYLOAD_DEPTH, REFUSED } from './refusal.ts';
 
 /** A loop writes texts up to this length faster than a call of the system does. */
 const SHORT_TEXT = 48;
+/** The bits that ASCII does not use, for two characters of 16 bits in one number. */
+const NOT_ASCII = ~0x7f_007f;
 const MAX_INT64 = 2n ** 63n;
 const EXT_HEADER_BYTES = 6;
 
@@ -43,26 +45,17 @@ export class Writer extends RecordMemory {
 
   #value(value: unknown, depth: number): void {
     if (this.at + 16 > this.bytes.length) this.ensure(16);
-    switch (typeof value) {
-      case 'string':
-        return this.#text(value);
-      case 'number':
-        return this.#number(value);
-      case 'object':
-        if (value === null) this.#byte(0xc0);
-        else this.#object(value, depth);
-        return;
-      case 'boolean':
-        return this.#byte(value ? 0xc3 : 0xc2);
-      case 'undefined':
-        this.#byte(0xd4);
-        this.#byte(EXT.undefined);
-        return this.#byte(0);
-      case 'bigint':
-        return this.#bigint(value);
-      default:
-        throw REFUSED;
-    }
+    // V8 compiles these comparisons to checks, but a `switch` over `typeof` to a call.
+    if (typeof value === 'string') return this.#text(value);
+    if (typeof value === 'number') return this.#number(value);
+    if (value === null) return this.#byte(0xc0);
+    if (typeof value === 'object') return this.#object(value, depth);
+    if (typeof value === 'boolean') return this.#byte(value ? 0xc3 : 0xc2);
+    if (typeof value === 'bigint') return this.#bigint(value);
+    if (value !== undefined) throw REFUSED;
+    this.#byte(0xd4);
+    this.#byte(EXT.undefined);
+    this.#byte(0);
   }
 
   #number(value: number): void {
@@ -101,7 +94,14 @@ export class Writer extends RecordMemory {
       bytes[at++] = 0xd9;
       bytes[at++] = length;
     }
-    for (let i = 0; i < length; i += 1) {
+    let i = 0;
+    for (; i + 4 <= length; i += 4, at += 4) {
+      const even = value.charCodeAt(i) | (value.charCodeAt(i + 2) << 16);
+      const odd = value.charCodeAt(i + 1) | (value.charCodeAt(i + 3) << 16);
+      if ((even | odd) & NOT_ASCII) return this.#longText(value);
+      this.view.setInt32(at, even | (odd << 8), true);
+    }
+    for (; i < length; i += 1) {
       const code = value.charCodeAt(i);
       if (code >= 0x80) return this.#longText(value);
       bytes[at++] = code;
@@ -110,14 +110,20 @@ export class Writer extends RecordMemory {
   }
 
   #longText(value: string): void {
-    if (!value.isWellFormed()) return this.#brokenText(value);
-    const length = Buffer.byteLength(value);
-    this.ensure(length + 5);
+    // With room for the worst case, the text need not be measured first.
+    const hasRoom = this.at + 5 + 3 * value.length <= this.bytes.length;
+    const guess = hasRoom ? value.length : Buffer.byteLength(value);
+    if (!hasRoom) this.ensure(guess + 5);
+    const from = this.at + textHeaderBytes(guess);
+    const length = this.bytes.write(value, from);
+    // Only ASCII takes one byte for each character.
+    if (length > value.length && !value.isWellFormed()) return this.#brokenText(value);
+    const to = this.at + textHeaderBytes(length);
+    if (to > from) this.bytes.copyWithin(to, from, from + length);
     if (length < 0x20) this.#byte(0xa0 | length);
     else if (length < 0x1_00) this.#tagged8(0xd9, length);
     else if (length < 0x1_0000) this.#tagged16(0xda, length);
     else this.#tagged32(0xdb, length);
-    this.bytes.write(value, this.at);
     this.at += length;
   }
 
@@ -301,4 +307,9 @@ export class Writer extends RecordMemory {
     this.view.setInt32(this.at, value | 0);
     this.at += 4;
   }
+}
+
+function textHeaderBytes(length: number): number {
+  if (length < 0x1_00) return length < 0x20 ? 1 : 2;
+  return length < 0x1_0000 ? 3 : 5;
 }

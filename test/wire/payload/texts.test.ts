@@ -19,6 +19,11 @@ test.each([
   expect(all.map((text) => read(at, text))).toEqual(all);
 });
 
+test('more texts with one ending than there are places are told apart', () => {
+  const texts = Array.from({ length: 3_000 }, (_, number) => `${1_000 + number}-end`);
+  expect(texts.map((text) => read(textAt, text))).toEqual(texts);
+});
+
 test('`__proto__` is refused as a key each time, also after it was read as a text', () => {
   expect(read(textAt, '__proto__')).toBe('__proto__');
   expect(() => read(keyAt, '__proto__')).toThrow('a key is not allowed');

@@ -4,12 +4,14 @@
  */
 import { FIXED } from '../../limits.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import type { Slab } from '../../wire/payload/slabs.ts';
+import { Slab } from '../../wire/payload/slabs.ts';
 import type { Writer } from '../../wire/payload/writer.ts';
 import { Backlog } from './backlog.ts';
+import { LeavingSlabs } from './leaving-slabs.ts';
 
-/** With messages of 64 KiB as many as a link holds. */
-const MAX_LEAVING = 4;
+/** Shorter copies get new memory, or they would push the large slabs out of their pool. */
+const LEAST_POOLED_BYTES = 8_192;
+const FULL_BYTES = RECORD_HEAD_BYTES + FIXED.maxRecordBytes;
 
 export interface OutboxHost {
   /** The bytes not yet taken by the network. */
@@ -47,11 +49,12 @@ export class Outbox {
   #isWriting = false;
   /** The length of the record before the current message. */
   #mark = 0;
+  /** The length of the last message. */
+  #lastBytes = 0;
   /** The letters in the open record: messages whose sender would not learn of their loss. */
   #letters = 0;
   readonly #waiting = new Backlog();
-  /** The memory of written messages that may still be in the link. */
-  #leaving: Slab[] = [];
+  readonly #leaving: LeavingSlabs;
   /** Called at the end of a turn if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
   #isBusy = false;
@@ -63,6 +66,7 @@ export class Outbox {
     this.#host = host;
     this.#limits = limits;
     this.#writer = writer;
+    this.#leaving = new LeavingSlabs(host.hasLeft);
   }
 
   /** The bytes which wait here and in the link. */
@@ -82,7 +86,7 @@ export class Outbox {
 
   /** Whether there is nothing to write, no memory to release and no change to report. */
   get isIdle(): boolean {
-    return this.isEmpty && !this.#isBusy && this.#leaving.length === 0;
+    return this.isEmpty && !this.#isBusy && this.#leaving.isEmpty;
   }
 
   /** True above half of the queue limit, and then until an eighth is left. */
@@ -103,6 +107,10 @@ export class Outbox {
       if (isFull && !isUrgent) return this.#refuse();
       this.#begin();
       this.#host.plan();
+    } else if (this.#writer.length + this.#lastBytes > FULL_BYTES) {
+      // A message as long as the last one would not fit, and would have to move.
+      this.#cut();
+      this.#begin();
     }
     this.#mark = this.#writer.length;
     this.#isWriting = true;
@@ -124,8 +132,9 @@ export class Outbox {
       this.#writer.truncate(this.#mark);
       return false;
     }
-    if (length - RECORD_HEAD_BYTES > FIXED.maxRecordBytes || this.#waiting.isAhead(target))
-      this.#divide(length - this.#mark, letters, target);
+    this.#lastBytes = length - this.#mark;
+    if (length > FULL_BYTES || this.#waiting.isAhead(target))
+      this.#divide(this.#lastBytes, letters, target);
     else this.#letters += letters;
     return true;
   }
@@ -138,7 +147,7 @@ export class Outbox {
 
   /** Writes as much as the link may hold, up to `maxBytes`. With `isLast`, writes everything. */
   flush(isLast = false, maxBytes = Number.POSITIVE_INFINITY): void {
-    this.#release();
+    this.#leaving.releaseIfLeft();
     this.#cut();
     let bytes = 0;
     while (bytes < maxBytes && (isLast || this.#host.queuedBytes() < FIXED.maxDataAheadBytes)) {
@@ -147,29 +156,14 @@ export class Outbox {
       bytes += piece.bytes.length;
       if (piece.isRoomy) this.#host.write(piece.type, piece.bytes);
       else this.#host.writePart(piece.type, piece.bytes);
-      if (piece.slab !== null) this.#leave(piece.slab);
+      if (piece.slab !== null) this.#leaving.add(piece.slab);
       // A link may be empty only in the middle of a message.
-      else this.#release();
+      else this.#leaving.releaseIfLeft();
     }
     this.#host.written?.();
-    this.#release();
+    this.#leaving.releaseIfLeft();
     this.#weigh();
     this.#tellIfEmpty();
-  }
-
-  #leave(slab: Slab): void {
-    if (this.#host.hasLeft === undefined) return;
-    if (this.#leaving.at(-1) === slab) slab.release();
-    else this.#leaving.push(slab);
-    this.#release();
-    // A link that never rests leaves the memory to the garbage collector.
-    if (this.#leaving.length > MAX_LEAVING) this.#leaving = [];
-  }
-
-  #release(): void {
-    if (this.#leaving.length === 0 || !this.#host.hasLeft?.()) return;
-    for (const slab of this.#leaving) slab.release();
-    this.#leaving = [];
   }
 
   /**
@@ -277,10 +271,11 @@ export class Outbox {
 
   #putRecord(): void {
     const writer = this.#writer;
-    const isSmall = writer.length < 0.75 * writer.slab.bytes.length;
     // A small record which waits behind a record should not hold a whole slab in memory.
-    const isCopied = isSmall && this.#waiting.hasRecords;
-    const roomy = isCopied ? writer.finishCopy(TAG_BYTES) : writer.finish(TAG_BYTES);
-    this.#waiting.putRecord(roomy, this.#letters, isCopied ? null : writer.slab);
+    if (writer.isWasteful && this.#waiting.hasRecords) {
+      const bytes = writer.length + TAG_BYTES;
+      const slab = bytes >= LEAST_POOLED_BYTES ? Slab.take(bytes) : null;
+      this.#waiting.putRecord(writer.finishCopy(TAG_BYTES, slab), this.#letters, slab);
+    } else this.#waiting.putRecord(writer.finish(TAG_BYTES), this.#letters, writer.slab);
   }
 }

@@ -7,6 +7,10 @@ const FIRST_SLAB_BYTES = 4_096;
 const MAX_SLAB_BYTES = 73_728;
 /** The writer drops a larger slab, made for one large message. */
 const MAX_KEPT_SLAB_BYTES = 262_144;
+/** Records from this size on share no slab with the next one, so each gets a slab of its size. */
+const FITTED_BYTES = 32_768;
+/** A record that takes less of its slab wastes memory while it waits. */
+const GOOD_SHARE = 0.75;
 
 const NOTHING = Slab.take(0);
 
@@ -30,14 +34,22 @@ export class RecordMemory {
     return this.#slab;
   }
 
+  /** Whether the current record takes little of its slab. */
+  get isWasteful(): boolean {
+    return this.length < GOOD_SHARE * this.bytes.length;
+  }
+
   /** Begins a record with `reservedBytes` free at its start. */
   begin(reservedBytes: number): void {
     if (!this.#slab.isShared) this.at = 0;
     this.start = this.at;
     const { length } = this.bytes;
+    const usual = this.#usualBytes;
     // A long record would outgrow its slab later, and move.
-    const isUsedUp = this.at > 0 && this.at + this.#usualBytes > length;
-    if (isUsedUp || length > MAX_KEPT_SLAB_BYTES) this.#move(0, this.#nextBytes);
+    const isUsedUp = this.at > 0 && this.at + usual > length;
+    const isFitted = usual >= FITTED_BYTES && usual < GOOD_SHARE * MAX_SLAB_BYTES;
+    const isTooLarge = isFitted ? usual < GOOD_SHARE * length : length > MAX_KEPT_SLAB_BYTES;
+    if (isUsedUp || isTooLarge) this.#move(0, isFitted ? usual + (usual >> 4) : this.#nextBytes);
     this.ensure(reservedBytes);
     this.at += reservedBytes;
   }
@@ -47,15 +59,18 @@ export class RecordMemory {
     this.ensure(reservedBytes);
     this.at += reservedBytes;
     const record = this.bytes.subarray(this.start, this.at);
-    this.#usualBytes = Math.max(record.length, this.#usualBytes / 2);
+    this.#usualBytes = Math.max(record.length, this.#usualBytes >> 1);
     this.start = this.at;
     this.#slab.hold();
     return record;
   }
 
-  /** The same as a copy, which holds no slab. */
-  finishCopy(reservedBytes: number): Buffer {
-    const record = this.#copy(0, this.length, 0, reservedBytes);
+  /** The same as a copy: at the start of `into`, or else in memory of its own. */
+  finishCopy(reservedBytes: number, into: Slab | null = null): Buffer {
+    const length = this.length + reservedBytes;
+    const record = into?.bytes.subarray(0, length) ?? Buffer.allocUnsafeSlow(length);
+    this.bytes.copy(record, 0, this.start, this.at);
+    this.#usualBytes = Math.max(record.length, this.#usualBytes >> 1);
     this.truncate(0);
     return record;
   }

@@ -40,16 +40,22 @@ class LateLink {
     );
   }
 
-  /** The sender changes its bytes at once. */
-  send(length: number, fill: number): void {
+  /** The sender changes its bytes at once. Returns the memory that they were copied to. */
+  send(length: number, fill: number): ArrayBufferLike {
     const payload = new Uint8Array(length).fill(fill);
     const writer = this.outbox.open();
     writer?.number(DATA.send);
     writer?.number(1);
     writer?.payload(payload);
+    const memory = writer?.slab.bytes.buffer ?? payload.buffer;
     expect(this.outbox.close(1)).toBe(true);
     payload.fill(0xff);
     this.sent.push(`${length} x ${fill}`);
+    return memory;
+  }
+
+  drop(): void {
+    this.#queue = [];
   }
 
   take(frames = this.#queue.length): void {
@@ -70,9 +76,12 @@ class LateLink {
   }
 
   /** The memory that the frames hold which the network has not taken. */
+  get memory(): ReadonlySet<ArrayBufferLike> {
+    return new Set(this.#queue.map(({ body }) => body.buffer));
+  }
+
   get heldBytes(): number {
-    const held = new Set(this.#queue.map(({ body }) => body.buffer));
-    return [...held].reduce((sum, { byteLength }) => sum + byteLength, 0);
+    return [...this.memory].reduce((sum, { byteLength }) => sum + byteLength, 0);
   }
 
   /** Describes each message by its length and its bytes. */
@@ -188,5 +197,45 @@ test.each([200, 1_000, 40_000, 60_000, 66_000])(
     link.outbox.flush(true);
     expect(link.heldBytes).toBeGreaterThan(2_000_000);
     expect(link.heldBytes).toBeLessThan(3_000_000);
+  },
+);
+
+/** Sends 25 turns of 16 messages, and returns the bytes of new memory in the last 20 turns. */
+function newMemory(length: number): number {
+  const link = new LateLink();
+  const known = new Set<ArrayBufferLike>();
+  let newBytes = 0;
+  for (let turn = 0; turn < 25; turn += 1) {
+    for (let count = 0; count < 16; count += 1) link.send(length, 1);
+    do {
+      link.outbox.flush();
+      for (const buffer of link.memory) {
+        if (turn >= 5 && !known.has(buffer)) newBytes += buffer.byteLength;
+        known.add(buffer);
+      }
+      link.drop();
+    } while (!link.outbox.isIdle);
+  }
+  return newBytes;
+}
+
+test.each([10_000, 24_000, 40_000, 60_000])(
+  'a steady stream of messages of %i bytes needs no new memory',
+  (length) => {
+    expect(newMemory(length)).toBe(0);
+  },
+);
+
+test.each([1_000, 24_000, 40_000, 60_000])(
+  'messages of %i bytes leave from the memory into which they were written',
+  (length) => {
+    const link = new LateLink();
+    const written = Array.from({ length: 6_000_000 / length }, () => link.send(length, 1));
+    link.outbox.flush(true);
+    const leaving = link.memory;
+    // The first slabs of a link are small, and a last record may be short.
+    const steady = written.slice(written.length / 10, -written.length / 10);
+    expect(steady.filter((buffer) => !leaving.has(buffer)).length).toBe(0);
+    expect(new Set(steady).size).toBeGreaterThan(60);
   },
 );

@@ -218,6 +218,11 @@ export interface Faults {
   strikes(point: FaultPoint): boolean;
 }
 
+/** Frees the memory of received messages earlier than the runtime would. */
+export interface Collector {
+  received(bytes: number): void;
+}
+
 /** Everything a node is given besides its configuration. */
 export interface Ports {
   readonly clock: Clock;
@@ -227,4 +232,5 @@ export interface Ports {
   readonly network: Network;
   readonly counters: Counters;
   readonly faults: Faults;
+  readonly collector?: Collector | undefined;
 }

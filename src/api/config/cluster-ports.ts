@@ -11,10 +11,12 @@ import {
 import { systemClock } from '../../system/clock.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
+import { systemHeap } from '../../system/heap.ts';
 import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
+import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
 import { tcpNetwork } from '../../transport/tcp.ts';
 import { tlsNetwork } from '../../transport/tls.ts';
@@ -41,6 +43,9 @@ const clock: Clock = {
   ...systemClock,
   afterPoll: (run) => systemClock.afterPoll(() => afterMembers(run)),
 };
+
+/** One for all nodes, since they share a heap. */
+const collector = new YoungCollector(systemHeap);
 
 const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, done) => {
   let isOver = false;
@@ -80,6 +85,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     secure: (plain, tls) => (plain === network ? apart(tlsNetwork(tls)) : null),
     counters: createCounters(),
     faults: noFaults,
+    collector,
     advertise: systemAdvertise,
     warn: (message, code) => process.emitWarning(message, { code }),
     allowPortZero: false,

@@ -80,6 +80,12 @@ export interface ClusterConfig {
    */
   readonly guestsMayManage?: boolean | undefined;
   /**
+   * Default true. While large messages arrive, the node starts a collection of V8's young
+   * generation after every few megabytes. To get the function for that, the node sets the flag
+   * `--expose-gc` once, for a moment.
+   */
+  readonly collectGarbage?: boolean | undefined;
+  /**
    * More names of fields with secret values, which `npx chartmesh show` must not print. Usual names
    * such as `password`, `token` and `email` are included.
    */

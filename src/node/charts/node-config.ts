@@ -32,6 +32,8 @@ export interface NodeConfig {
   readonly flapDamping: boolean;
   /** Null: a fixed time of silence decides that a peer is down. */
   readonly phiAccrual: PhiOptions | null;
+  /** Whether received bytes are reported to the port `collector`. */
+  readonly collectGarbage: boolean;
   readonly limits: Limits;
 }
 

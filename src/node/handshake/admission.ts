@@ -32,7 +32,7 @@ interface Wish {
 /** The parts that `Admission` and both sides of a handshake use. */
 type AdmissionParts = Pick<
   HandshakeParts,
-  | ('clock' | 'config' | 'counters' | 'dataPlane' | 'exchange' | 'faults')
+  | ('clock' | 'collector' | 'config' | 'counters' | 'dataPlane' | 'exchange' | 'faults')
   | ('keys' | 'members' | 'network' | 'pings' | 'random' | 'receive')
   | ('reporter' | 'secrets' | 'sessionLifecycle' | 'sessions')
 >;
@@ -84,6 +84,7 @@ export class Admission {
     this.channelHost = {
       clock,
       counters,
+      collector: config.collectGarbage ? parts.collector : undefined,
       closeTimeoutMs: limits.closeTimeoutMs,
       links: new LinkSet(),
       failed: (error) => reporter.bug(error),

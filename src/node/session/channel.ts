@@ -1,4 +1,13 @@
-import type { Bytes, Clock, Counters, Link, LinkError, LinkHandlers, Timer } from '../../ports.ts';
+import type {
+  Bytes,
+  Clock,
+  Collector,
+  Counters,
+  Link,
+  LinkError,
+  LinkHandlers,
+  Timer,
+} from '../../ports.ts';
 import { FrameReader, type Shortcut } from '../../wire/framing/frame.ts';
 import { joined, lengthOf, piecesOf } from '../../wire/payload/bytes.ts';
 import type { LinkSet } from './link-set.ts';
@@ -20,6 +29,7 @@ export interface ChannelOwner {
 export interface ChannelHost {
   readonly clock: Clock;
   readonly counters: Counters;
+  readonly collector?: Collector | undefined;
   readonly links: LinkSet;
   /** The time the peer has to close after this side has closed. */
   readonly closeTimeoutMs: number;
@@ -62,6 +72,7 @@ export class Channel implements LinkHandlers {
     this.#host.counters.add('bytes.in', chunk.length);
     const problem = this.#read(chunk);
     if (problem && !this.#isClosed) this.#owner.broken(problem);
+    if (this.#isHandedOver) this.#host.collector?.received(chunk.length);
   }
 
   room(): Uint8Array | null {

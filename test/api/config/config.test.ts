@@ -38,6 +38,7 @@ it('fills in every default', () => {
     phiAccrual: null,
     isGuest: false,
     guestsMayManage: false,
+    collectGarbage: true,
     secretNames: [],
     logger: undefined,
     inspect: undefined,
@@ -341,7 +342,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, flapDamping, phiAccrual, guestsMayManage, secretNames, logger, inspect, limits, tls',
+        'leaveTimeoutMs, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
     );
   });
 });

@@ -1,0 +1,85 @@
+/**
+ * Starts collections of V8's young generation while large messages arrive.
+ *
+ * The bytes of an array lie outside of the heap, so they do not fill the young generation. V8 lets
+ * 32 MB or more of dead arrays pile up, and then often marks the whole heap: in Node.js 24 always.
+ * A young collection frees them in a fraction of that time.
+ *
+ * An array that survives two collections becomes old, and only a marking frees it. So the step from
+ * one collection to the next grows while arrays survive.
+ */
+import type { Collector } from '../ports.ts';
+
+const MIB = 1_048_576;
+/** The received bytes between two looks at the memory. A look takes a microsecond. */
+const LOOK_BYTES = MIB;
+/** With a small heap, V8 starts marking after about 10 MB of new arrays. Two steps stay below. */
+const MIN_STEP_BYTES = 4 * MIB;
+const SECOND_STEP_BYTES = 8 * MIB;
+/** With every heap, V8 starts marking after 64 MB. Node.js 20 and 22 take this step anyway. */
+const MAX_STEP_BYTES = 32 * MIB;
+/** A young collection takes longer in a larger heap, so the step is at least this share of it. */
+const HEAP_SHARE = 1 / 8;
+/** The step grows when so much more memory has survived. */
+const SURVIVING_BYTES = 8 * MIB;
+/**
+ * The least step is tried again after receiving this multiple of the heap. A failed try brings the
+ * next marking nearer, whose cost grows with the heap.
+ */
+const RETRY_HEAPS = 32;
+
+export interface Heap {
+  /** `externalBytes` is the memory outside of the heap, dead arrays included. */
+  sizes(): { readonly usedBytes: number; readonly externalBytes: number };
+  collectYoung(): void;
+}
+
+export class YoungCollector implements Collector {
+  readonly #heap: Heap;
+  #unseenBytes = 0;
+  /** The least external memory since the last collection. V8 frees arrays a little later. */
+  #lowBytes = Number.POSITIVE_INFINITY;
+  /** The least external memory since the last change of the step. */
+  #baseBytes = Number.POSITIVE_INFINITY;
+  #usedBytes = 0;
+  #stepBytes = MIN_STEP_BYTES;
+  /** The received bytes since the last change of the step. */
+  #bytesWithStep = 0;
+
+  constructor(heap: Heap) {
+    this.#heap = heap;
+  }
+
+  received(bytes: number): void {
+    this.#unseenBytes += bytes;
+    if (this.#unseenBytes < LOOK_BYTES) return;
+    this.#bytesWithStep += this.#unseenBytes;
+    this.#unseenBytes = 0;
+    this.#look();
+  }
+
+  #look(): void {
+    const { usedBytes, externalBytes } = this.#heap.sizes();
+    // The heap shrinks when V8 collects by itself. A second collection now would make arrays old.
+    if (usedBytes < this.#usedBytes) this.#lowBytes = Number.POSITIVE_INFINITY;
+    this.#usedBytes = usedBytes;
+    this.#lowBytes = Math.min(this.#lowBytes, externalBytes);
+    this.#baseBytes = Math.min(this.#baseBytes, this.#lowBytes);
+    const isRetryDue = this.#bytesWithStep >= RETRY_HEAPS * usedBytes;
+    if (isRetryDue && this.#stepBytes > MIN_STEP_BYTES) this.#changeStep(MIN_STEP_BYTES);
+
+    const stepBytes = Math.min(Math.max(this.#stepBytes, HEAP_SHARE * usedBytes), MAX_STEP_BYTES);
+    if (externalBytes - this.#lowBytes < stepBytes) return;
+    if (this.#lowBytes - this.#baseBytes >= SURVIVING_BYTES) {
+      this.#changeStep(stepBytes < SECOND_STEP_BYTES ? SECOND_STEP_BYTES : MAX_STEP_BYTES);
+    }
+    this.#lowBytes = Number.POSITIVE_INFINITY;
+    this.#heap.collectYoung();
+  }
+
+  #changeStep(bytes: number): void {
+    this.#stepBytes = bytes;
+    this.#bytesWithStep = 0;
+    this.#baseBytes = Number.POSITIVE_INFINITY;
+  }
+}

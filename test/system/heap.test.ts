@@ -1,0 +1,65 @@
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { Program } from '../support/program.ts';
+
+/** Two nodes exchange 50 MiB of arrays, and the program prints what it can notice of V8. */
+const PROGRAM = `
+  import { constants, PerformanceObserver } from 'node:perf_hooks';
+  import { setImmediate as turn } from 'node:timers/promises';
+  import v8 from 'node:v8';
+  import { runInNewContext } from 'node:vm';
+  import { createTestCluster } from 'chartmesh/testing';
+  const options = { host: '127.0.0.1', port: 0, ...JSON.parse(process.argv[1]) };
+  if (process.argv[2]) v8.setFlagsFromString = () => { throw new Error('forbidden'); };
+  const flags = v8.cachedDataVersionTag();
+  const forced = new Set();
+  new PerformanceObserver((entries) => {
+    for (const { detail } of entries.getEntries()) {
+      if (!(detail.flags & constants.NODE_PERFORMANCE_GC_FLAGS_FORCED)) continue;
+      forced.add(detail.kind === constants.NODE_PERFORMANCE_GC_MINOR ? 'young' : 'other');
+    }
+  }).observe({ entryTypes: ['gc'] });
+  const [a, b] = [createTestCluster(), createTestCluster()];
+  await a.start({ nodeName: 'a', ...options });
+  await b.start({ nodeName: 'b', ...options, seeds: [a.getLocalNodeId()] });
+  a.actors.behaviors.register('measure', (bytes) => bytes.length);
+  const ref = await b.actors.spawn('measure', { on: a.getLocalNodeId(), timeoutMs: 60_000 });
+  const payload = new Uint8Array(262_144);
+  let bytes = 0;
+  for (let count = 0; count < 200; count += 1) bytes += await ref.ask(payload, { timeoutMs: 60_000 });
+  await Promise.all([a.stop(), b.stop()]);
+  await turn();
+  console.log(JSON.stringify({
+    bytes,
+    forced: [...forced],
+    gc: [typeof gc, runInNewContext('typeof gc')],
+    hasSameFlags: v8.cachedDataVersionTag() === flags,
+  }));
+`;
+
+const UNCHANGED = { bytes: 52_428_800, gc: ['undefined', 'undefined'], hasSameFlags: true };
+
+async function run(flags: readonly string[], ...args: readonly string[]): Promise<unknown> {
+  const cwd = fileURLToPath(new URL('../..', import.meta.url));
+  const program = new Program([...flags, '--input-type=module', '-e', PROGRAM, ...args], { cwd });
+  onTestFinished(() => program.dispose());
+  expect([await program.exit(), program.stderr]).toEqual([0, '']);
+  return JSON.parse(program.stdout);
+}
+
+test('large messages cause young collections, and leave flags and globals as they were', async () => {
+  expect(await run([], '{}')).toEqual({ ...UNCHANGED, forced: ['young'] });
+});
+
+test('a program that was started with `--expose-gc` keeps the flag', async () => {
+  const gc = ['function', 'function'];
+  expect(await run(['--expose-gc'], '{}')).toEqual({ ...UNCHANGED, gc, forced: ['young'] });
+});
+
+test('with `collectGarbage: false` a node starts no collection', async () => {
+  expect(await run([], '{"collectGarbage":false}')).toEqual({ ...UNCHANGED, forced: [] });
+});
+
+test('messages arrive in a runtime that forbids flags', async () => {
+  expect(await run([], '{}', 'forbid')).toEqual({ ...UNCHANGED, forced: [] });
+});

@@ -34,7 +34,7 @@ const GOALS = [
     })),
   ),
   ...LARGE.flatMap((payload) =>
-    ['loaded', 'loaded, secret'].flatMap((kind) =>
+    ['loaded', 'secret'].flatMap((kind) =>
       ['x64 asks/s', 'sends/s'].map((metric) => ({
         ...{ payload, variant: `${PLAIN}, ${kind}`, metric, of: `${RAW}, ${kind}`, atLeast: 0.8 },
       })),

@@ -31,23 +31,17 @@ const entity = {
   phases: ['one', '64'],
   firstWarmUpSeconds: 6,
 };
+const NO_COLLECTIONS = { collectGarbage: false, only: ['64k', '1m'] };
 const isWanted = ({ name }) =>
   name.startsWith('raw') || values.only.split(',').some((start) => name.startsWith(start));
 const TODAY = [
   { name: 'raw', file: file('raw.mjs') },
   { name: 'raw, loaded', file: file('raw.mjs'), isLoaded: true, only: LARGE },
-  { name: 'raw, loaded, secret', file: file('raw.mjs'), isLoaded: true, secret: true, only: LARGE },
+  { name: 'raw, secret', file: file('raw.mjs'), secret: true, only: LARGE },
   { name: 'handler', ...ours, target: 'handler' },
-  { name: 'handler, secret', ...ours, target: 'handler', secret: true, only: SMALL },
+  { name: 'handler, secret', ...ours, target: 'handler', secret: true },
   { name: 'handler, loaded', ...ours, target: 'handler', isLoaded: true, only: LARGE },
-  {
-    name: 'handler, loaded, secret',
-    ...ours,
-    target: 'handler',
-    isLoaded: true,
-    secret: true,
-    only: LARGE,
-  },
+  { name: 'handler, no collections', ...ours, target: 'handler', ...NO_COLLECTIONS },
   { name: 'handler, TLS', ...ours, target: 'handler', tls: certificates(), only: SMALL },
   { name: 'fromTransition', ...ours, target: 'transition', only: SMALL },
   { name: 'machine', ...ours, target: 'machine', only: SMALL },

@@ -1,8 +1,10 @@
 // The least work for large byte strings in a process with a node: one copy into reused memory at
 // the sender, reads straight into a new array at the receiver, and a new turn after 1 MiB, as
-// heartbeats need. There are no records, checks or time limits, so chartmesh cannot be faster.
+// heartbeats need. It starts young collections as a node does, but has no records, checks or time
+// limits.
 import { once } from 'node:events';
 import { connect as connectSocket, createServer, Socket } from 'node:net';
+import { systemPorts } from '../../dist/parts.js';
 import { duel } from '../messaging/duel.mjs';
 
 /** The first byte of a message. `RESIZE` gives the length of later ones as a power of two. */
@@ -10,6 +12,8 @@ const [ASK, SEND, RESIZE] = [1, 2, 3];
 const FIRST_BYTES = 2;
 const TURN_BYTES = 1_048_576;
 const BUSY_BYTES = 1_048_576;
+
+const { collector } = systemPorts();
 
 function writerOf(socket) {
   let [free, length] = [[], FIRST_BYTES];
@@ -40,6 +44,7 @@ function readerOf(socketOf, receive) {
   };
   const callback = (count) => {
     fill(count);
+    collector.received(count);
     turnBytes += count;
     if (turnBytes < TURN_BYTES) return true;
     turnBytes = 0;

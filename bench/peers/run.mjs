@@ -33,14 +33,10 @@ const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 const ours = file('../messaging/chartmesh.mjs');
 const LARGE = ['64k', '1m'];
 const WITH_NODE = { hasNode: true, only: LARGE };
-/** V8 then marks the heap of a node as seldom as the small heaps of `raw` and `zeromq`. */
-const UNMARKED = { flags: ['--heap-growing-percent=1000'], only: LARGE };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
   { name: 'floor', file: file('floor.mjs'), ...WITH_NODE },
-  { name: 'chartmesh, unmarked', file: ours, target: 'handler', ...UNMARKED },
-  { name: 'raw, with a node', file: file('../messaging/raw.mjs'), ...WITH_NODE },
   ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
 ];
 const PEERS = [

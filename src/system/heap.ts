@@ -3,42 +3,43 @@ import type { Heap } from './young-collector.ts';
 
 type Gc = (options: { readonly type: 'minor' }) => void;
 
-let gc: Gc | null | undefined;
+/** A change of frozen flags aborts the process. `--no-expose-gc` would undo `--expose-gc-as`. */
+const FORBIDDING_FLAG = /^--?(freeze[-_]flags|expose[-_]gc[-_]as)/;
 
+/** Another thread may clear the flag too early. */
+const MAX_TRIES = 3;
+
+let gc: Gc | null = null;
+
+/** Both functions throw in a runtime that lacks what they need. */
 export const systemHeap: Heap = {
   sizes() {
-    // Node.js 21 and 22.0 to 22.2 lack `getBuiltinModule`. Their heap never seems to grow.
-    const statistics = process.getBuiltinModule?.('node:v8').getHeapStatistics();
-    return {
-      usedBytes: statistics?.used_heap_size ?? 0,
-      externalBytes: statistics?.external_memory ?? 0,
-    };
+    const statistics = process.getBuiltinModule('node:v8').getHeapStatistics();
+    return { usedBytes: statistics.used_heap_size, externalBytes: statistics.external_memory };
   },
   collectYoung() {
-    if (gc === undefined) gc = findGc();
-    gc?.({ type: 'minor' });
+    for (let tries = 0; gc === null && tries < MAX_TRIES; tries += 1) gc = findGc();
+    if (gc === null) throw new Error('--expose-gc has no effect');
+    gc({ type: 'minor' });
   },
 };
 
 /**
  * V8 gives the function `gc` to each context that it creates while the flag `--expose-gc` is set.
- * The flag is set only for one new context, so the contexts of the program get no new global.
+ * The flag holds for all threads, so it is set only while one context is created.
  */
 function findGc(): Gc | null {
   const { setFlagsFromString } = process.getBuiltinModule('node:v8');
   const { runInNewContext } = process.getBuiltinModule('node:vm');
   const ofNewContext = (): Gc | null => runInNewContext('globalThis.gc ?? null');
+  const exposed = ofNewContext();
+  if (exposed) return exposed;
+  const forbidding = process.execArgv.find((flag) => FORBIDDING_FLAG.test(flag));
+  if (forbidding) throw new Error(`${forbidding} forbids a change of --expose-gc`);
+  setFlagsFromString('--expose-gc');
   try {
-    const exposed = ofNewContext();
-    if (exposed) return exposed;
-    setFlagsFromString('--expose-gc');
-    try {
-      return ofNewContext();
-    } finally {
-      setFlagsFromString('--no-expose-gc');
-    }
-  } catch {
-    // A runtime may forbid flags. V8 then collects at its own pace.
-    return null;
+    return ofNewContext();
+  } finally {
+    setFlagsFromString('--no-expose-gc');
   }
 }

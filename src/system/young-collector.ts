@@ -1,22 +1,22 @@
 /**
- * Starts collections of V8's young generation while large messages arrive.
+ * Starts a collection of V8's young generation when the memory outside of the heap has grown by a
+ * step. Mostly the arrays of large messages cause that growth.
  *
- * The bytes of an array lie outside of the heap, so they do not fill the young generation. V8 lets
- * 32 MB or more of dead arrays pile up, and then often marks the whole heap: in Node.js 24 always.
- * A young collection frees them in a fraction of that time.
+ * Their bytes do not fill the young generation. V8 lets 32 MB or more of dead arrays pile up, and
+ * then often marks the whole heap: in Node.js 24 always. A young collection is much faster.
  *
- * An array that survives two collections becomes old, and only a marking frees it. So the step from
- * one collection to the next grows while arrays survive.
+ * An array that survives two collections becomes old, and only a marking frees it. So the step
+ * grows while arrays survive.
  */
 import type { Collector } from '../ports.ts';
 
 const MIB = 1_048_576;
-/** The received bytes between two looks at the memory. A look takes a microsecond. */
+/** The received bytes between two looks at the memory. A look takes a few microseconds. */
 const LOOK_BYTES = MIB;
-/** With a small heap, V8 starts marking after about 10 MB of new arrays. Two steps stay below. */
 const MIN_STEP_BYTES = 4 * MIB;
+/** The largest step that saves a small heap from marking, which begins after about 10 MB. */
 const SECOND_STEP_BYTES = 8 * MIB;
-/** With every heap, V8 starts marking after 64 MB. Node.js 20 and 22 take this step anyway. */
+/** Half of the growth after which V8 marks every heap. */
 const MAX_STEP_BYTES = 32 * MIB;
 /** A young collection takes longer in a larger heap, so the step is at least this share of it. */
 const HEAP_SHARE = 1 / 8;
@@ -36,6 +36,7 @@ export interface Heap {
 
 export class YoungCollector implements Collector {
   readonly #heap: Heap;
+  #hasFailed = false;
   #unseenBytes = 0;
   /** The least external memory since the last collection. V8 frees arrays a little later. */
   #lowBytes = Number.POSITIVE_INFINITY;
@@ -52,10 +53,15 @@ export class YoungCollector implements Collector {
 
   received(bytes: number): void {
     this.#unseenBytes += bytes;
-    if (this.#unseenBytes < LOOK_BYTES) return;
+    if (this.#unseenBytes < LOOK_BYTES || this.#hasFailed) return;
     this.#bytesWithStep += this.#unseenBytes;
     this.#unseenBytes = 0;
-    this.#look();
+    try {
+      this.#look();
+    } catch {
+      // This runtime allows no collections. V8 goes on at its own pace, which only costs time.
+      this.#hasFailed = true;
+    }
   }
 
   #look(): void {

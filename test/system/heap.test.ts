@@ -10,7 +10,6 @@ const PROGRAM = `
   import { runInNewContext } from 'node:vm';
   import { createTestCluster } from 'chartmesh/testing';
   const options = { host: '127.0.0.1', port: 0, ...JSON.parse(process.argv[1]) };
-  if (process.argv[2]) v8.setFlagsFromString = () => { throw new Error('forbidden'); };
   const flags = v8.cachedDataVersionTag();
   const forced = new Set();
   new PerformanceObserver((entries) => {
@@ -39,9 +38,9 @@ const PROGRAM = `
 
 const UNCHANGED = { bytes: 52_428_800, gc: ['undefined', 'undefined'], hasSameFlags: true };
 
-async function run(flags: readonly string[], ...args: readonly string[]): Promise<unknown> {
+async function run(flags: readonly string[], options: string): Promise<unknown> {
   const cwd = fileURLToPath(new URL('../..', import.meta.url));
-  const program = new Program([...flags, '--input-type=module', '-e', PROGRAM, ...args], { cwd });
+  const program = new Program([...flags, '--input-type=module', '-e', PROGRAM, options], { cwd });
   onTestFinished(() => program.dispose());
   expect([await program.exit(), program.stderr]).toEqual([0, '']);
   return JSON.parse(program.stdout);
@@ -60,6 +59,9 @@ test('with `collectGarbage: false` a node starts no collection', async () => {
   expect(await run([], '{"collectGarbage":false}')).toEqual({ ...UNCHANGED, forced: [] });
 });
 
-test('messages arrive in a runtime that forbids flags', async () => {
-  expect(await run([], '{}', 'forbid')).toEqual({ ...UNCHANGED, forced: [] });
-});
+test.each(['--freeze-flags-after-init', '--expose-gc-as=collect'])(
+  'with %s a node changes no flag, and its messages arrive',
+  async (flag) => {
+    expect(await run([flag], '{}')).toEqual({ ...UNCHANGED, forced: [] });
+  },
+);

@@ -80,9 +80,9 @@ export interface ClusterConfig {
    */
   readonly guestsMayManage?: boolean | undefined;
   /**
-   * Default true. While large messages arrive, the node starts a collection of V8's young
-   * generation after every few megabytes. To get the function for that, the node sets the flag
-   * `--expose-gc` once, for a moment.
+   * Default true. After each received MiB, the node collects V8's young generation if the memory
+   * outside of the heap has grown by 4 to 32 MiB. That speeds up large messages. To get the
+   * function `gc`, the node sets the flag `--expose-gc` once, for a moment.
    */
   readonly collectGarbage?: boolean | undefined;
   /**

@@ -1,6 +1,6 @@
 import type { Slab } from '../../wire/payload/slabs.ts';
 
-/** Slabs wait up to the higher one of these limits. Both exceed what a link holds. */
+/** Beyond both limits the garbage collector gets the slabs. A full link holds less than that. */
 const MAX_SLABS = 4;
 const MAX_BYTES = 1_048_576;
 

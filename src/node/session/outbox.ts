@@ -9,7 +9,7 @@ import type { Writer } from '../../wire/payload/writer.ts';
 import { Backlog } from './backlog.ts';
 import { LeavingSlabs } from './leaving-slabs.ts';
 
-/** Shorter copies get new memory, or they would push the large slabs out of their pool. */
+/** Copies below this size get new memory, or they would push large slabs out of their pool. */
 const LEAST_POOLED_BYTES = 8_192;
 const FULL_BYTES = RECORD_HEAD_BYTES + FIXED.maxRecordBytes;
 

@@ -7,7 +7,7 @@ const FIRST_SLAB_BYTES = 4_096;
 const MAX_SLAB_BYTES = 73_728;
 /** The writer drops a larger slab, made for one large message. */
 const MAX_KEPT_SLAB_BYTES = 262_144;
-/** Records from this size on share no slab with the next one, so each gets a slab of its size. */
+/** From this size up to `GOOD_SHARE` of the largest slab, a record gets a slab of its size. */
 const FITTED_BYTES = 32_768;
 /** A record that takes less of its slab wastes memory while it waits. */
 const GOOD_SHARE = 0.75;

@@ -14,8 +14,8 @@ const MIB = 1_048_576;
 /** The received bytes between two looks at the memory. A look takes a few microseconds. */
 const LOOK_BYTES = MIB;
 const MIN_STEP_BYTES = 4 * MIB;
-/** The largest step that saves a small heap from marking, which begins after about 10 MB. */
-const SECOND_STEP_BYTES = 8 * MIB;
+/** The largest step that saves a small heap from marking, which begins after about 8 MB. */
+const SECOND_STEP_BYTES = 6 * MIB;
 /** Half of the growth after which V8 marks every heap. */
 const MAX_STEP_BYTES = 32 * MIB;
 /** A young collection takes longer in a larger heap, so the step is at least this share of it. */
@@ -26,7 +26,7 @@ const SURVIVING_BYTES = 8 * MIB;
  * The least step is tried again after receiving this multiple of the heap. A failed try brings the
  * next marking nearer, whose cost grows with the heap.
  */
-const RETRY_HEAPS = 32;
+const RETRY_HEAPS = 16;
 
 export interface Heap {
   /** `externalBytes` is the memory outside of the heap, dead arrays included. */

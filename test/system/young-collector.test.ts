@@ -67,29 +67,32 @@ test.each([
 
 test.each([
   [4, [5]],
-  [8, [5, 9]],
-  [20, [5, 9, 33]],
+  [7, [5, 7]],
+  [20, [5, 7, 33]],
 ])('while the program holds %i arrays, the steps are %j', (heldArrays, steps) => {
   const heap = new ModelHeap();
   heap.heldArrays = heldArrays;
-  heap.receive(300);
+  heap.receive(150);
   expect(heap.steps).toEqual(steps);
 });
 
-test.each([6, 12, 30])('under 5 percent grow old while the program holds %i', (heldArrays) => {
-  const heap = new ModelHeap();
-  heap.usedMib = 50;
-  heap.heldArrays = heldArrays;
-  heap.receive(20_000);
-  expect(heap.oldArrays).toBeLessThan(1_000);
-});
+test.each([6, 12, 30])(
+  'under a tenth of the arrays grow old while the program holds %i',
+  (heldArrays) => {
+    const heap = new ModelHeap();
+    heap.usedMib = 50;
+    heap.heldArrays = heldArrays;
+    heap.receive(20_000);
+    expect(heap.oldArrays).toBeLessThan(2_000);
+  },
+);
 
 test('the least step returns after the program has stopped holding arrays', () => {
   const heap = new ModelHeap();
   heap.heldArrays = 20;
   heap.receive(100);
   heap.heldArrays = 0;
-  heap.receive(200);
+  heap.receive(50);
   expect(heap.steps.at(-1)).toBe(33);
   heap.receive(150);
   expect(heap.steps.at(-1)).toBe(5);

@@ -65,7 +65,7 @@ function cpuSeconds() {
  * received message. `connect(info, options)` resolves to `{ask(payload), send(payload),
  * pressure()}`. Only the phase `sends` uses `send` and `pressure`.
  *
- * V8 never marks a heap below 8 MB, which hides half of the cost of large messages. With the option
+ * Before Node.js 24, V8 seldom marks a heap below 8 MB, which favours small stacks. With the option
  * `isLoaded` both processes hold many objects, and with `hasNode` the heap of a node.
  */
 export async function duel({ serve, connect }) {

@@ -11,7 +11,7 @@ const MAX_TRIES = 3;
 
 let gc: Gc | null = null;
 
-/** Both functions throw in a runtime that lacks what they need. */
+/** Throws without `process.getBuiltinModule`, or when `--expose-gc` cannot be set. */
 export const systemHeap: Heap = {
   sizes() {
     const statistics = process.getBuiltinModule('node:v8').getHeapStatistics();

@@ -20,7 +20,7 @@ const SECOND_STEP_BYTES = 6 * MIB;
 const MAX_STEP_BYTES = 32 * MIB;
 /** A young collection takes longer in a larger heap, so the step is at least this share of it. */
 const HEAP_SHARE = 1 / 8;
-/** The step grows when so much more memory has survived. */
+/** The step grows when the surviving memory has risen by this amount. */
 const SURVIVING_BYTES = 8 * MIB;
 /**
  * The least step is tried again after receiving this multiple of the heap. A failed try brings the

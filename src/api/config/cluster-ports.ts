@@ -44,7 +44,7 @@ const clock: Clock = {
   afterPoll: (run) => systemClock.afterPoll(() => afterMembers(run)),
 };
 
-/** One for all nodes, since they share a heap. */
+/** The nodes of a thread share a heap, and so one collector. */
 const collector = new YoungCollector(systemHeap);
 
 const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, done) => {

@@ -1,6 +1,6 @@
 import type { Slab } from '../../wire/payload/slabs.ts';
 
-/** Beyond both limits the garbage collector gets the slabs. A full link holds less than that. */
+/** Beyond both limits the garbage collector gets the slabs. A full link holds fewer bytes. */
 const MAX_SLABS = 4;
 const MAX_BYTES = 1_048_576;
 

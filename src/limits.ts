@@ -295,6 +295,14 @@ export const DURABLE = {
   keepForgottenMs: 3_600_000,
   /** Rows of each table removed by a call of `clean`, which keeps the call short. */
   maxCleaned: 1_000,
+  /** A refused message stays in the store for two weeks: longer than most holidays. */
+  keepDeadMs: 1_209_600_000,
+  /** The state of an entity as stored: 16 MiB with room to spare. Each write holds all of it. */
+  maxRecordBytes: 20_971_520,
+  /** The values in that state. An object takes ten times its stored bytes in memory. */
+  maxRecordValues: 4_194_304,
+  /** The messages of one entity in a read. The first one may have any size. */
+  maxInboxBytes: 1_048_576,
   /** Cluster names and kinds, as UTF-8. PostgreSQL takes 2,704 bytes in one entry of an index. */
   maxKindBytes: 255,
   /** The state in lists, as UTF-8: an entry holds it beside the cluster and the kind. */

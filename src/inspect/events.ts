@@ -151,10 +151,20 @@ export type ClusterEvent =
   | {
       /**
        * An entity stands still until `retry`: its own work has thrown, or its record does not fit
-       * the machine. Each node reports this once.
+       * the machine. Comes once, from the node that marks the entity in the store.
        */
       readonly type: 'entity.halted';
       /** Kind and key, like `orders/o-17`. */
+      readonly entity: string;
+      readonly error: unknown;
+    }
+  | {
+      /**
+       * An entity goes on, but a part of its work has failed or has to wait, and no caller hears of
+       * that. `error` has the cause and the remedy.
+       */
+      readonly type: 'entity.troubled';
+      /** Kind and key, like `orders/o-17`; the kind alone when all its entities are meant. */
       readonly entity: string;
       readonly error: unknown;
     }

@@ -146,6 +146,10 @@ export class Reporter {
     this.#emit({ type: 'entity.halted', entity, error });
   }
 
+  entityTroubled(entity: string, error: unknown): void {
+    this.#emit({ type: 'entity.troubled', entity, error });
+  }
+
   storeFailed(store: string, error: unknown): void {
     this.#emit({ type: 'store.failed', store, error });
   }

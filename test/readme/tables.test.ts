@@ -125,6 +125,7 @@ test('docs/observability.md has every event, with its level in the log', () => {
     'store.failed': true,
     'store.recovered': true,
     'entity.halted': true,
+    'entity.troubled': true,
     'letter.dead': true,
     'timer.late': true,
     'observer.failed': true,

@@ -21,6 +21,7 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
   'address.unreachable': 'error',
   'actor.failed': 'error',
   'entity.halted': 'error',
+  'entity.troubled': 'error',
   'store.failed': 'error',
   'store.recovered': 'info',
   'observer.failed': 'error',
@@ -68,6 +69,7 @@ const TEXTS: Texts = {
   'actor.failed': ({ behavior, number, error }) =>
     `actor ${number} (${behavior}) ended with ${textOf(error)}`,
   'entity.halted': ({ entity, error }) => `entity ${entity} stands still: ${String(error)}`,
+  'entity.troubled': ({ entity, error }) => `entity ${entity}: ${String(error)}`,
   'store.failed': ({ store, error }) => `entities wait for the ${store} store: ${String(error)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
   'letter.dead': describeLetter,

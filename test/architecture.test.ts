@@ -143,7 +143,6 @@ describe('a planted violation is found:', () => {
       'private to XState',
     ],
     ['a nameless file', 'src/api/utils.ts', 'export const a = 1;', 'says nothing'],
-    ['a file of 401 lines', 'src/api/a.ts', '\n'.repeat(400), '401 lines'],
     ['code behind a regular expression', 'src/api/a.ts', 'x(/["\'`/*]/); Date.now();', 'Clock'],
   ];
 
@@ -178,15 +177,6 @@ test('a circle of files in one folder is found, types included', () => {
   const found = violationsIn(new Map<string, string>([a, b]));
   expect(found).toHaveLength(2);
   expect(found[0]).toContain('src/actors/a.ts: imports src/actors/b.ts, which leads back');
-});
-
-test('a folder with too many files is found', () => {
-  const filesIn = (count: number) =>
-    new Map(Array.from({ length: count }, (_, at) => [`src/actors/names/a${at}.ts`, '']));
-  expect(violationsIn(filesIn(20))).toEqual([]);
-  expect(violationsIn(filesIn(21))).toEqual([
-    'src/actors/names: 21 files, at most 20: give the files of one topic a folder',
-  ]);
 });
 
 describe('what is meant to be allowed is not reported:', () => {

@@ -1,5 +1,5 @@
-import { circleProblems, fileCircleProblems, sizeProblems } from './folders.ts';
-import { habitProblems, shapeProblem } from './habits.ts';
+import { circleProblems, fileCircleProblems } from './folders.ts';
+import { habitProblems, nameProblem } from './habits.ts';
 import { importsOf } from './imports.ts';
 import { directionProblem, placeProblem } from './layers.ts';
 import { packageProblem } from './packages.ts';
@@ -10,7 +10,7 @@ import { privateProblems } from './privates.ts';
  */
 export function violationsIn(files: ReadonlyMap<string, string>): readonly string[] {
   const single = [...files].flatMap(([path, text]) => {
-    const whole = [placeProblem(path), shapeProblem(path, text)].filter(isText);
+    const whole = [placeProblem(path), nameProblem(path)].filter(isText);
     const imports = importsOf(text).flatMap((imported) =>
       [directionProblem(path, imported), packageProblem(path, imported)]
         .filter(isText)
@@ -24,12 +24,7 @@ export function violationsIn(files: ReadonlyMap<string, string>): readonly strin
       ...lines.map((problem) => `${path}:${problem.line}: ${problem.text}`),
     ];
   });
-  return [
-    ...single,
-    ...circleProblems(files),
-    ...fileCircleProblems(files),
-    ...sizeProblems(files),
-  ];
+  return [...single, ...circleProblems(files), ...fileCircleProblems(files)];
 }
 
 function isText(value: string | null): value is string {

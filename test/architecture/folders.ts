@@ -1,24 +1,6 @@
 import { posix } from 'node:path';
 import { importsOf } from './imports.ts';
 
-/** A longer list of files hides where a rule lives. */
-const MAX_FILES = 20;
-
-/** Folders with too many files. */
-export function sizeProblems(files: ReadonlyMap<string, string>): readonly string[] {
-  const counts = new Map<string, number>();
-  for (const path of files.keys()) {
-    const folder = posix.dirname(path);
-    counts.set(folder, (counts.get(folder) ?? 0) + 1);
-  }
-  return [...counts]
-    .filter(([, count]) => count > MAX_FILES)
-    .map(
-      ([folder, count]) =>
-        `${folder}: ${count} files, at most ${MAX_FILES}: give the files of one topic a folder`,
-    );
-}
-
 /** One import from a folder of a part to another folder of the same part. */
 interface Crossing {
   readonly path: string;

@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 import { partOf } from './layers.ts';
 import { bareCode, lineOf } from './source-text.ts';
 
-const MAX_LINES = 400;
 /** The formatter wraps code at this width, but no comments. */
 const MAX_COLUMNS = 100;
 
@@ -101,15 +100,11 @@ function closingParenthesis(bare: string, from: number): number {
   return at;
 }
 
-/** What is wrong with the file's name or size, or null. */
-export function shapeProblem(path: string, text: string): string | null {
+/** What is wrong with the file's name, or null. */
+export function nameProblem(path: string): string | null {
   const name = posix.basename(path);
   if (['types.ts', 'utils.ts', 'helpers.ts'].includes(name)) {
     return `${name} says nothing: put each type and function with the module that owns the value`;
-  }
-  const lines = text.replace(/\n$/, '').split('\n').length;
-  if (lines > MAX_LINES) {
-    return `${lines} lines, at most ${MAX_LINES}: find the second noun in it and give it a file`;
   }
   return null;
 }

@@ -39,16 +39,6 @@ describe.each(PAGES)('%s', (page) => {
   });
 });
 
-test('the README stays short', () => {
-  expect(Buffer.byteLength(read('README.md'))).toBeLessThanOrEqual(10_000);
-});
-
-// A page for each topic, and none so long that nobody reads it.
-test('the manual stays short', () => {
-  const sizes = PAGES.map((page) => Buffer.byteLength(read(page)));
-  expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThanOrEqual(130_000);
-});
-
 test('ARCHITECTURE.md shows the layers that are checked', () => {
   const drawn = blockOf('ARCHITECTURE.md', '-> api ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');

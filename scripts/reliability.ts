@@ -264,8 +264,8 @@ function introduction(campaigns: readonly Figures[]): string {
 
 <!-- Written by \`npm run docs:reliability\` from docs/figures. Run a campaign, not an editor. -->
 
-A campaign is a command that does harm to a cluster, and fails when a goal is missed. \`-- --help\`
-shows its options. \`-- --record\` writes all goals and results to \`docs/figures\`.
+A campaign is a command that does harm to a cluster, and fails when a goal is missed. \`--help\`
+shows its options. \`--record\` writes all goals and results to \`docs/figures\`.
 
 Recorded on ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.
 

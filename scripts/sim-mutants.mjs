@@ -1,11 +1,11 @@
-// Checks that the simulation finds faults. `npm run sim:mutants` plants known mistakes into copies
-// of the program, one at a time, and runs the campaign's seeds until a seed fails. The seed that is
-// recorded for a mistake runs first, as it mostly fails again.
+// Checks that the simulation finds faults. This plants known mistakes into copies of the program,
+// one at a time, and runs the campaign's seeds until a seed fails. The seed that is recorded for a
+// mistake runs first, as it mostly fails again.
 //
-//   npm run sim:mutants                      all mistakes, up to 2,000 seeds each
-//   npm run sim:mutants -- --only D10        mistakes with this text in their name
-//   npm run sim:mutants -- --count 100       fewer seeds
-//   npm run sim:mutants -- --check           only checks the edits against the source
+//   npm run sim -- mutants               all mistakes, up to 2,000 seeds each
+//   npm run sim -- mutants --only D10    mistakes with this text in their name
+//   npm run sim -- mutants --count 100   fewer seeds
+//   npm run sim -- mutants --check       only checks the edits against the source
 import { mkdirSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';

@@ -1,7 +1,7 @@
-// Measures the time of each part of the simulation, in one process: `npm run sim:profile`.
+// Measures the time of each part of the simulation, in one process: `npm run sim -- profile`.
 //
-//   npm run sim:profile -- --seeds 1..40     the seeds to run
-//   npm run sim:profile -- --record          writes docs/figures
+//   npm run sim -- profile --seeds 1..40     the seeds to run
+//   npm run sim -- profile --record          writes docs/figures
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

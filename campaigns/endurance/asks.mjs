@@ -1,7 +1,7 @@
 // Sends a million asks to an actor in another process. Afterwards, neither process may keep any of
 // their memory:
 //   node --expose-gc campaigns/endurance/asks.mjs [--count 1000000] [--every 20000] [--record]
-// `npm run endurance:asks` turns the optimizing compiler off: its memory would hide a small leak.
+// `npm run campaign` turns the optimizing compiler off: its memory would hide a small leak.
 import { getEventListeners, once, setMaxListeners } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { fork } from '../support/child-process.mjs';

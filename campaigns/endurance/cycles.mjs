@@ -1,6 +1,6 @@
 // Opens and breaks a hundred thousand sessions. Afterwards, none of their memory may remain:
 //   node --expose-gc campaigns/endurance/cycles.mjs [--count 100000] [--every 1000] [--record]
-// `npm run endurance:cycles` turns V8's compilers off: their growing code would hide a small leak.
+// `npm run campaign` turns V8's compilers off: their growing code would hide a small leak.
 import { getEventListeners } from 'node:events';
 import { setTimeout as wait } from 'node:timers/promises';
 import { atMost, exactly, unjudged } from '../support/goals.mjs';

@@ -95,7 +95,7 @@ function usage(kinds, argv) {
   const options = Object.entries(kinds).map(([name, { says, fallback = '...' }]) =>
     says === null ? `[--${name}]` : `[--${name} ${fallback}]`,
   );
-  return `usage: ${npmCommand(argv).own} -- ${options.join(' ')}`;
+  return `usage: ${npmCommand(argv).own} ${options.join(' ')}`;
 }
 
 function help(kinds, argv) {

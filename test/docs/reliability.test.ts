@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { PAGE_PATH, recordedFigures, reliabilityPage } from '../../scripts/reliability.ts';
 import { tableRows } from '../readme/markdown.ts';
 
-const packageText = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
 const recorded = recordedFigures();
 const races = recorded.filter(({ name }) => name === 'races');
 
@@ -13,10 +13,9 @@ test('docs/reliability.md is made of the figures that were recorded', () => {
 });
 
 test('every recorded campaign can be repeated by the command it names', () => {
-  const scripts = Object.keys(Object(Reflect.get(Object(JSON.parse(packageText)), 'scripts')));
-  for (const { name, command } of recorded) {
-    const [, script] = /^npm run ([\w:-]+)/.exec(command) ?? [];
-    expect(scripts, name).toContain(script);
+  for (const { command } of recorded) {
+    const [, script = '', name = ''] = /^npm run (\w+)(?: -- (\w[\w-]*))?/.exec(command) ?? [];
+    expect(Object.keys(COMMANDS[script] ?? {}), command).toContain(name);
   }
 });
 
@@ -28,7 +27,7 @@ test('a campaign has one row: what happens, the goal, the result and the command
       'Two nodes dial each other at the same moment, 10,000 times',
       'races without exactly one session: none',
       '0',
-      '`races`',
+      '`campaign -- races`',
     ],
   ]);
 });

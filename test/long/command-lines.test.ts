@@ -1,13 +1,14 @@
 /** What the campaigns and scripts say to a command line that is wrong, before anything runs. */
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { Program } from '../support/program.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const SIM_USAGE =
   'usage: npm run sim -- [--seed ...] [--seeds ...] [--count 1000] [--nodes ...] [--tail 40] [--entities] [--mistake ...] [--record]';
-const RACES_USAGE = 'usage: npm run races -- [--count 10000] [--pairs 8] [--seed 1] [--record]';
+const RACES_USAGE =
+  'usage: npm run campaign -- races [--count 10000] [--pairs 8] [--seed 1] [--record]';
 
 async function run(file: string, ...args: readonly string[]) {
   const program = new Program(['--expose-gc', `${ROOT}${file}`, ...args]);
@@ -56,23 +57,22 @@ test('--help shows the usage, and what each option must be', async () => {
 });
 
 test.each([
-  ['scripts/sim-mutants.mjs', '--only', 'nosuch', 'sim:mutants'],
-  ['campaigns/rolling/run.mjs', '--plans', 'nosuch', 'rolling'],
-  ['campaigns/tls/join.mjs', '--count', 'abc', 'tls:join'],
-  ['campaigns/endurance/virtual.mjs', '--hours', 'abc', 'endurance:virtual'],
-  ['campaigns/hostile/load.mjs', '--seconds', 'abc', 'hostile:load'],
+  ['scripts/sim-mutants.mjs', '--only', 'nosuch', 'sim -- mutants'],
+  ['campaigns/rolling/run.mjs', '--plans', 'nosuch', 'campaign -- rolling'],
+  ['campaigns/tls/join.mjs', '--count', 'abc', 'campaign -- tls-join'],
+  ['campaigns/endurance/virtual.mjs', '--hours', 'abc', 'campaign -- endurance-virtual'],
+  ['campaigns/hostile/load.mjs', '--seconds', 'abc', 'campaign -- hostile-load'],
 ])('%s with %s %s runs nothing', async (file, option, value, name) => {
   const { code, stdout, stderr } = await run(file, option, value);
   expect([code, stdout]).toEqual([2, '']);
   const [wrong = '', usage = '', ...rest] = stderr.split('\n');
   expect(wrong).toMatch(new RegExp(`^${option} must be .*, not "${value}"$`));
-  expect(usage).toMatch(new RegExp(`^usage: npm run ${name} -- \\[--`));
+  expect(usage).toMatch(new RegExp(`^usage: npm run ${name} \\[--`));
   expect(rest).toEqual(['']);
 });
 
 test('every command that takes options checks them', async () => {
-  const { scripts } = JSON.parse(readFileSync(`${ROOT}package.json`, 'utf8'));
-  const lines: readonly string[] = Object.values(scripts);
+  const lines = Object.values(COMMANDS).flatMap((names) => Object.values(names));
   const files = lines.flatMap(
     (line) => /(?:campaigns|bench)\/\S+\.mjs|scripts\/sim\S*/.exec(line) ?? [],
   );
@@ -81,16 +81,30 @@ test('every command that takes options checks them', async () => {
   for (const file of unique) {
     const { code, stdout, stderr } = await run(file, '--no-such-option');
     expect([file, code, stdout, stderr.split('\n')[0]]).toEqual([
-      ...[file, 2, '', 'there is no option --no-such-option'],
+      file,
+      2,
+      '',
+      'there is no option --no-such-option',
     ]);
   }
 });
 
 test.each([
   ['scripts/sim.mjs', ['--seeds', '3..4'], 'npm run sim -- --seeds 3..4'],
-  ['campaigns/races/run.mjs', ['--count', '50'], 'npm run races -- --count 50'],
+  ['campaigns/races/run.mjs', ['--count', '50'], 'npm run campaign -- races --count 50'],
 ])('%s %j reports the command that repeats it', async (file, args, command) => {
   const { stdout } = await run(file, ...args);
   const [, report = '{}'] = /^(\{"name":.*\})$/m.exec(stdout) ?? [];
   expect(JSON.parse(report)).toMatchObject({ command });
+});
+
+test.each([
+  [['bench'], 'usage: npm run bench -- <name> [--help]\nnames: durable, growth, '],
+  [['campaign', '--record'], 'usage: npm run campaign -- <name> [--help]\nnames: endurance-asks, '],
+  [['sim', 'constructor'], 'nothing is known of the name "constructor"\nusage: npm run sim -- '],
+  [['sim', '--count', '0'], `not "0"\n${SIM_USAGE}\n`],
+  [['sim', 'large', '--cuont'], 'there is no option --cuont\nusage: npm run sim -- large [--seed'],
+])('the npm script %j runs nothing, and says what it can run', async (args, says) => {
+  const refusal = { code: 2, stdout: '', stderr: expect.stringContaining(says) };
+  expect(await run('scripts/run.mjs', ...args)).toEqual(refusal);
 });

@@ -1,5 +1,5 @@
 /**
- * The hostile campaigns that time nothing, in short; `npm run hostile:<name>` runs them in full.
+ * The hostile campaigns that time nothing, in short. `npm run campaign` runs them in full.
  */
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';

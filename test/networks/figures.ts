@@ -1,8 +1,8 @@
-/** Goals that a test checks and that `npm run networks` makes a table of. */
+/** Goals that a test checks and that `npm run campaign -- networks` makes a table of. */
 import { appendFileSync } from 'node:fs';
 import { expect, type TestOptions, test } from 'vitest';
 
-/** The full form of a test, which `npm run networks` asks for, takes minutes. */
+/** The full form of a test, which `npm run campaign -- networks` asks for, takes minutes. */
 export const isFull = process.env.CHARTMESH_NETWORKS === 'full';
 
 /** How often or how long, in the gate and by command. */
@@ -11,7 +11,7 @@ export function inForm<T>(short: T, full: T): T {
 }
 
 /**
- * What `npm test` has no time for: `npm run networks` runs it, and so does the gate, on its own.
+ * What `npm test` has no time for: the campaign `networks` runs it, and so does the gate, on its own.
  */
 export function fullTest(name: string, options: TestOptions, work: () => Promise<void>): void {
   if (isFull) test(`${name} (full form)`, options, work);

@@ -32,3 +32,16 @@ export function unnamedChild(params: unknown): AnyActorRef | null {
   const { id, actorRef } = Object(params);
   return id === undefined && actorRef !== undefined ? actorRef : null;
 }
+
+/** Of `spawnChild`: the name for which the machine has no logic, else null. XState only warns. */
+export function missingLogic(params: unknown): string | null {
+  const { src, actorRef } = params as { readonly src: string; readonly actorRef?: AnyActorRef };
+  return actorRef === undefined ? src : null;
+}
+
+/** Of `stopChild`, whose parameter is the child itself. */
+export function stoppedChild(params: unknown): AnyActorRef | null {
+  return params instanceof Object && Object.hasOwn(params, 'logic')
+    ? (params as AnyActorRef)
+    : null;
+}

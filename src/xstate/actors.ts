@@ -46,3 +46,18 @@ export function rename({ self }: AnyActorScope, id: string): void {
 export function logicOf(actor: AnyActorRef): AnyActorLogic | undefined {
   return Reflect.get(actor, 'logic');
 }
+
+/**
+ * Gives an actor other logic, and the name under which its parent stores it. XState tells inspectors
+ * of a new actor before it first uses the logic, and this must be called then.
+ */
+export function replaceLogic(actor: AnyActorRef, logic: AnyActorLogic, src: string): void {
+  Object.assign(actor, { logic, src });
+}
+
+/** Whether `system.get` finds the actor, or one below it. */
+export function hasSystemId(actor: AnyActorRef): boolean {
+  if (Reflect.get(actor, 'systemId') !== undefined) return true;
+  const children: Record<string, AnyActorRef | undefined> = actor.getSnapshot()?.children ?? {};
+  return Object.values(children).some((child) => child !== undefined && hasSystemId(child));
+}

@@ -1,5 +1,5 @@
 /** Marks of logic, actions and guards, where XState has no documented ones. */
-import type { AnyActorLogic, AnyMachineSnapshot } from 'xstate';
+import type { AnyActorLogic, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
 
 /** XState stops an actor that gets this event. `stop` does so for a root actor only. */
 export const STOP_EVENT = 'xstate.stop';
@@ -13,20 +13,33 @@ export const AFTER_PREFIX = 'xstate.after.';
 /** Begins the `src` of logic that is written into a state. */
 export const INLINE_PREFIX = 'xstate.invoke.';
 
-/** The text of the transition is the only mark that XState leaves on the logics of a creator. */
-export function isMadeLike(logic: AnyActorLogic, sample: AnyActorLogic): boolean {
-  return String(logic.transition) === String(sample.transition);
-}
-
 /** The logic of `fromPromise` alone ends at this event, which its promise sends to the actor. */
 export function endsByValue({ transition }: AnyActorLogic): boolean {
+  return endsAt(transition, { type: 'xstate.promise.resolve' });
+}
+
+/** The logic of `fromObservable` and `fromEventObservable` alone ends at this event. */
+export function endsByCompletion({ transition }: AnyActorLogic): boolean {
+  return endsAt(transition, { type: 'xstate.observable.complete' });
+}
+
+function endsAt(transition: AnyActorLogic['transition'], event: EventObject): boolean {
   try {
-    const event = { type: 'xstate.promise.resolve', data: null };
     // A callback has no state for this actor, and throws.
-    return transition({ status: 'active' }, event, Object({ self: {} })).status === 'done';
+    return transition({ status: 'active' }, event, { self: {} } as AnyActorScope).status === 'done';
   } catch {
     return false;
   }
+}
+
+/** A minifier renames everything in the transition of `fromCallback`, but for its fields. */
+export function hasReceivers({ transition }: AnyActorLogic): boolean {
+  return /\.receivers\b.*\.dispose\b/s.test(String(transition));
+}
+
+/** Whether XState itself tells a parent with this event of a step or the end of a child. */
+export function isFromChild({ type }: EventObject): boolean {
+  return /^xstate\.(done\.actor|error\.actor|snapshot)\./.test(type);
 }
 
 /** `can` also says no to an event that a state takes without doing anything. */

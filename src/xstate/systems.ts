@@ -34,7 +34,7 @@ interface Target<T> {
 }
 
 /** XState sends to any object with `_send`, such as the references to actors on other nodes. */
-export function isTarget(value: unknown): value is AnyActorRef {
+export function isTarget(value: unknown): value is AnyActorRef & Target<unknown> {
   return (
     typeof value === 'object' && value !== null && typeof Reflect.get(value, '_send') === 'function'
   );

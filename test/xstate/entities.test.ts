@@ -13,7 +13,14 @@ import {
 } from 'xstate';
 import { cancelledId, isDelayed, isSent, unnamedChild } from '../../src/xstate/actions.ts';
 import { isUnnamed, keepListeners, parentOf, rename } from '../../src/xstate/actors.ts';
-import { AFTER_PREFIX, INLINE_PREFIX, isMadeLike, STOP_EVENT } from '../../src/xstate/logic.ts';
+import {
+  AFTER_PREFIX,
+  endsByCompletion,
+  endsByValue,
+  hasReceivers,
+  INLINE_PREFIX,
+  STOP_EVENT,
+} from '../../src/xstate/logic.ts';
 import { persistedAlone } from '../../src/xstate/snapshots.ts';
 import { isTarget, relay, withRelay } from '../../src/xstate/systems.ts';
 import { tick } from '../durable/executor/world.ts';
@@ -244,14 +251,11 @@ describe.each(versions)('the %s version', (_, xstate) => {
 
   test('the kinds of code are told apart, and have a `start`', () => {
     const all = Object.values<AnyActorLogic>(kinds);
-    const alike = all.map((logic) => all.filter((other) => isMadeLike(logic, other)).length);
-    expect(alike).toEqual([1, 1, 1, 1]);
-    expect(
-      isMadeLike(
-        kinds.callback,
-        xstate.fromCallback(() => () => {}),
-      ),
-    ).toBe(true);
+    const namesOf = (isKind: (logic: AnyActorLogic) => boolean) =>
+      Object.entries<AnyActorLogic>(kinds).flatMap(([name, logic]) => (isKind(logic) ? name : []));
+    expect(namesOf(endsByValue)).toEqual(['promise']);
+    expect(namesOf(hasReceivers)).toEqual(['callback']);
+    expect(namesOf(endsByCompletion)).toHaveLength(2);
     expect(all.every((logic) => typeof logic.start === 'function')).toBe(true);
     expect(fromTransition((state: number) => state, 0)).not.toHaveProperty('start');
   });

@@ -1,8 +1,8 @@
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
-import { sendTo } from '../../xstate/systems.ts';
-import { ReplyTo } from '../association/reply-to.ts';
-import { Ref } from './ref.ts';
+import { isTarget, sendTo } from '../../xstate/systems.ts';
+import { ActorRefBase } from '../association/actor-ref-base.ts';
+import type { ReplyTo } from '../association/reply-to.ts';
 
 interface Args<TContext, TEvent> {
   readonly context: TContext;
@@ -20,7 +20,8 @@ type Expected<TEvent> = TEvent extends { readonly replyTo?: infer TReplyTo }
 
 /**
  * Makes an action for `setup` that answers the ask behind an event. The event may have been passed
- * on by another actor. The action does nothing for an event without `replyTo`.
+ * on by another actor. `replyTo` may also be a reference to an actor or an entity, which gets the
+ * answer as a message. The action does nothing for an event without `replyTo`.
  *
  * @throws InvalidArgumentError
  */
@@ -35,16 +36,19 @@ export function reply<TContext, TEvent extends { readonly type: string }>(
     if (!('replyTo' in event)) return;
     const { replyTo } = event;
     // A sender may put any value into `replyTo`. An ask passed on by a peer has a reference.
-    const isKnown = replyTo instanceof ReplyTo || replyTo instanceof Ref;
-    if (isKnown) sendTo(replyTo, answer({ context, event }));
+    if (replyTo instanceof ActorRefBase && isTarget(replyTo)) {
+      sendTo(replyTo, answer({ context, event }));
+    }
   };
-  replies.add(action);
+  answers.set(action, answer);
   return action;
 }
 
-/** Actions that do nothing but answer: entities run them before the state is stored. */
-const replies = new WeakSet<object>();
+type Answering = { answer(args: Args<unknown, unknown>): unknown }['answer'];
 
-export function isReplyAction(action: object): boolean {
-  return replies.has(action);
+const answers = new WeakMap<object, Answering>();
+
+/** The function behind an action of `reply`. Entities store its answer together with their state. */
+export function answerOf(action: object): Answering | undefined {
+  return answers.get(action);
 }

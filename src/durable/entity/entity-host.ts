@@ -41,6 +41,7 @@ export interface EntityHost {
   readonly answers: RecordCodec;
   /** A delay of an entity has passed, so much too late. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
+  readonly troubled?: ((entity: string, error: unknown) => void) | undefined;
   /** For the requests of all entities. */
   readonly waiting: WaitingRoom;
   /** What this node runs. */

@@ -22,7 +22,7 @@ export interface LaunchHost extends Pick<ExecutionHost, 'store' | 'confirm' | 'e
  */
 export function launch(
   { kind, key }: EntityPlace,
-  { clock, random, foreign, inventory, isEntity, refTo, delayed }: EntityHost,
+  { clock, random, foreign, inventory, isEntity, refTo, delayed, troubled }: EntityHost,
   envelope: Envelope | null,
   { deliveries, isRetrying, store, confirm, ended }: LaunchHost,
 ): Execution {
@@ -47,6 +47,7 @@ export function launch(
       input: kind.input(key),
       ...{ id, self, clock, random, foreign, isEntity, confirm, ended, delayed, created },
       settleMs: SETTLE_MS,
+      troubled: (error) => troubled?.(id, error),
       deliver: (message, isRepeated) => sent.deliver(message, isRepeated),
       store: (written) => {
         const stored = store(written);

@@ -18,7 +18,7 @@ import type {
 import { ActorTree } from './actor-tree.ts';
 import { type Delay, Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
-import { EFFECT_FAILED, type Effect, type EffectHost } from './logic/effects.ts';
+import { type Effect, type EffectHost, effectFailed } from './logic/effects.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { createRoot } from './logic/hosts.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
@@ -35,6 +35,11 @@ export interface ActorsHost {
   readonly self: object;
   /** A delay of the entity has passed, so much too late. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
+  /** A part of the work has failed, and no caller hears of that. */
+  readonly troubled?: ((error: unknown) => void) | undefined;
+  /** See `EffectHost`. */
+  readonly watchesContext?: boolean | undefined;
+  readonly refuses?: ((error: unknown) => boolean) | undefined;
   /** For `log` actions. Default: the console. */
   readonly logger?: ((...values: unknown[]) => void) | undefined;
   /** True for references to entities. Messages to entities stay in the record until they arrive. */
@@ -149,6 +154,18 @@ export class EntityActors implements EffectHost {
     this.#owner.touch();
   }
 
+  get watchesContext(): boolean {
+    return this.#host.watchesContext ?? false;
+  }
+
+  warn(error: unknown): void {
+    this.#host.troubled?.(error);
+  }
+
+  refuses(error: unknown): boolean {
+    return this.#host.refuses?.(error) ?? false;
+  }
+
   hold(effect: Effect): void {
     this.effects.hold(effect);
     this.touch();
@@ -199,7 +216,7 @@ export class EntityActors implements EffectHost {
   }
 
   #failed({ self }: Effect, error: unknown): void {
-    if (self.getSnapshot().status === 'active') self.send({ type: EFFECT_FAILED, error });
+    if (self.getSnapshot().status === 'active') self.send(effectFailed(error));
     else this.#owner.threw(error);
   }
 

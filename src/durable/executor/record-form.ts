@@ -13,7 +13,7 @@ import type {
   StoredAsk,
   StoredQuestion,
 } from '../record/entity-record.ts';
-import { RecordCodec } from '../record/record-codec.ts';
+import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
 import { type Held, HOLDER } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
@@ -59,15 +59,12 @@ export class RecordForm {
   /** The present record for the writer. One object serves all, as getters take long to make. */
   readonly #inOrder = {};
 
-  private constructor({ foreign, clock }: FormHost) {
+  private constructor({ foreign }: FormHost) {
     this.#foreign = foreign;
-    this.#codec = new RecordCodec(
-      {
-        toParts: (value) => this.#toParts(value),
-        fromParts: (parts) => this.#fromParts(parts),
-      },
-      () => clock.now(),
-    );
+    this.#codec = new RecordCodec({
+      toParts: (value) => this.#toParts(value),
+      fromParts: (parts) => this.#fromParts(parts),
+    });
     for (const name of FIELDS) {
       Object.defineProperty(this.#inOrder, name, {
         enumerable: true,
@@ -118,7 +115,7 @@ export class RecordForm {
     this.#record = record;
     this.#held = new BriefMap();
     try {
-      return this.#codec.writeShared(this.#inOrder);
+      return this.#codec.writeShared(this.#inOrder, RECORD_LIMITS);
     } finally {
       this.#record = null;
     }

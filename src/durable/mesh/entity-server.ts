@@ -73,10 +73,10 @@ export class EntityServer {
     this.#store = store;
     this.#life = life;
     this.#host = host;
-    this.#codec = new RecordCodec(foreign, () => clock.now());
+    this.#codec = new RecordCodec(foreign);
     this.#table = new EntityTable({
       ...{ store, clock, random, foreign, answers: this.#codec, inventory: node.inventory },
-      envelopes: new EnvelopeCodec(clock),
+      envelopes: new EnvelopeCodec(),
       waiting: new WaitingRoom(
         DURABLE.maxWaitingEvents,
         () => new StoreError(host.store, 'overloaded', 'undone'),
@@ -85,6 +85,7 @@ export class EntityServer {
       refTo: host.refTo,
       deliveries: host.deliveries,
       isEntity: (ref) => ref instanceof EntityRef,
+      troubled: (entity, error) => life.reporter.entityTroubled(entity, error),
       delayed: (lateMs) => counters.probe?.delay(lateMs),
       ...{ storeFailed: host.storeFailed, storeRecovered: host.storeRecovered },
       halted: ({ kind, key }, error) => host.halted(kind.name, key, error),

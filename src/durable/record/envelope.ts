@@ -1,7 +1,6 @@
 /** The bytes of an entity in a store: what is known without its machine, and the record itself. */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
-import type { Clock } from '../../ports.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
@@ -29,11 +28,7 @@ export interface Envelope {
 const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
 
 export class EnvelopeCodec {
-  readonly #codec: RecordCodec;
-
-  constructor(clock: Clock) {
-    this.#codec = new RecordCodec(NOTHING_FOREIGN, () => clock.now());
-  }
+  readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
   write({ version, halted, isOver, state, since, due, record }: Envelope): Uint8Array {
     const parts = [RECORD_FORMAT, version, halted, isOver, state, since, due, record];

@@ -3,7 +3,7 @@ import type { RecordCodec } from './record-codec.ts';
 
 /** A hash of an event, the same for equal events whatever the order of their fields. */
 export function eventPrint(event: object, codec: RecordCodec): string {
-  const { high, low } = hash64(codec.write(ordered(event)));
+  const { high, low } = hash64(codec.writeAsMessage(ordered(event)));
   return `${high.toString(16)}-${low.toString(16)}`;
 }
 

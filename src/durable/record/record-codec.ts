@@ -1,29 +1,48 @@
 import { NotStorableError } from '../../errors/durable.ts';
+import { DURABLE } from '../../limits.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import { payloadFault } from '../../wire/payload/payload-fault.ts';
 import { Reader } from '../../wire/payload/reader.ts';
 import { REFUSED } from '../../wire/payload/refusal.ts';
-import { Writer } from '../../wire/payload/writer.ts';
+import { sizeFault } from '../../wire/payload/size-fault.ts';
+import { NO_LIMIT, type SizeLimits, Writer } from '../../wire/payload/writer.ts';
+
+/** The limits of the state of one entity. */
+export const RECORD_LIMITS: SizeLimits = {
+  maxValues: DURABLE.maxRecordValues,
+  maxBytes: DURABLE.maxRecordBytes,
+};
+
+const NO_LIMITS: SizeLimits = { maxValues: NO_LIMIT, maxBytes: NO_LIMIT };
+
+export interface RecordPart {
+  /** Called when the part before is written. */
+  value(): unknown;
+  readonly limits?: SizeLimits | undefined;
+}
 
 /**
  * Records to bytes and back, in the format of messages between actors, so that a context may hold
- * whatever a message may.
+ * whatever a message may. What was stored always opens: only writing has limits.
  */
 export class RecordCodec {
   readonly #foreign: Foreign;
-  readonly #writer: Writer;
+  /** The writers that are free. The `value` of a part may use the codec, too. */
+  readonly #writers: Writer[] = [];
   readonly #reader: Reader;
 
-  constructor(foreign: Foreign, now: () => number) {
+  constructor(foreign: Foreign) {
     this.#foreign = foreign;
-    this.#writer = new Writer(foreign);
-    this.#reader = new Reader(foreign, now);
+    // With a clock that stands still, no set or map takes too long.
+    this.#reader = new Reader(foreign, () => 0);
   }
 
   /** @throws NotStorableError */
-  write(value: unknown): Uint8Array {
-    this.#put(value);
-    return this.#writer.finishCopy(0);
+  write(value: unknown, limits?: SizeLimits): Uint8Array {
+    return this.#withWriter((writer) => {
+      this.#put(writer, value, limits);
+      return writer.finishCopy(0);
+    });
   }
 
   /**
@@ -32,27 +51,46 @@ export class RecordCodec {
    *
    * @throws NotStorableError
    */
-  writeShared(value: unknown): Uint8Array {
-    this.#put(value);
-    return this.#writer.finish(0);
+  writeShared(value: unknown, limits?: SizeLimits): Uint8Array {
+    return this.writeParts([{ value: () => value, limits }]);
   }
 
-  #put(value: unknown): void {
-    this.#writer.begin(0);
-    try {
-      this.#writer.payload(value);
-    } catch (error) {
-      this.#writer.truncate(0);
-      if (error !== REFUSED) throw error;
-      const { path, reason } = payloadFault(value, this.#foreign);
-      throw new NotStorableError(path, reason);
-    }
+  /**
+   * Writes values one behind the other, each within its own limits. The bytes are shared, as those
+   * of `writeShared`.
+   *
+   * @throws NotStorableError with a path that begins in the value of its part
+   */
+  writeParts(parts: readonly RecordPart[]): Uint8Array {
+    return this.#withWriter((writer) => {
+      for (const part of parts) this.#put(writer, part.value(), part.limits);
+      return writer.finish(0);
+    });
+  }
+
+  /**
+   * The bytes that a message would have: within its limits, and without the further fields of
+   * errors. They are the same in every release, and on both sides of a link.
+   *
+   * @throws NotStorableError
+   */
+  writeAsMessage(value: unknown): Uint8Array {
+    return this.#withWriter((writer) => {
+      try {
+        writer.payload(value);
+      } catch (error) {
+        if (error !== REFUSED) throw error;
+        const { path, reason } = payloadFault(value, this.#foreign, true);
+        throw new NotStorableError(path, reason);
+      }
+      return writer.finishCopy(0);
+    });
   }
 
   /** Why the value cannot be written; null if it can. */
-  faultOf(value: unknown): string | null {
+  faultOf(value: unknown, limits = RECORD_LIMITS): string | null {
     try {
-      this.write(value);
+      this.#withWriter((writer) => this.#put(writer, value, limits));
       return null;
     } catch (error) {
       if (error instanceof NotStorableError) return error.message;
@@ -60,9 +98,42 @@ export class RecordCodec {
     }
   }
 
-  /** @throws MalformedError */
+  /** Reads the first value. @throws MalformedError */
   read(bytes: Uint8Array): unknown {
-    this.#reader.begin(bytes);
+    this.#reader.beginStored(bytes);
     return this.#reader.value();
+  }
+
+  /** Reads all values of `writeParts`. @throws MalformedError */
+  readParts(bytes: Uint8Array): unknown[] {
+    const parts: unknown[] = [];
+    this.#reader.beginStored(bytes);
+    while (!this.#reader.isAtEnd) parts.push(this.#reader.value());
+    return parts;
+  }
+
+  #withWriter<T>(use: (writer: Writer) => T): T {
+    const writer = this.#writers.pop() ?? new Writer(this.#foreign, true);
+    writer.begin(0);
+    try {
+      return use(writer);
+    } finally {
+      writer.truncate(0);
+      this.#writers.push(writer);
+    }
+  }
+
+  #put(writer: Writer, value: unknown, limits = NO_LIMITS): void {
+    let exceeded: keyof SizeLimits | null;
+    try {
+      exceeded = writer.stored(value, limits);
+    } catch (error) {
+      if (error !== REFUSED) throw error;
+      const { path, reason } = payloadFault(value, this.#foreign, true, limits.maxValues);
+      throw new NotStorableError(path, reason);
+    }
+    if (exceeded === null) return;
+    const { path, reason } = sizeFault(value, limits, exceeded);
+    throw new NotStorableError(path, reason);
   }
 }

@@ -63,6 +63,7 @@ export interface DataPlaneHost {
     | 'bug'
     | 'deadLetter'
     | 'entityHalted'
+    | 'entityTroubled'
     | 'storeFailed'
     | 'storeRecovered'
     | 'threw'

@@ -12,28 +12,30 @@ export interface PayloadFault {
   readonly reason: string;
 }
 
-/** `takesBrokenText` as in the writer. */
+/** `takesBrokenText` and `maxValues` as in the writer. */
 export function payloadFault(
   value: unknown,
   foreign: Foreign,
   takesBrokenText = false,
+  maxValues: number = FIXED.maxPayloadValues,
 ): PayloadFault {
-  const fault = new Search(foreign, takesBrokenText).find(value, '', []);
-  const reason = `holds more than ${FIXED.maxPayloadValues} values`;
+  const fault = new Search(foreign, takesBrokenText, maxValues).find(value, '', []);
+  const reason = `holds more than ${maxValues} values`;
   return fault ?? { path: '', reason };
 }
 
 type Plain = Readonly<Record<string, unknown>>;
 /** A value with the step which leads to it. */
-type Part = readonly [step: string, value: unknown];
+export type Part = readonly [step: string, value: unknown];
 
 class Search {
   readonly #foreign: Foreign;
   readonly #takesBrokenText: boolean;
   /** The value itself, and as many values inside as the writer accepts. At 0 there are too many. */
-  #left: number = FIXED.maxPayloadValues + 1;
+  #left: number;
 
-  constructor(foreign: Foreign, takesBrokenText: boolean) {
+  constructor(foreign: Foreign, takesBrokenText: boolean, maxValues: number) {
+    this.#left = maxValues + 1;
     this.#foreign = foreign;
     this.#takesBrokenText = takesBrokenText;
   }
@@ -89,7 +91,7 @@ class Search {
 
 const HALF = 'with half of a surrogate pair';
 
-function isPlain(value: object): value is Plain {
+export function isPlain(value: object): value is Plain {
   if (Array.isArray(value)) return false;
   return isPlainPrototype(Object.getPrototypeOf(value));
 }
@@ -103,7 +105,7 @@ function sizeOf(value: object): number {
 }
 
 /** The values inside the value. Null for an object which only the caller may know. */
-function partsOf(value: object, above: readonly object[]): Iterable<Part> | null {
+export function partsOf(value: object, above: readonly object[]): Iterable<Part> | null {
   if (Array.isArray(value)) return items(value, '');
   if (isBytes(value) || isDate(value)) return [];
   if (isMap(value)) return pairs(value);

@@ -10,7 +10,7 @@ import { Collections } from './collections.ts';
 import { EXT, type Foreign } from './foreign.ts';
 import { MalformedError } from './malformed.ts';
 import { holdNumbers, isNumbered } from './numbered-keys.ts';
-import { errorOf, wideInteger } from './special.ts';
+import { errorOf, storedErrorOf, wideInteger } from './special.ts';
 import { checkKey, keyAt, textAt } from './texts.ts';
 
 const NOTHING = Buffer.alloc(0);
@@ -33,6 +33,7 @@ export class Reader {
   #restBytes = 0;
   /** The number of values still allowed. A list or a map claims all its values at its start. */
   #left = 0;
+  #isStored = false;
 
   /**
    * With `foreign` null, the reader accepts only plain values and `undefined`. `now` returns
@@ -58,7 +59,16 @@ export class Reader {
       this.#read(this.#next());
     }
     this.#left = FIXED.maxDecodeNodes;
+    this.#isStored = false;
     this.#collections.begin();
+  }
+
+  /** As `begin`, for bytes of a store: they may hold any number of values, and errors with fields. */
+  beginStored(bytes: Uint8Array): void {
+    this.begin(bytes);
+    // Each value takes at least one byte.
+    this.#left = bytes.length + 1;
+    this.#isStored = true;
   }
 
   #read(piece: Uint8Array): void {
@@ -291,7 +301,7 @@ export class Reader {
       case EXT.set:
         return this.#collections.set(this.#parts(behind, depth));
       case EXT.error:
-        return errorOf(this.#parts(behind, depth));
+        return (this.#isStored ? storedErrorOf : errorOf)(this.#parts(behind, depth));
       case EXT.foreign: {
         const value = this.#foreign.fromParts(this.#parts(behind, depth));
         if (value === undefined) throw new MalformedError('a reference is none');

@@ -1,4 +1,5 @@
 /** Builds values which MessagePack does not know from their parts. */
+import { ERROR_CLASSES, ERROR_FIELDS } from './error-fields.ts';
 import { MalformedError } from './malformed.ts';
 
 /** A BigInt above 64 bits. */
@@ -17,4 +18,18 @@ export function errorOf([name, message, code, cause]: readonly unknown[]): Error
   // Not enumerable, as in an error made by this process.
   Object.defineProperty(error, 'name', { value: name, configurable: true, writable: true });
   return code === undefined ? error : Object.assign(error, { code });
+}
+
+/** An error of a store, which may have its own fields and its built-in class behind its parts. */
+export function storedErrorOf(parts: readonly unknown[]): Error {
+  const error = errorOf(parts);
+  const [fields, className] = parts.slice(ERROR_FIELDS);
+  const builtIn = ERROR_CLASSES.find(({ name }) => name === className);
+  if (builtIn) Object.setPrototypeOf(error, builtIn.prototype);
+  if (typeof fields !== 'object' || fields === null) return error;
+  for (const [key, value] of Object.entries(fields)) {
+    const enumerable = key !== 'errors' || builtIn !== AggregateError;
+    Object.defineProperty(error, key, { value, enumerable, configurable: true, writable: true });
+  }
+  return error;
 }

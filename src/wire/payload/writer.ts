@@ -4,7 +4,7 @@
  */
 import { isError } from '../../errors/short-text.ts';
 import { FIXED } from '../../limits.ts';
-import { ERROR_FIELDS, errorFields } from './error-fields.ts';
+import { ERROR_FIELDS, errorFields, storedErrorParts } from './error-fields.ts';
 import { EXT, type Foreign } from './foreign.ts';
 import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { RecordMemory } from './record-memory.ts';
@@ -17,6 +17,19 @@ const NOT_ASCII = ~0x7f_007f;
 const MAX_INT64 = 2n ** 63n;
 const EXT_HEADER_BYTES = 6;
 
+/** The writer asks for a few bytes more than it fills. */
+const SPARE_BYTES = 64;
+/** More than any value has, and still a small integer for V8. */
+export const NO_LIMIT = 2 ** 30 - 1;
+
+const TOO_LONG = Symbol('too long');
+
+/** The most that one value may hold. */
+export interface SizeLimits {
+  readonly maxValues: number;
+  readonly maxBytes: number;
+}
+
 type Plain = Readonly<Record<string, unknown>>;
 
 export class Writer extends RecordMemory {
@@ -24,6 +37,10 @@ export class Writer extends RecordMemory {
   /** The reader takes texts with half of a surrogate pair. */
   readonly takesBrokenText: boolean;
   #values = 0;
+  #maxValues: number = FIXED.maxPayloadValues;
+  /** The length at which the record outgrows the limit of a stored value. */
+  #maxLength = NO_LIMIT;
+  #isStored = false;
 
   constructor(foreign: Foreign, takesBrokenText = false) {
     super();
@@ -41,6 +58,35 @@ export class Writer extends RecordMemory {
   payload(value: unknown): void {
     this.#values = 0;
     this.#value(value, 0);
+  }
+
+  /**
+   * As `payload`, for a value that goes into a store: it has limits of its own, and its errors keep
+   * their fields. Returns the limit that the value exceeds, and then leaves partial bytes.
+   */
+  stored(value: unknown, { maxValues, maxBytes }: SizeLimits): keyof SizeLimits | null {
+    this.#maxValues = Math.min(maxValues, NO_LIMIT);
+    this.#maxLength = Math.min(this.length + maxBytes, NO_LIMIT);
+    this.#isStored = true;
+    try {
+      this.payload(value);
+      return this.length > this.#maxLength ? 'maxBytes' : null;
+    } catch (error) {
+      if (error === TOO_LONG) return 'maxBytes';
+      if (error === REFUSED && this.#values > this.#maxValues) return 'maxValues';
+      throw error;
+    } finally {
+      this.#maxValues = FIXED.maxPayloadValues;
+      this.#maxLength = NO_LIMIT;
+      this.#isStored = false;
+    }
+  }
+
+  /** Looks at the limit of bytes only when the memory has to grow, which costs messages nothing. */
+  protected override ensure(bytes: number): void {
+    if (this.at + bytes <= this.bytes.length) return;
+    if (this.#isStored && this.length + bytes - SPARE_BYTES > this.#maxLength) throw TOO_LONG;
+    super.ensure(bytes);
   }
 
   #value(value: unknown, depth: number): void {
@@ -227,6 +273,10 @@ export class Writer extends RecordMemory {
       if (!isError(cause)) this.#value(cause, depth + 1);
       else if (causes < MAX_CAUSES) this.#error(cause, depth + 1, causes + 1);
       else this.#value(undefined, depth + 1);
+      if (!this.#isStored) return;
+      const parts = storedErrorParts(error);
+      this.#count(parts.length);
+      for (const part of parts) this.#value(part, depth + 1);
     });
   }
 
@@ -283,7 +333,7 @@ export class Writer extends RecordMemory {
 
   #count(values: number): void {
     this.#values += values;
-    if (this.#values > FIXED.maxPayloadValues) throw REFUSED;
+    if (this.#values > this.#maxValues) throw REFUSED;
   }
 
   #byte(value: number): void {

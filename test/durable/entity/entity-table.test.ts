@@ -44,10 +44,10 @@ const add = (id: string) => ({
 test('an entity is not made for a shard that is lost in the same turn', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
-  const codec = new RecordCodec(NO_REFERENCES, () => clock.now());
+  const codec = new RecordCodec(NO_REFERENCES);
   const table = new EntityTable({
     ...{ store, clock, random, foreign: NO_REFERENCES, answers: codec },
-    envelopes: new EnvelopeCodec(clock),
+    envelopes: new EnvelopeCodec(),
     waiting: new WaitingRoom(10, () => new StoreError('memory', 'overloaded', 'undone')),
     ...{ shardOf: () => SHARD, refTo: () => ({}), isEntity: () => false },
     ...{ deliveries: () => NOWHERE, halted: () => {}, resumed: () => {}, moved: () => {} },

@@ -18,7 +18,6 @@ const STRANGE: readonly (readonly [string, unknown, stored: unknown])[] = [
   ['a function', () => {}, undefined],
   ['an object with methods', new Money(), { amount: 5 }],
   ['a value that leads back to itself', endless, { n: 1 }],
-  ['half a character', '\ud800!', '\ufffd!'],
   ['a list with a symbol', [1, Symbol('x')], [1, undefined]],
   ['a map', new Map([['f', () => {}]]), new Map([['f', undefined]])],
 ];

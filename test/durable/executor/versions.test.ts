@@ -177,7 +177,7 @@ test('logic that `spawn` gets in place is refused when it starts', async () => {
     on: { GO: { actions: assign({ ref: ({ spawn }) => spawn(job, { id: 'kid' }) }) } },
   });
   await expect(openShop(machine).ask({ type: 'GO' })).rejects.toMatchObject({
-    cause: { reason: expect.stringContaining("machine 'shop' spawns 'kid'") },
+    cause: { reason: expect.stringContaining("machine 'shop' spawns logic that is not in setup") },
   });
 });
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { eventPrint } from '../../../src/durable/record/event-print.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 
-const codec = new RecordCodec({ toParts: () => null, fromParts: () => undefined }, () => 0);
+const codec = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
 const printOf = (event: object) => eventPrint(event, codec);
 
 test('equal events have one print, whatever the order of their fields', () => {

@@ -2,8 +2,20 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 
-/** Sent to an actor of an entity when one of its effects has thrown. */
-export const EFFECT_FAILED = 'chartmesh.effect.failed';
+/** Only events in this set count, so that no event from outside can pose as one. */
+const failures = new WeakSet<EventObject>();
+
+/** The event for an actor of an entity when one of its effects has thrown. The actor then fails. */
+export function effectFailed(error: unknown): EventObject {
+  const event = { type: 'chartmesh.effect.failed', error };
+  failures.add(event);
+  return event;
+}
+
+/** Throws the error of an event of `effectFailed`. */
+export function throwIfFailed(event: EventObject & { readonly error?: unknown }): void {
+  if (failures.has(event)) throw event.error;
+}
 
 /** An action, a message or a start of code. Effects run when their record is stored. */
 export interface Effect {
@@ -26,6 +38,8 @@ export interface EffectHost {
   readonly isRestoring: boolean;
   /** The last record is stored: events of running code are dropped. */
   readonly isDeaf: boolean;
+  /** Whether actions that change a context in place are looked for, which takes time. */
+  readonly watchesContext: boolean;
   /** The same for all effects of the present transition. */
   readonly step: number;
   /** For keys that stay the same when a crash makes an effect run again. */
@@ -33,6 +47,13 @@ export interface EffectHost {
   nextActorId(): string;
   /** The state of an actor has changed: a record is due. */
   touch(): void;
+  /** Tells of a fault that stops nothing, and of which no caller hears. */
+  warn(error: unknown): void;
+  /**
+   * The root has thrown for an event of `root.send`, before the event had any effect. With true the
+   * root keeps its snapshot and goes on; with false it fails.
+   */
+  refuses(error: unknown): boolean;
   hold(effect: Effect): void;
   schedule(from: AnyActorRef, delayed: Delayed): void;
   cancel(from: AnyActorRef, id: string): void;

@@ -3,47 +3,80 @@ import type {
   AnyActorRef,
   AnyActorScope,
   AnyMachineSnapshot,
+  EventObject,
   ExecutableActionObject,
 } from 'xstate';
-import { isReplyAction } from '../../../actors/refs/reply.ts';
-import { cancelledId, isDelayed, isSent, unnamedChild } from '../../../xstate/actions.ts';
-import { keepListeners } from '../../../xstate/actors.ts';
+import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
+import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { answerOf } from '../../../actors/refs/reply.ts';
+import { NotDurableError } from '../../../errors/machines.ts';
+import { preview } from '../../../errors.ts';
+import {
+  cancelledId,
+  isDelayed,
+  isSent,
+  missingLogic,
+  stoppedChild,
+  unnamedChild,
+} from '../../../xstate/actions.ts';
+import { hasSystemId, keepListeners } from '../../../xstate/actors.ts';
+import { sendTo } from '../../../xstate/systems.ts';
 import type { ActionNames } from './action-names.ts';
-import type { EffectHost } from './effects.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
+import { type HostedSystem, hostedOf } from './hosts.ts';
+import { notInSetup } from './machine-checks.ts';
 import { isOutside } from './outward.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 
-/** The scope in which the machine of one actor computes. */
+/** The scope in which the logic of one actor computes. */
 export class HoldingScope {
+  readonly hosted: HostedSystem;
   readonly #scope: AnyActorScope;
-  readonly #host: EffectHost;
+  /** Of the machine, for errors. */
+  readonly #name: string;
   readonly #names: ActionNames;
   readonly #inside: AnyActorScope;
   #step = 0;
   /** Children of `spawnChild` without an id, in this transition. */
   #unnamed: AnyActorRef[] = [];
+  /** What a transition that may be refused has asked for so far. Null in all others. */
+  #waiting: (() => void)[] | null = null;
 
-  constructor(scope: AnyActorScope, host: EffectHost, names: ActionNames) {
+  constructor(scope: AnyActorScope, name: string, names: ActionNames) {
+    this.hosted = hostedOf(scope);
     this.#scope = scope;
-    this.#host = host;
+    this.#name = name;
     this.#names = names;
     keepListeners(scope);
     this.#inside = {
       ...scope,
       actionExecutor: (action) => this.#execute(action),
+      defer: (run) => this.#defer(run),
       emit: (event) => this.#hold(() => scope.emit(event)),
       logger: (...args) => this.#hold(() => scope.logger(...args)),
     };
   }
 
-  /** For one transition. */
-  begin(): AnyActorScope {
-    this.#step = this.#host.step;
+  /** For one transition. With `mayBeRefused`, nothing leaves the scope before `release`. */
+  begin(mayBeRefused: boolean): AnyActorScope {
+    this.#step = this.hosted.host.step;
+    this.#waiting = mayBeRefused ? [] : null;
     return this.#inside;
   }
 
+  release(): void {
+    const waiting = this.#waiting;
+    this.#waiting = null;
+    if (waiting) for (const run of waiting) run();
+  }
+
+  /** Leaves nothing of the transition. */
+  discard(): void {
+    this.#waiting = null;
+  }
+
+  /** The snapshot with all its children. */
   finish(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
     if (this.#unnamed.length === 0) return snapshot;
     const { undefined: _last, ...children }: Record<string, AnyActorRef> = snapshot.children;
@@ -52,35 +85,79 @@ export class HoldingScope {
     return Object.assign({}, snapshot, { children });
   }
 
+  #inOrder(run: () => void): void {
+    if (this.#waiting) this.#waiting.push(run);
+    else run();
+  }
+
+  #defer(run: () => void): void {
+    this.#inOrder(() => this.#scope.defer(() => this.hosted.follow(run)));
+  }
+
   #hold(run: () => void): void {
     const { self } = this.#scope;
-    this.#host.hold({ self, step: this.#step, kind: 'other', run, store: () => null });
+    const effect = { self, step: this.#step, kind: 'other', run, store: () => null } as const;
+    this.#inOrder(() => this.hosted.host.hold(effect));
   }
 
   #execute(action: ExecutableActionObject): void {
     const { type, info, params } = action;
-    const unnamed = type === 'xstate.spawnChild' ? unnamedChild(params) : null;
+    if (type === 'xstate.spawnChild') this.#noteChild(params);
+    const held = { type, info, params, exec: this.#execOf(action) };
+    const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
+    if (stopped && hasSystemId(stopped)) {
+      // The rest of the transition may look for the `systemId`, or give it to another actor.
+      this.hosted.noteEffect();
+      this.#scope.actionExecutor(held);
+    } else this.#inOrder(() => this.#scope.actionExecutor(held));
+  }
+
+  #noteChild(params: unknown): void {
+    const missing = missingLogic(params);
+    if (missing !== null) throw notInSetup(`machine '${this.#name}' spawns '${missing}'`);
+    const unnamed = unnamedChild(params);
     if (unnamed) this.#unnamed.push(unnamed);
-    this.#scope.actionExecutor({ type, info, params, exec: this.#execOf(action) });
   }
 
   #execOf({ type, info, params, exec }: ExecutableActionObject): Exec | undefined {
-    const host = this.#host;
-    const { self, defer } = this.#scope;
+    const { host } = this.hosted;
+    const { self } = this.#scope;
     if (type === 'xstate.cancel') {
       const id = cancelledId(params);
-      return () => defer(() => (id === null ? undefined : host.cancel(self, id)));
+      return () => this.#defer(() => (id === null ? undefined : host.cancel(self, id)));
     }
     if (type === 'xstate.raise' || type === 'xstate.sendTo') {
-      if (isDelayed(params)) return () => defer(() => host.schedule(self, params));
+      if (isDelayed(params)) return () => this.#defer(() => host.schedule(self, params));
       if (!isSent(params)) return exec;
       const { to, event } = params;
-      return isOutside(to) ? () => defer(() => host.sendOut(self, to, event)) : exec;
+      return isOutside(to) ? () => this.#defer(() => host.sendOut(self, to, event)) : exec;
     }
     if (exec === undefined || type.startsWith('xstate.')) return exec;
-    // An answer is part of the record. The action notes the answer, which leaves after the write.
-    if (isReplyAction(exec) && Object(info.event).replyTo instanceof EntityReplyTo) return exec;
+    const answer = answerOf(exec);
+    if (answer) {
+      const replyTo: unknown = Reflect.get(info.event, 'replyTo');
+      if (!(replyTo instanceof ActorRefBase)) return undefined;
+      if (replyTo instanceof EntityRef) return this.#answerEntity(replyTo, answer(info));
+      if (replyTo instanceof EntityReplyTo) {
+        // The answer is part of the record, and leaves after the write.
+        const value = answer(info);
+        return () => sendTo(replyTo, value);
+      }
+    }
     const call = { host, self, step: this.#step, info, params };
     return () => host.hold(this.#names.effect(exec, call));
   }
+
+  /** The answer is a stored message, like one of `sendTo`. */
+  #answerEntity(to: EntityRef, answer: unknown): Exec {
+    const { host } = this.hosted;
+    if (isEvent(answer)) return () => this.#defer(() => host.sendOut(this.#scope.self, to, answer));
+    const what = `reply() in '${this.#name}' answers the entity ${to.id} with ${preview(answer)}, which is no event and is dropped`;
+    return () => host.warn(new NotDurableError(what, 'Answer with an object that has a `type`.'));
+  }
+}
+
+function isEvent(value: unknown): value is EventObject {
+  if (typeof value !== 'object' || value === null) return false;
+  return 'type' in value && typeof value.type === 'string';
 }

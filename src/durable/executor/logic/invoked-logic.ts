@@ -2,30 +2,13 @@
  * Promises, callbacks and observables: their state changes at once; their code starts, stops and
  * hears events when the record is stored.
  */
-import {
-  type AnyActorLogic,
-  type AnyActorRef,
-  type AnyActorScope,
-  type EventObject,
-  fromCallback,
-  fromEventObservable,
-  fromObservable,
-  fromPromise,
-} from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { keepListeners } from '../../../xstate/actors.ts';
-import { isMadeLike, STOP_EVENT } from '../../../xstate/logic.ts';
+import { endsByCompletion, endsByValue, hasReceivers, STOP_EVENT } from '../../../xstate/logic.ts';
 import { relay, withRelay } from '../../../xstate/systems.ts';
-import { EFFECT_FAILED } from './effects.ts';
+import { throwIfFailed } from './effects.ts';
 import { hostOf, nameActor } from './hosts.ts';
-
-const CALLBACK = fromCallback(() => {});
-const PROMISE = fromPromise(async () => {});
-const OTHERS = [
-  PROMISE,
-  fromObservable(() => ({ subscribe: () => ({ unsubscribe: () => {} }) })),
-  fromEventObservable(() => ({ subscribe: () => ({ unsubscribe: () => {} }) })),
-];
 
 const keys = new WeakMap<AnyActorRef, string>();
 
@@ -55,13 +38,14 @@ export function isInvokedPromise(actor: AnyActorRef): boolean {
 type Early = (() => void)[];
 
 export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
-  const isCallback = isMadeLike(logic, CALLBACK);
-  if (!isCallback && !OTHERS.some((other) => isMadeLike(logic, other))) {
+  // These marks are the same in every copy and build of XState 5.
+  const isCallback = hasReceivers(logic);
+  const isPromise = !isCallback && endsByValue(logic);
+  if (!isCallback && !isPromise && !endsByCompletion(logic)) {
     throw new UnstorableMachineError(
       `'${name}' is logic of its own kind: use fromPromise, fromCallback, fromObservable, fromTransition or a machine`,
     );
   }
-  const isPromise = isMadeLike(logic, PROMISE);
   /** The scope that the code of an actor was started with. */
   const running = new WeakMap<AnyActorRef, AnyActorScope>();
 
@@ -103,7 +87,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       const store = () => ({ kind: 'start', at: host.pathOf(self) ?? [] }) as const;
       host.hold({ self, step: null, kind: 'start', run: () => start(scope), store });
     },
-    transition: (state, event: EventObject & { error?: unknown }, scope) => {
+    transition: (state, event: EventObject, scope) => {
       const host = hostOf(scope);
       const { self } = scope;
       const pass = () => {
@@ -111,7 +95,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         if (inside) logic.transition(state, event, inside);
       };
       host.touch();
-      if (event.type === EFFECT_FAILED) throw event.error;
+      throwIfFailed(event);
       if (event.type === STOP_EVENT) {
         host.hold({ self, step: null, kind: 'stop', run: pass, store: () => null });
         return { ...state, status: 'stopped', input: undefined };

@@ -1,173 +1,158 @@
 /**
- * Wraps a machine. XState computes as in a plain actor, and the effects go to the execution of the
- * entity.
+ * Wraps logic that computes: a machine, or a function of `fromTransition`. The logic itself runs
+ * unchanged, as in a plain actor, and its effects go to the execution of the entity.
  */
-import {
-  type AnyActorLogic,
-  type AnyActorRef,
-  type AnyActorScope,
-  type AnyMachineSnapshot,
-  type AnyStateMachine,
-  createMachine,
+import type {
+  AnyActorLogic,
+  AnyActorRef,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  EventObject,
 } from 'xstate';
-import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
-import { transitionOf } from '../../../xstate/quick-check.ts';
+import { logicOf, parentOf, replaceLogic } from '../../../xstate/actors.ts';
+import { INIT_EVENT, STOP_EVENT } from '../../../xstate/logic.ts';
+import {
+  isMachine,
+  limitsItsSteps,
+  logicIn,
+  nameInSetup,
+  replaces,
+} from '../../../xstate/machines.ts';
 import { persistedAlone } from '../../../xstate/snapshots.ts';
-import { RecordCodec } from '../../record/record-codec.ts';
-import { type ActionNames, nameActions } from './action-names.ts';
-import { EFFECT_FAILED, type EffectHost } from './effects.ts';
+import { unsupported } from '../../../xstate/unsupported.ts';
+import type { ActionNames } from './action-names.ts';
+import { contextWatch } from './context-watch.ts';
+import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
-import { hostOf, nameActor } from './hosts.ts';
-import { isActor, isOutside } from './outward.ts';
+import { type Computing, hostedOf, nameActor } from './hosts.ts';
+import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
 
-export type WrapLogic = (logic: AnyActorLogic, name: string) => AnyActorLogic;
-
-/** Each reference is fine: which ones a record can hold depends on the node. */
-const CONTEXTS = new RecordCodec(
-  { toParts: (value) => (isActor(value) || isOutside(value) ? [] : null), fromParts: () => null },
-  () => 0,
-);
+/** What all logic of one kind of entities shares. */
+export interface Kind {
+  readonly actions: ActionNames;
+  /** `name` counts only the first time that the logic is wrapped. */
+  wrap(logic: AnyActorLogic, name: string): AnyActorLogic;
+}
 
 /** Stands for the context while XState writes and reads snapshots. Records hold the real one. */
 const NO_CONTEXT = {};
+const INIT = { type: INIT_EVENT };
 
-export function wrapMachine(
-  machine: AnyStateMachine,
-  name: string,
-  names: ActionNames,
-  wrap: WrapLogic,
-): AnyActorLogic {
-  refuseContext(machine, name);
-  const inner = withWrappedActors(machine, name, wrap);
-  nameActions(inner, name, names);
-  const step = transitionOf(inner);
+const adopted = new WeakSet<AnyActorLogic>();
+
+export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): AnyActorLogic {
+  const machine = isMachine(logic) ? logic : null;
+  const isWrapped =
+    machine !== null &&
+    (replaces(machine, 'transition') || replaces(machine, 'getInitialSnapshot'));
+  const checkFields = machine && isWrapped ? fieldCheckOf(machine, name) : null;
+  const computing: Computing = {
+    name,
+    countsMicrosteps: machine !== null && !limitsItsSteps(machine),
+    adopt: (child) => adopt(child, machine, name, kind),
+  };
 
   const scopes = new WeakMap<AnyActorScope, HoldingScope>();
-  const holding = (scope: AnyActorScope, host: EffectHost): HoldingScope => {
+  const holding = (scope: AnyActorScope): HoldingScope => {
     const known = scopes.get(scope);
     if (known) return known;
-    const created = new HoldingScope(scope, host, names);
+    const created = new HoldingScope(scope, name, kind.actions);
     scopes.set(scope, created);
     return created;
   };
 
-  /** Runs one transition in a scope that holds the effects. */
+  /** Runs one transition in a scope that holds the effects. `before` is null for the first one. */
   const compute = (
     scope: AnyActorScope,
     before: AnyMachineSnapshot | null,
+    event: EventObject,
     next: (inside: AnyActorScope) => AnyMachineSnapshot,
   ): AnyMachineSnapshot => {
-    const host = hostOf(scope);
-    const held = holding(scope, host);
+    const held = holding(scope);
+    const { hosted } = held;
+    const { host } = hosted;
+    const isRoot = parentOf(scope.self) === undefined;
+    const mayBeRefused = isRoot && hosted.isUntouched(event) && event.type !== STOP_EVENT;
+    const hasChanged = host.watchesContext && before ? contextWatch(before.context) : null;
+    let snapshot: AnyMachineSnapshot;
     try {
-      const snapshot = held.finish(next(held.begin()));
-      // XState repeats the old snapshot when an event changes nothing.
-      if (snapshot !== before) host.touch();
-      if (snapshot.status !== 'active') host.cancelAll(scope.self);
-      if (snapshot.children !== before?.children) refuseUnnamed(snapshot, name);
-      return snapshot;
+      if (before === null || !computing.countsMicrosteps) hosted.countStep(computing, event);
+      const inside = held.begin(mayBeRefused);
+      snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside)));
+      checkFields?.(snapshot);
     } catch (error) {
+      if (before && mayBeRefused && hosted.isUntouched(event) && host.refuses(error)) {
+        held.discard();
+        return before;
+      }
+      held.release();
       host.touch();
-      host.cancelAll(scope.self);
       throw error;
+    } finally {
+      if (hasChanged?.())
+        kind.actions.warnOfChange(host, `A step of '${name}' for '${event.type}'`);
     }
+    held.release();
+    // XState repeats the old snapshot when an event changes nothing.
+    if (snapshot !== before || machine === null) host.touch();
+    if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
+    return snapshot;
   };
 
+  const restore = machine ? restorerOf(machine) : logic.restoreSnapshot?.bind(logic);
   return {
-    config: machine.config,
-    start: inner.start.bind(inner),
-    // The execution puts the stored values back: they may hold references to actors of the entity.
+    config: logic.config,
+    ...(logic.start && { start: logic.start.bind(logic) }),
     restoreSnapshot: (stored, scope) =>
-      inner.restoreSnapshot(Object.assign({}, stored, { context: NO_CONTEXT }), scope),
-    getPersistedSnapshot: (snapshot: AnyMachineSnapshot, options) => {
-      const alone = persistedAlone(snapshot);
-      if (alone) return alone;
-      const { context } = snapshot;
-      const bare: AnyMachineSnapshot = { ...snapshot, context: NO_CONTEXT };
-      return Object.assign(inner.getPersistedSnapshot(bare, options), { context });
-    },
+      hostedOf(scope).compute(scope.self, computing, () => restore?.(stored, scope) ?? stored),
+    getPersistedSnapshot: (snapshot, options) =>
+      machine
+        ? persistedOf(machine, snapshot, options)
+        : logic.getPersistedSnapshot(snapshot, options),
     getInitialSnapshot: (scope, input) => {
       nameActor(scope);
-      return compute(scope, null, (inside) => inner.getInitialSnapshot(inside, input));
+      return compute(scope, null, INIT, (inside) => logic.getInitialSnapshot(inside, input));
     },
-    transition: (snapshot: AnyMachineSnapshot, event, scope) => {
+    transition: (snapshot, event, scope) => {
+      const { host } = hostedOf(scope);
       // A restored child repeats its snapshot to its parent, which has it already.
-      if (hostOf(scope).isRestoring) return snapshot;
-      return compute(scope, snapshot, (inside) => {
-        if (event.type === EFFECT_FAILED) throw event.error;
-        return step(snapshot, event, inside);
-      });
+      if (host.isRestoring) return snapshot;
+      throwIfFailed(event);
+      return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
     },
   };
 }
 
-/** Inline invokes keep their place in the config, where XState looks them up after a restore. */
-function withWrappedActors(
-  machine: AnyStateMachine,
-  name: string,
-  wrap: WrapLogic,
-): AnyStateMachine {
-  const { implementations, config } = machine;
-  const { actors } = implementations;
-  const wrapInvoke = (invoke: InvokeConfig, where: string): InvokeConfig => {
-    const { src } = invoke;
-    if (typeof src !== 'string') return { ...invoke, src: wrap(src, `${where}/invoke`) };
-    if (!(src in actors)) throw notInSetup(`state '${where}' invokes '${src}'`);
-    return invoke;
-  };
-  const wrapNode = (node: StateConfig, where: string): StateConfig => ({
-    ...node,
-    ...(node.invoke && { invoke: [node.invoke].flat().map((each) => wrapInvoke(each, where)) }),
-    ...(node.states && {
-      states: mapValues(node.states, (child, key) => wrapNode(child, `${where}.${key}`)),
-    }),
-  });
-  const wrapped = mapValues(actors, (logic, src) =>
-    wrap('src' in logic ? logic.src : logic, `${name}/${src}`),
-  );
-  const changed: AnyStateMachine = createMachine(wrapNode(config, name) as typeof config);
-  return changed.provide({ ...implementations, actors: wrapped });
+/** Children are wrapped as XState makes them, so a machine may spawn itself, or `spawn(logic)`. */
+function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string, kind: Kind): void {
+  const logic = logicOf(child);
+  if (logic === undefined) throw unsupported('an actor without logic');
+  const src = typeof child.src === 'string' ? child.src : parent && nameInSetup(parent, logic);
+  if (typeof src !== 'string') throw unnamedLogic(`machine '${name}'`);
+  const wrapped = kind.wrap(logicIn(logic), `${name}/${src}`);
+  adopted.add(wrapped);
+  replaceLogic(child, wrapped, src);
 }
 
-interface InvokeConfig {
-  readonly src: string | AnyActorLogic;
-}
-
-/** The fields of the config of a state that `withWrappedActors` changes. */
-interface StateConfig {
-  readonly invoke?: InvokeConfig | readonly InvokeConfig[] | undefined;
-  readonly states?: Readonly<Record<string, StateConfig>> | undefined;
-}
-
-function mapValues<T, U>(
-  object: Readonly<Record<string, T>>,
-  change: (value: T, key: string) => U,
-): Record<string, U> {
-  return Object.fromEntries(
-    Object.entries(object).map(([key, value]) => [key, change(value, key)]),
-  );
-}
-
-/** The context that a function makes is only known when an entity starts. */
-function refuseContext({ config }: AnyStateMachine, name: string): void {
-  const { context } = config;
-  if (typeof context === 'function') return;
-  try {
-    CONTEXTS.write({ context });
-  } catch (error) {
-    if (!(error instanceof NotStorableError)) throw error;
-    throw new UnstorableMachineError(`${error.path} of '${name}' ${error.reason}`);
+/** A child with its own logic would act before its state is stored. */
+function checkAdopted({ children }: AnyMachineSnapshot): void {
+  for (const child of Object.values<AnyActorRef | undefined>(children ?? {})) {
+    const logic = child && logicOf(child);
+    if (logic && !adopted.has(logic)) throw unsupported('it does not tell of new actors');
   }
 }
 
-function refuseUnnamed({ children }: AnyMachineSnapshot, name: string): void {
-  for (const child of Object.values<AnyActorRef | undefined>(children)) {
-    if (child !== undefined && typeof child.src !== 'string') {
-      throw notInSetup(`machine '${name}' spawns '${child.id}'`);
-    }
-  }
+/** The execution puts the stored values back: they may hold references to actors of the entity. */
+function restorerOf(machine: AnyStateMachine): AnyStateMachine['restoreSnapshot'] {
+  return (stored, scope) =>
+    machine.restoreSnapshot(Object.assign({}, stored, { context: NO_CONTEXT }), scope);
 }
 
-function notInSetup(what: string): UnstorableMachineError {
-  return new UnstorableMachineError(`${what}, and its setup({ actors }) has no logic of that name`);
+function persistedOf(machine: AnyStateMachine, snapshot: AnyMachineSnapshot, options: unknown) {
+  const alone = persistedAlone(snapshot);
+  if (alone) return alone;
+  const { context } = snapshot;
+  const bare: AnyMachineSnapshot = { ...snapshot, context: NO_CONTEXT };
+  return Object.assign(machine.getPersistedSnapshot(bare, options), { context });
 }

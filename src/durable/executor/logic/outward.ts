@@ -3,6 +3,7 @@ import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { NotStorableError } from '../../../errors/durable.ts';
 import { FIXED } from '../../../limits.ts';
+import type { Foreign } from '../../../wire/payload/foreign.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
@@ -50,3 +51,9 @@ export function isActor(value: object): value is AnyActorRef {
 export function isOutside(value: unknown): value is ActorRefBase {
   return value instanceof ActorRefBase && !(value instanceof EntityReplyTo);
 }
+
+/** For checks that write a value and drop the bytes: which references fit depends on the node. */
+export const ANY_REFERENCE: Foreign = {
+  toParts: (value) => (isActor(value) || value instanceof ActorRefBase ? [value.id] : null),
+  fromParts: () => undefined,
+};

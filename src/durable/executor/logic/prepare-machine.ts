@@ -1,10 +1,12 @@
-import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import type { AnyActorLogic } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
-import { keepListeners } from '../../../xstate/actors.ts';
-import { ActionNames } from './action-names.ts';
-import { hostOf, nameActor } from './hosts.ts';
+import { isMachine } from '../../../xstate/machines.ts';
+import { ActionNames, childrenOf } from './action-names.ts';
 import { wrapInvoked } from './invoked-logic.ts';
-import { wrapMachine } from './machine-logic.ts';
+import { checkMachine, checkRelease } from './machine-checks.ts';
+import { type Kind, wrapComputing } from './machine-logic.ts';
+
+export { isMachine };
 
 /** Logic whose effects wait until the record is stored, and its actions by name. */
 export interface PreparedMachine {
@@ -16,41 +18,29 @@ export interface PreparedMachine {
 
 /** @throws UnstorableMachineError for what is known to be impossible to store */
 export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMachine {
-  const actions = new ActionNames();
-  const wrap = (logic: AnyActorLogic, place: string): AnyActorLogic => {
-    if (isMachine(logic)) return wrapMachine(logic, place, actions, wrap);
-    return logic.start === undefined ? wrapTransition(logic) : wrapInvoked(logic, place);
-  };
+  checkRelease(machine, name);
   if (!isMachine(machine) && machine.start !== undefined) {
     throw new UnstorableMachineError(
       `'${name}' is a promise, a callback or an observable: invoke it from a machine`,
     );
   }
-  return { source: machine, logic: wrap(machine, name), actions };
-}
+  const actions = new ActionNames(machine, name);
+  const known = new WeakMap<AnyActorLogic, AnyActorLogic>();
+  const kind: Kind = { actions, wrap: (logic, place) => known.get(logic) ?? wrap(logic, place) };
 
-export function isMachine(logic: object): logic is AnyStateMachine {
-  return 'root' in logic && 'implementations' in logic;
-}
-
-/** `fromTransition`: a plain function, but for the events that it emits. */
-function wrapTransition(logic: AnyActorLogic): AnyActorLogic {
-  return {
-    ...logic,
-    getInitialSnapshot: (scope, input) => {
-      nameActor(scope);
-      return logic.getInitialSnapshot(scope, input);
-    },
-    transition: (state, event, scope) => {
-      const host = hostOf(scope);
-      const { self } = scope;
-      host.touch();
-      keepListeners(scope);
-      const emit = (emitted: unknown) => {
-        const run = () => scope.emit(emitted);
-        host.hold({ self, step: null, kind: 'other', run, store: () => null });
-      };
-      return logic.transition(state, event, { ...scope, emit });
-    },
+  const wrap = (logic: AnyActorLogic, place: string): AnyActorLogic => {
+    checkRelease(logic, place);
+    if (isMachine(logic)) checkMachine(logic, place);
+    const isCode = !isMachine(logic) && logic.start !== undefined;
+    const wrapped = isCode ? wrapInvoked(logic, place) : wrapComputing(logic, place, kind);
+    known.set(logic, wrapped);
+    if (!isMachine(logic)) return wrapped;
+    // A getter may make a new machine each time, without end: its logic waits for its first child.
+    for (const { step, isGetter, read } of childrenOf(logic)) {
+      if (!isGetter) kind.wrap(read(), place + step);
+    }
+    actions.add(logic, place);
+    return wrapped;
   };
+  return { source: machine, logic: wrap(machine, name), actions };
 }

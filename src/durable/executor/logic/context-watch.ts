@@ -1,0 +1,27 @@
+/** Finds code that changes a context in place, by the bytes of the context before and after it. */
+import { Writer } from '../../../wire/payload/writer.ts';
+import { ANY_REFERENCE } from './outward.ts';
+
+/** A larger context is not watched, since each step and each action would write it twice. */
+const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
+
+const writer = new Writer(ANY_REFERENCE, true);
+
+/** Returns a function that says whether the context has changed since this call. */
+export function contextWatch(context: unknown): () => boolean {
+  const before = bytesOf(context);
+  return () => {
+    const after = bytesOf(context);
+    return before !== null && after !== null && !before.equals(after);
+  };
+}
+
+function bytesOf(context: unknown): Buffer | null {
+  writer.begin(0);
+  try {
+    return writer.stored(context, WATCHED) === null ? writer.finishCopy(0) : null;
+  } catch {
+    // The write of the record tells of a context that cannot be stored.
+    return null;
+  }
+}

@@ -1,0 +1,102 @@
+/** Refuses machines that would not run as in XState, and says what to write in their place. */
+import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
+import { spawnedBy } from '../../../xstate/logic.ts';
+import {
+  coreOf,
+  invokedBy,
+  nameInSetup,
+  otherReleaseOf,
+  replaces,
+  statesOf,
+} from '../../../xstate/machines.ts';
+import { RECORD_LIMITS, RecordCodec } from '../../record/record-codec.ts';
+import { actionsOf } from './action-names.ts';
+import { ANY_REFERENCE } from './outward.ts';
+
+const CONTEXTS = new RecordCodec(ANY_REFERENCE);
+
+/** @throws UnstorableMachineError */
+export function checkRelease(logic: AnyActorLogic, name: string): void {
+  const release = otherReleaseOf(logic);
+  if (release === null) return;
+  throw new UnstorableMachineError(
+    `'${name}' is logic of ${release}, and entities run XState 5 from 5.33 on: see \`npm ls xstate\``,
+  );
+}
+
+/** Checks what is known before a machine runs. @throws UnstorableMachineError */
+export function checkMachine(machine: AnyStateMachine, name: string): void {
+  for (const method of ['getPersistedSnapshot', 'restoreSnapshot'] as const) {
+    if (!replaces(machine, method)) continue;
+    throw new UnstorableMachineError(
+      `'${name}' has a ${method} of its own, but an entity stores its context itself: remove it, and change stored states with \`migrate\``,
+    );
+  }
+  const core = coreOf(machine);
+  const { actors, actions } = core.implementations;
+  checkContext(core, name);
+  for (const [path, state] of statesOf(core.root)) {
+    for (const src of invokedBy(state)) {
+      if (typeof src !== 'string' || src in actors) continue;
+      throw notInSetup(`state '${name}${path}' invokes '${src}'`);
+    }
+    for (const each of actionsOf(state)) checkSpawn(each, core, `state '${state.id}' of '${name}'`);
+  }
+  for (const [key, each] of Object.entries(actions)) {
+    checkSpawn(each, core, `action '${key}' of '${name}'`);
+  }
+}
+
+/** The context that a function makes is only known when an entity starts. */
+function checkContext({ config }: AnyStateMachine, name: string): void {
+  const { context } = config;
+  if (typeof context === 'function') return;
+  try {
+    CONTEXTS.write({ context }, RECORD_LIMITS);
+  } catch (error) {
+    if (!(error instanceof NotStorableError)) throw error;
+    throw new UnstorableMachineError(`${error.path} of '${name}' ${error.reason}`);
+  }
+}
+
+function checkSpawn(action: unknown, machine: AnyStateMachine, where: string): void {
+  const spawned = spawnedBy(action);
+  if (spawned === null) return;
+  const { src } = spawned;
+  if (typeof src !== 'string') {
+    if (nameInSetup(machine, src) === undefined) throw unnamedLogic(where);
+  } else if (!(src in machine.implementations.actors)) throw notInSetup(`${where} spawns '${src}'`);
+}
+
+export function notInSetup(what: string): UnstorableMachineError {
+  return new UnstorableMachineError(`${what}, and its setup({ actors }) has no logic of that name`);
+}
+
+/** Another process finds the logic of a stored child by its name alone. */
+export function unnamedLogic(who: string): UnstorableMachineError {
+  return new UnstorableMachineError(
+    `${who} spawns logic that is not in setup({ actors }): write setup({ actors: { worker: logic } }) for this machine, spawn 'worker', and pass what differs as \`input\``,
+  );
+}
+
+/**
+ * For a machine with wrapped transitions: XState restores no field that a wrapper adds to a
+ * snapshot. The check that is returned throws an `UnstorableMachineError` for such a field.
+ */
+export function fieldCheckOf(
+  machine: AnyStateMachine,
+  name: string,
+): (snapshot: AnyMachineSnapshot) => void {
+  let usual: object | undefined;
+  return (snapshot) => {
+    const { value, context } = snapshot;
+    usual ??= coreOf(machine).resolveState({ value, context });
+    for (const key in snapshot) {
+      if (usual === undefined || key in usual) continue;
+      throw new UnstorableMachineError(
+        `the wrapper of '${name}' adds '${key}' to the snapshot, which XState does not restore: keep it in the context`,
+      );
+    }
+  };
+}

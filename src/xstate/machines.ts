@@ -1,0 +1,65 @@
+/** Parts of machines that XState does not document. */
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+
+export type StateNode = AnyStateMachine['root'];
+
+/** Also true for logic that wraps a machine, as in `{ ...machine, transition }`. */
+export function isMachine(logic: object): logic is AnyStateMachine {
+  return 'root' in logic && 'implementations' in logic;
+}
+
+/** The machine whose states and implementations XState uses, whatever wraps it. */
+export function coreOf(machine: AnyStateMachine): AnyStateMachine {
+  return machine.root.machine;
+}
+
+type Method = 'transition' | 'getInitialSnapshot' | 'getPersistedSnapshot' | 'restoreSnapshot';
+
+/** Whether a program has replaced the method, in a wrapper or a subclass. XState binds its own. */
+export function replaces(machine: AnyStateMachine, method: Method): boolean {
+  if (machine[method].name !== `bound ${method}`) return true;
+  let owners = 0;
+  let each: object | null = Object.getPrototypeOf(coreOf(machine));
+  for (; each !== null; each = Object.getPrototypeOf(each)) {
+    if (Object.hasOwn(each, method)) owners += 1;
+  }
+  return owners > 1;
+}
+
+/** Whether the program has chosen after how many microsteps XState gives up. */
+export function limitsItsSteps(machine: AnyStateMachine): boolean {
+  const { options, config } = coreOf(machine);
+  return Number.isFinite(options?.maxIterations) || config.options?.maxIterations !== undefined;
+}
+
+/** The release of XState that has made the logic, if chartmesh cannot run it; else null. */
+export function otherReleaseOf(logic: AnyActorLogic): string | null {
+  // In XState 6 all logic has `initialTransition`, which returns the effects beside the snapshot.
+  if ('initialTransition' in logic) return 'XState 6';
+  if (!('__xstatenode' in logic)) return null;
+  if (!('root' in logic)) return 'XState 4';
+  // Machines have had `options` for a shorter time than they hand their actions to the actor.
+  return 'options' in logic ? null : 'an early release of XState 5';
+}
+
+/** The machine's root and all states below it, each with the keys that lead to it. */
+export function statesOf(node: StateNode, path = ''): readonly (readonly [string, StateNode])[] {
+  const children = Object.entries<StateNode>(node.states);
+  return [[path, node], ...children.flatMap(([key, child]) => statesOf(child, `${path}.${key}`))];
+}
+
+/** The `src` of each `invoke` of a state as it is written: a name, or logic. */
+export function invokedBy({ config }: StateNode): readonly (string | AnyActorLogic)[] {
+  return [config.invoke ?? []].flat().map(({ src }) => src);
+}
+
+/** Early releases of XState 5 took `{ src, input }` in `setup({ actors })`. */
+export function logicIn(entry: AnyActorLogic | { readonly src: AnyActorLogic }): AnyActorLogic {
+  return 'src' in entry ? entry.src : entry;
+}
+
+/** The name of the logic in the machine's `setup({ actors })`, if it is there. */
+export function nameInSetup(machine: AnyStateMachine, logic: unknown): string | undefined {
+  const { actors } = coreOf(machine).implementations;
+  return Object.keys(actors).find((name) => actors[name] === logic);
+}

@@ -57,6 +57,7 @@ export default defineConfig({
   test: {
     environment: 'node',
     pool: 'forks',
+    setupFiles: 'test/support/loopback-setup.ts',
     // One more than the cores that a small machine has: tests between processes often wait.
     maxWorkers: 3,
     execArgv: [

@@ -1,6 +1,7 @@
 // Runs every examples/*.ts to its end. `npm run examples -- name` runs the examples with this text
 // in their name. An example takes no arguments, starts everything needed, and ends by itself with
 // exit code 0.
+import '../campaigns/support/loopback-guard.cjs';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { run } from '../campaigns/support/child-process.mjs';

@@ -1,5 +1,8 @@
 // Reads and checks the command line of every campaign and script, and writes the options to repeat
 // a run. Reports an error in one line before any work.
+//
+// Every campaign and benchmark begins here, so this module also loads the guard for them.
+import './loopback-guard.cjs';
 import { parseArgs } from 'node:util';
 import { npmCommand } from './npm-command.mjs';
 

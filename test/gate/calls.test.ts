@@ -1,7 +1,9 @@
 import { createServer as createHttpServer } from 'node:http';
-import { createServer, type Server, type Socket } from 'node:net';
+import { createServer, isIP, type Server, type Socket } from 'node:net';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type ConnectReason, createCluster } from '../../src/index.ts';
+import type { Resolver } from '../../src/ports.ts';
+import { systemResolver } from '../../src/system/resolver.ts';
 import { ChildNode } from '../support/child-node.ts';
 import { freePort } from '../support/free-port.ts';
 import { expectWithin } from '../support/gate.ts';
@@ -91,6 +93,14 @@ describe('connect, ping and roundTrip tell what they met:', () => {
 
   const SECRET = { clusterSecret: 'a secret that nobody shares' };
 
+  /** Knows no name, and asks no name server. */
+  const resolver: Resolver = {
+    resolve: (host, done) =>
+      systemResolver.resolve(isIP(host) ? host : '127.0.0.1', (result) =>
+        done(isIP(host) ? result : { ok: false, error: new Error(`no address for ${host}`) }),
+      ),
+  };
+
   test.each<[ConnectReason, string, () => Promise<string>]>([
     ['timeout', 'a listener that never answers', silent],
     ['refused', 'a port without a listener', nobody],
@@ -101,7 +111,7 @@ describe('connect, ping and roundTrip tell what they met:', () => {
     ['wrong_peer', 'another node than the one wanted', busy],
   ])('%s for %s', async (reason, _, listen) => {
     const target = await listen();
-    const node = await LocalNode.start({ nodeName: 'caller' });
+    const node = await LocalNode.start({ nodeName: 'caller' }, { resolver });
     // Only the silent listener is waited for until the end.
     const options = { timeoutMs: reason === 'timeout' ? 300 : 20_000 };
     const failure = { name: 'ConnectError', code: 'CONNECT_FAILED', reason, target };

@@ -42,7 +42,7 @@ test('stop keeps to leaveTimeoutMs when a peer is frozen, and the process exits 
 test('a node whose seeds are all dead stops and exits by itself', async () => {
   const lonely = await ChildNode.start({
     nodeName: 'lonely',
-    seeds: ['127.0.0.1:1', 'no-such-host.invalid:4369'],
+    seeds: ['127.0.0.1:1', 'localhost:2'],
   });
   await lonely.stop();
   expect(await lonely.waitForExit(2_000)).toMatchObject({ code: 0, signal: null });

@@ -16,7 +16,7 @@ function program(): string {
     block('Cluster.onStatusChange('),
     block("process.on('SIGTERM'"),
     'const [nodeName = "", port, ...seeds] = process.argv.slice(2);',
-    'await Cluster.start({ nodeName, port: Number(port), seeds });',
+    'await Cluster.start({ nodeName, host: "127.0.0.1", port: Number(port), seeds });',
     `process.stdin.on('data', () => ${block('Cluster.getUptimeMs()')});`,
   ].join('\n');
 }
@@ -32,14 +32,15 @@ describeWithDocuments('the fragments of the Czech page', () => {
   beforeAll(() => {
     project = createProject();
     project.write('czech.mts', program());
+    // The lists name real hosts, so only nodes of a simulated network may have them.
     project.write(
       'seed-lists.mts',
-      `import { Cluster } from 'noex/distribution';
-      const rest = { host: '127.0.0.1', port: Number(process.env.PORT), joinTimeoutMs: 50 };
+      `import { createSimulation } from 'chartmesh/testing';
       for (const seeds of [${seedLists().join(', ')}]) {
-        await Cluster.start({ nodeName: 'app', ...rest, seeds });
-        console.log(Cluster.getStatus(), seeds.length);
-        await Cluster.stop();
+        const sim = createSimulation({ seed: 1, nodes: [{ name: 'app', address: '10.0.0.9', seeds }] });
+        sim.start();
+        await sim.advance(60_000);
+        console.log(sim.node('app').cluster.getStatus(), seeds.length);
       }`,
     );
     diagnostics = project.compile();
@@ -104,12 +105,7 @@ describeWithDocuments('the fragments of the Czech page', () => {
   });
 
   test('start with each of the recommended lists of seeds, though none answers', async () => {
-    const [port] = await freePorts(1);
-    const lists = new Program({
-      cwd: project.folder,
-      args: ['out/seed-lists.mjs'],
-      env: { PORT: `${port}` },
-    });
+    const lists = new Program({ cwd: project.folder, args: ['out/seed-lists.mjs'] });
     expect(await lists.exit()).toEqual({ code: 0, signal: null });
     expect(lists.lines).toEqual(['running 2', 'running 1']);
   });

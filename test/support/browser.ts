@@ -9,6 +9,8 @@ const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome'];
 const QUIET = [
   ...['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking'],
   ...['--disable-component-update', '--disable-sync'],
+  // The guard of the tests covers only Node.js. This rule applies to addresses, too.
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1',
 ];
 
 function canRun(path: string): boolean {

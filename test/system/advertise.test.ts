@@ -128,7 +128,8 @@ describe('the advertised host', () => {
         systemSources.routeSource(to, resolve);
       });
     expect(await source('127.0.0.1')).toBe('127.0.0.1');
-    expect(await source('not an address')).toBeNull();
+    // A socket may not connect to the broadcast address of loopback without asking for that.
+    expect(await source('127.255.255.255')).toBeNull();
   });
 });
 

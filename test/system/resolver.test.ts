@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import dns from 'node:dns';
+import { syncBuiltinESMExports } from 'node:module';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Resolved } from '../../src/ports.ts';
 import { systemResolver } from '../../src/system/resolver.ts';
 
@@ -22,7 +24,18 @@ describe('the system resolver', () => {
   });
 
   it('says when a name has no address', async () => {
-    expect(await resolve('nobody.invalid')).toMatchObject({ ok: false });
+    // A real lookup would ask the name server of the machine.
+    const error = Object.assign(new Error('getaddrinfo ENOTFOUND'), { code: 'ENOTFOUND' });
+    const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: unknown[]) => {
+      const done = args.at(-1);
+      if (typeof done === 'function') setImmediate(() => done(error));
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      lookup.mockRestore();
+      syncBuiltinESMExports();
+    });
+    expect(await resolve('nobody.invalid')).toEqual({ ok: false, error });
   });
 
   it('is silent once cancelled', async () => {

@@ -1,0 +1,20 @@
+/** Runs before each test file. A test fails if the guard has refused it or one of its processes. */
+import { createRequire } from 'node:module';
+import { afterAll, afterEach } from 'vitest';
+
+interface Guard {
+  collectRefusals(): void;
+  takeRefusals(): string | null;
+}
+
+// Node.js itself loads the guard, so a process has it once, even if NODE_OPTIONS names it too.
+const guard: Guard = createRequire(import.meta.url)('../../campaigns/support/loopback-guard.cjs');
+
+function failAfterRefusals(): void {
+  const problem = guard.takeRefusals();
+  if (problem !== null) throw new Error(problem);
+}
+
+guard.collectRefusals();
+afterEach(failAfterRefusals);
+afterAll(failAfterRefusals);

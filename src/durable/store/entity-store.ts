@@ -22,7 +22,7 @@ export function randomId(random: Random): number {
 /** A kind of entity, and the version with which a life serves its shards. */
 export interface Served {
   readonly kind: string;
-  /** Of the machine. */
+  /** Any finite number, which comes back exactly: `ownership/ranks.ts` has its meaning. */
   readonly version: number;
 }
 
@@ -57,6 +57,8 @@ export interface ShardRow extends ShardClaim {
   readonly life: Life | null;
   /** The shard has no owner, or its owner has ended. */
   readonly isFree: boolean;
+  /** A node of format 2 has had the shard, so no node of format 1 gets it any more. */
+  readonly isMarked: boolean;
 }
 
 /** Names an entity, its shard, and the life that sends the request. */
@@ -70,17 +72,64 @@ export interface ReadRequest extends EntityName {
   readonly was: Tag | null;
   /** Ids of `once`: the stored answers to these events are read, too. */
   readonly once?: readonly string[];
+  /** So many rows of the entity's inbox are read, too, from the same snapshot as the record. */
+  readonly inbox?: number;
 }
 
 export interface ReadAnswer {
   /** The shard belongs to the asking life. When false, the node must not answer from its state. */
   readonly isMine: boolean;
+  /** See `ShardRow`. */
+  readonly isMarked: boolean;
   /** Of the record in the store; null when there is none. */
   readonly tag: Tag | null;
   /** Null when `tag` equals `was`, and when the entity does not exist or was forgotten. */
   readonly body: Uint8Array | null;
+  /** Null when `tag` equals `was`, and when the store has no row. */
+  readonly columns: (RecordColumns & { readonly due: number | null }) | null;
   /** The answers found, in no order. `until` may have passed. */
   readonly once: readonly StoredAnswer[];
+  /**
+   * The first rows by their ids, parked or not, whatever their shard. Rows are left out from the
+   * first one on that would take their bytes beyond `DURABLE.maxInboxBytes`, but never all rows.
+   */
+  readonly inbox: readonly InboxRow[];
+  /** Rows were left out, or may have been. */
+  readonly hasMore: boolean;
+}
+
+/** A message for an entity, as its sender's write inserts it. */
+export interface SentRow extends ShardName {
+  readonly key: string;
+  /** The receiver skips the row when it has an answer with this id. */
+  readonly once: string | null;
+  readonly body: Uint8Array;
+}
+
+/** A row has a `body` from a node, or an `event` from plain SQL. */
+export interface InboxRow {
+  /** Grows with each row, and is never used again. Commits may overtake each other. */
+  readonly id: number;
+  /** Wall time in ms, by the clock of the store. */
+  readonly at: number;
+  readonly once: string | null;
+  readonly body: Uint8Array | null;
+  /** JSON, as a text. */
+  readonly event: string | null;
+}
+
+export interface RefusedRow {
+  /** Of the row in the inbox. */
+  readonly id: number;
+  /** Wall time in ms. */
+  readonly at: number;
+  readonly reason: string;
+  /** For people. The store replaces what it cannot hold, and may cut a long text. */
+  readonly error: string;
+}
+
+export interface DeadRow extends RefusedRow, Pick<InboxRow, 'body' | 'event'> {
+  readonly key: string;
 }
 
 /** The answer to an event that runs once. */
@@ -88,6 +137,7 @@ export interface StoredAnswer {
   readonly id: string;
   /** A hash of the event, to refuse another event with the same id. */
   readonly print: string;
+  /** Empty after the entity was erased. */
   readonly answer: Uint8Array;
   /** Wall time in ms. `clean` removes the answer an hour later. */
   readonly until: number;
@@ -104,6 +154,20 @@ export interface EntityColumns {
   readonly halted: string | null;
 }
 
+export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
+
+/** A record of format 1 has null in the further columns, and 0 `attempts`. */
+export interface RecordColumns extends EntityColumns {
+  readonly status: EntityStatus | null;
+  /** Tells the entity from earlier ones with its key: a whole number of 48 bits. */
+  readonly born: number | null;
+  /** Grows within one `born`. */
+  readonly revision: number | null;
+  /** Processes that have begun the unfinished work of the entity, and have not got on with it. */
+  readonly attempts: number;
+}
+
+/** All parts are stored together with the record, or not at all. */
 export interface WriteRequest extends EntityName {
   /** The replaced tag; null when the store has no record of the entity. */
   readonly was: Tag | null;
@@ -114,14 +178,64 @@ export interface WriteRequest extends EntityName {
   readonly body: Uint8Array | null;
   /** Wall time in ms at which the entity has to run, or null. */
   readonly due: number | null;
-  readonly columns: EntityColumns;
-  /** Stored together with the record, or not at all. An answer replaces one with the same id. */
+  readonly columns: RecordColumns;
+  /** An answer replaces one with the same id. It gets the `born` of `erases`, else of `columns`. */
   readonly once: readonly StoredAnswer[];
+  /** New rows of the inbox, whose ids grow in this order. */
+  readonly sent?: readonly SentRow[];
+  /** The ids of rows that leave the inbox. */
+  readonly ran?: readonly number[];
+  /** Rows that move from the inbox to the dead letters, with the `born` of `columns`, or 0. */
+  readonly refused?: readonly RefusedRow[];
+  /**
+   * The `born` of an entity that is erased. Its dead letters and history are removed, and its
+   * answers emptied, with those of format 1 and those without a `born`. The ids of the answers stay.
+   * The write itself does so for `DURABLE.maxCleaned` rows of each table, and `clean` for the rest.
+   * The rows of `once` in the same request are stored as they are.
+   */
+  readonly erases?: number;
 }
 
 export interface DueEntity extends ShardName {
   readonly key: string;
   readonly due: number;
+  readonly isUnreadable: boolean;
+}
+
+/** The inbox has rows for the kind, or a batch for it is on its way to another store. */
+export interface WaitingKind {
+  readonly kind: string;
+  readonly isParked: boolean;
+}
+
+/** `shard` is -1 for rows whose writer did not know it. */
+export interface InboxPlace {
+  readonly shard: number;
+  readonly key: string;
+}
+
+export interface WaitingQuery extends WaitingKind {
+  /** Rows with the shard -1 are found, too. */
+  readonly shards: readonly number[];
+  /** `next` of the page before. */
+  readonly after: InboxPlace | null;
+  /** Steps along the index: one for each key, and one for each shard of another node. */
+  readonly limit: number;
+}
+
+export interface WaitingPage {
+  /** `status`: of the receiver; null without one. A halted record of format 1 gives `halted`. */
+  readonly keys: readonly (InboxPlace & { readonly status: EntityStatus | null })[];
+  /** Null on the last page. */
+  readonly next: InboxPlace | null;
+}
+
+/** Messages for a kind in another store. */
+export interface RelayBatch {
+  /** Greater than that of each earlier batch for the kind. */
+  readonly number: number;
+  /** For each key in their order. */
+  readonly rows: readonly (InboxPlace & Pick<InboxRow, 'once' | 'body' | 'event'>)[];
 }
 
 export interface EntityQuery {
@@ -159,6 +273,8 @@ export interface EntityRow extends EntityColumns {
 export interface EntityStore {
   /** For messages: `postgres`, `sqlite` or `memory`. */
   readonly name: string;
+  /** Entities then look for mistakes that would take too long in a service. */
+  readonly isSimulated?: boolean;
   /**
    * Opens the part of a cluster. Creates missing tables.
    *
@@ -173,6 +289,8 @@ export interface EntityStore {
  * Methods that take texts reject with `UnstorableTextError` before they send anything.
  */
 export interface StoreSession {
+  /** Tells stores apart: equal for all sessions on the same tables. */
+  readonly id: string;
   /**
    * Adds the life, and the missing shards of each kind. A living life may join again to serve more
    * kinds, or because the outcome of the first call is unknown. An ended life stays ended. Removes
@@ -187,12 +305,15 @@ export interface StoreSession {
    */
   end(life: Life, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
-  /** Takes free shards with unchanged epochs. Returns the shards taken, with their new epochs. */
+  /** Takes and marks free shards with unchanged epochs. Returns them with their new epochs. */
   claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * The owner hands shards over to a living life. Returns the shards given, with their new epochs.
+   * The owner hands shards over to a living life, and marks them. Returns the shards given, with
+   * their new epochs.
    */
   give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
+  /** Marks the shards of the life that a node of format 1 has given to it. */
+  mark(life: Life): Promise<void>;
   /**
    * Loads a record, or confirms that the caller holds the newest state. The statement leaves after
    * the call. Requests of the same time share a statement, and each fails alone.
@@ -201,13 +322,39 @@ export interface StoreSession {
   /**
    * Replaces the record if its tag is still `was` and the shard belongs to the life. False when
    * nothing was written. Requests of the same time share a statement, and each fails alone. At most
-   * one write of a key may be under way.
+   * one write of a key may be under way. Its time limit grows with its bytes and rows.
    */
   write(request: WriteRequest): Promise<boolean>;
   /**
-   * Entities of these shards whose due time lies before the given wall time, the earliest first.
+   * Entities of these shards whose due time lies before the given wall time, ordered by due time,
+   * kind and key. `after`: the last one of the page before.
    */
-  due(shards: readonly ShardName[], before: number, limit: number): Promise<readonly DueEntity[]>;
+  due(
+    shards: readonly ShardName[],
+    before: number,
+    limit: number,
+    after?: DueEntity,
+  ): Promise<readonly DueEntity[]>;
+  /** Takes a step along an index for each result, and nearly no time with an empty inbox. */
+  waitingKinds(): Promise<readonly WaitingKind[]>;
+  /** The keys with rows in the inbox, by shard and key. */
+  waiting(query: WaitingQuery): Promise<WaitingPage>;
+  /** Parks at most `DURABLE.maxCleaned` rows of these keys, and returns their number. */
+  park(kind: string, places: readonly InboxPlace[]): Promise<number>;
+  /**
+   * In the sending store: the batch that is on its way to the kind; null without messages. If the
+   * present batch is empty or has the number `arrived`, the next rows of the inbox move into a new
+   * one first: at most `DURABLE.maxBatch`, within `DURABLE.maxInboxBytes` but for the first. Its
+   * number is at least `now`, so that numbers also grow after a restore. Any node may repeat this.
+   */
+  pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
+  /**
+   * In the receiving store: inserts the rows into the inbox, unless a batch with this number or a
+   * greater one has come from that store. Any node may repeat this.
+   */
+  unpack(kind: string, source: string, batch: RelayBatch): Promise<void>;
+  /** For people: the refused messages of a kind, the newest first. */
+  deadLetters(kind: string, limit: number): Promise<readonly DeadRow[]>;
   /**
    * For people: the entities of a kind, the longest in their state first. Between equal times the
    * UTF-8 bytes of the keys decide.
@@ -218,9 +365,10 @@ export interface StoreSession {
   /** For people: reads an index as a whole, so callers should keep the answer for a while. */
   count(kind: string): Promise<KindTotals>;
   /**
-   * Removes entities forgotten more than an hour before `now`, and answers whose `until` is as old:
-   * at most 1,000 of each. Returns the number of removed rows. Some node should call this every
-   * minute.
+   * Removes entities forgotten more than an hour before `now`, answers whose `until` is as old, dead
+   * letters older than `DURABLE.keepDeadMs`, and what `erases` has left: at most
+   * `DURABLE.maxCleaned` rows of each. Returns the number of changed rows. Some node should call this
+   * every minute, and again while it returns `DURABLE.maxCleaned` or more.
    */
   clean(now: number): Promise<number>;
   /** Waits for the statements under way. Later calls reject. */

@@ -20,15 +20,23 @@ export function measured(
     return answered;
   };
   return {
+    id: session.id,
     join: (...args) => timed('join', () => session.join(...args)),
     renew: (life) => timed('renew', () => session.renew(life)),
     end: (life, beat) => timed('end', () => session.end(life, beat)),
     shards: () => timed('shards', () => session.shards()),
     claim: (life, shards) => timed('claim', () => session.claim(life, shards)),
     give: (to, shards) => timed('give', () => session.give(to, shards)),
+    mark: (life) => timed('mark', () => session.mark(life)),
     read: (request) => timed('read', () => session.read(request)),
     write: (request) => timed('write', () => session.write(request)),
     due: (...args) => timed('due', () => session.due(...args)),
+    waitingKinds: () => timed('waitingKinds', () => session.waitingKinds()),
+    waiting: (query) => timed('waiting', () => session.waiting(query)),
+    park: (...args) => timed('park', () => session.park(...args)),
+    pack: (...args) => timed('pack', () => session.pack(...args)),
+    unpack: (...args) => timed('unpack', () => session.unpack(...args)),
+    deadLetters: (...args) => timed('deadLetters', () => session.deadLetters(...args)),
     list: (query) => timed('list', () => session.list(query)),
     states: (kind) => timed('states', () => session.states(kind)),
     count: (kind) => timed('count', () => session.count(kind)),

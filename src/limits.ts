@@ -282,6 +282,20 @@ export const DURABLE = {
   maxBlockingBatch: 100,
   /** The bytes of all bodies in a statement. A slow line carries this within the time limit. */
   maxBatchBytes: 8_388_608,
+  /** The answers, messages and other rows beside the records of one statement. */
+  maxBatchRows: 10_000,
+  /** A write with more bytes travels alone, so that small writes need not wait for it. */
+  largeWriteBytes: 1_048_576,
+  /** The same for a write with more rows. */
+  largeWriteRows: 2_000,
+  /** A statement gets this further time for each `largeWriteBytes` and each `largeWriteRows`. */
+  largeWriteMs: 250,
+  /** One record, message or answer in a store: `maxRecordBytes`, and room for what surrounds it. */
+  maxBodyBytes: 67_108_864,
+  /** All parts of one write. PostgreSQL takes 1 GB in a statement, and copies it on the way. */
+  maxWriteBytes: 268_435_456,
+  /** The characters of the error of a dead letter: enough for a message and its stack. */
+  maxErrorLength: 10_000,
   /** Requests of a session without a statement yet. Further requests are refused at once. */
   maxWaiting: 10_000,
   /** Their bodies together: as many of the largest would be 10 GB. */

@@ -6,7 +6,7 @@ import { TestClock } from '../../../src/testing/clock/clock.ts';
 interface Batch {
   readonly items: readonly string[];
   readonly answer: () => void;
-  readonly fail: (error: StoreError) => void;
+  readonly fail: (error: unknown) => void;
 }
 
 /** A queue whose statements the test answers; the answer to an item is the item. */
@@ -19,7 +19,8 @@ function newQueue(width = 1, bytes = 0, earlyBatch?: number) {
     width,
     maxBatch: 500,
     ...(earlyBatch !== undefined && { earlyBatch }),
-    bytesOf: () => bytes,
+    bytesOf: (item) => (item.startsWith('large') ? 20_000_000 : bytes),
+    rowsOf: (item) => Number(/(\d+) rows/.exec(item)?.[1] ?? 0),
     run: (items) =>
       new Promise((resolve, reject) => {
         batches.push({ items, answer: () => resolve(items), fail: reject });
@@ -77,10 +78,77 @@ describe('a batch queue', () => {
     for (let index = 0; index < 1_100; index += 1) void many.queue.add(`${index}`);
     many.clock.settle();
     expect(many.batches.map(({ items }) => items.length)).toEqual([500, 500, 100]);
-    const large = newQueue(3, 3_000_000);
-    for (const item of ['a', 'b', 'c', 'd', 'e']) void large.queue.add(item);
+    const large = newQueue(3, 1_000_000);
+    for (let index = 0; index < 17; index += 1) void large.queue.add('x');
     large.clock.settle();
-    expect(large.batches.map(({ items }) => items.length)).toEqual([2, 2, 1]);
+    expect(large.batches.map(({ items }) => items.length)).toEqual([8, 8, 1]);
+  });
+
+  test('puts at most 10,000 rows into a statement, and more than 2,000 of one item alone', () => {
+    const { clock, batches, queue } = newQueue(3);
+    for (const rows of [2_000, 2_001, 2_000, 2_000, 2_000, 2_000, 1])
+      void queue.add(`${rows} rows`);
+    clock.settle();
+    expect(batches.map(({ items }) => items.length)).toEqual([1, 5, 1]);
+    expect(batches[0]?.items).toEqual(['2001 rows']);
+  });
+
+  test('sends large items alone and one at a time, while small items pass them', async () => {
+    const { clock, batches, queue } = newQueue(2);
+    for (const item of ['a', 'large 1', 'large 2', 'b']) void queue.add(item);
+    clock.settle();
+    batches[1]?.answer();
+    await settled();
+    void queue.add('c');
+    clock.settle();
+    expect(batches.map(({ items }) => items)).toEqual([['large 1'], ['a', 'b'], ['c']]);
+  });
+
+  test('lets large and small items take turns on one connection', async () => {
+    const { clock, batches, queue } = newQueue();
+    for (const item of ['large 1', 'large 2', 'a']) void queue.add(item);
+    clock.settle();
+    for (const index of [0, 1, 2]) {
+      void queue.add(`${index}`);
+      batches[index]?.answer();
+      await settled();
+    }
+    expect(batches.map(({ items }) => items)).toEqual([
+      ['large 1'],
+      ['a', '0'],
+      ['large 2'],
+      ['1', '2'],
+    ]);
+  });
+
+  test('fails no small item when large items fill their room or time out', async () => {
+    const { clock, batches, queue } = newQueue(1, 1_000_000);
+    const large = Promise.allSettled([1, 2, 3, 4].map((n) => queue.add(`large ${n}`)));
+    const small = Promise.all([...'abcdefgh'].map((item) => queue.add(item)));
+    clock.advance(6_000);
+    batches[0]?.fail(new StoreError('test', 'timeout', 'unknown'));
+    expect(await large).toEqual([
+      outcome('timeout', 'unknown'),
+      outcome('timeout'),
+      outcome('timeout'),
+      outcome('overloaded'),
+    ]);
+    await settled();
+    batches[1]?.answer();
+    expect((await small).join('')).toBe('abcdefgh');
+  });
+
+  test('keeps what has waited for long behind an item that is refused', async () => {
+    const { clock, batches, queue } = newQueue();
+    const bad = Promise.allSettled([queue.add('X')]);
+    clock.settle();
+    const good = queue.add('a');
+    clock.advance(5_000);
+    batches[0]?.fail(new StoreError('test', 'refused', 'undone'));
+    expect(await bad).toEqual([outcome('refused')]);
+    await settled();
+    batches[1]?.answer();
+    expect(await good).toBe('a');
   });
 
   test('refuses more than 10,000 items and 64 MB at once', async () => {
@@ -144,7 +212,10 @@ describe('a batch queue', () => {
     expect(await sizes()).toEqual([50, 25, 25]);
   });
 
-  test('finds the item that the store refuses, and stores the others', async () => {
+  test.each([
+    ['the store refuses', new StoreError('test', 'refused', 'undone')],
+    ['cannot be encoded', new RangeError('out of range')],
+  ])('finds the item that %s, and stores the others', async (_, error) => {
     const clock = new TestClock();
     const sent: string[] = [];
     const queue = new BatchQueue<string, string>({
@@ -153,10 +224,10 @@ describe('a batch queue', () => {
       width: 1,
       maxBatch: 500,
       bytesOf: () => 0,
-      run: async (items) => {
+      run: (items) => {
         sent.push(items.join(''));
-        if (items.includes('X')) throw new StoreError('test', 'refused', 'undone');
-        return items;
+        if (items.includes('X')) throw error;
+        return Promise.resolve(items);
       },
     });
     const answers = Promise.allSettled([...'abcdXfgh'].map((item) => queue.add(item)));

@@ -13,9 +13,9 @@ const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false
 /** The owner is judged when a write leaves. Until it arrives, the shard may have another owner. */
 const UNLOCKED_WRITES = edit(
   SESSION,
-  "return this.#run('write', (tables) => tables.write(storable));",
+  "return this.run('write', (tables) => tables.write(storable), timeLimitMs(bytes, rows));",
   `const { isMine } = this.#tables.read({ ...storable, was: null, once: [] });
-   return this.#run('write', (tables) => isMine && tables.write(storable));`,
+   return this.run('write', (tables) => isMine && tables.write(storable));`,
 );
 
 /** A node answers from the last record that it knows, if `trust` holds. */
@@ -186,11 +186,14 @@ const OWNERSHIP = [
     edits: [
       edit(
         SESSION,
-        "return this.#run('renew', (tables) => tables.renew(life));",
-        `return this.#run('renew', (tables) => {
-           tables.expire(life, this.#server.clock.wallNow());
-           return tables.renew(life);
-         });`,
+        'async close(): Promise<void> {',
+        `renew(life) {
+           return this.run('renew', (tables) => {
+             tables.expire(life, this.#server.clock.wallNow());
+             return tables.renew(life);
+           });
+         }
+         async close(): Promise<void> {`,
       ),
       edit(
         TABLES,

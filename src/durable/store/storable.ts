@@ -1,10 +1,27 @@
 /** Limits on texts and numbers that hold for all stores, so that a program can change its store. */
-import { UnstorableTextError } from '../../errors/stores.ts';
+import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits.ts';
-import type { EntityName, EntityQuery, ReadRequest, Served, WriteRequest } from './entity-store.ts';
+import type {
+  DueEntity,
+  EntityName,
+  EntityQuery,
+  InboxPlace,
+  InboxRow,
+  ReadRequest,
+  RefusedRow,
+  RelayBatch,
+  SentRow,
+  Served,
+  ShardName,
+  StoredAnswer,
+  WaitingQuery,
+  WriteRequest,
+} from './entity-store.ts';
 
-const { maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
+const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
+const MAX_WHOLE = Number.MAX_SAFE_INTEGER;
+const MAX_INT32 = 2_147_483_647;
 /** Askers put a sign before the id that the user gives. */
 const maxIdBytes = maxKeyBytes + 1;
 
@@ -42,11 +59,16 @@ export function checkCluster(cluster: string): void {
 /** @throws UnstorableTextError */
 export function checkLife(name: string, serves: readonly Served[]): void {
   checkText('node name', name);
-  for (const { kind } of serves) checkText('kind', kind, maxKindBytes);
+  for (const { kind } of serves) checkKind(kind);
+}
+
+/** @throws UnstorableTextError */
+export function checkKind(kind: string): void {
+  checkText('kind', kind, maxKindBytes);
 }
 
 function checkName({ kind, key }: EntityName): void {
-  checkText('kind', kind, maxKindBytes);
+  checkKind(kind);
   checkText('key', key, maxKeyBytes);
 }
 
@@ -64,44 +86,185 @@ export function checkQuery({ kind, states = [], text = '', after }: EntityQuery)
   checkText('key', after?.key ?? '');
 }
 
+/** @throws UnstorableTextError */
+export function checkDue(shards: readonly ShardName[], after: DueEntity | undefined): void {
+  for (const { kind } of shards) checkKind(kind);
+  if (after !== undefined) checkPlaces(after.kind, [after]);
+}
+
+/** @throws UnstorableTextError */
+export function checkWaiting({ kind, after }: WaitingQuery): void {
+  checkPlaces(kind, after === null ? [] : [after]);
+}
+
+/** @throws UnstorableTextError */
+export function checkPlaces(kind: string, places: readonly InboxPlace[]): void {
+  checkKind(kind);
+  for (const { key } of places) checkText('key', key, maxKeyBytes);
+}
+
+/** `store` names the store in errors. @throws UnstorableTextError, StoreError */
+export function checkBatch(kind: string, source: string, batch: RelayBatch, store: string): void {
+  checkKind(kind);
+  checkFilled('id of a store', source, maxKindBytes);
+  checkWhole('number of a batch', batch.number, store);
+  for (const row of batch.rows) {
+    checkMessage(row, store);
+    if (row.event !== null) checkText('event', row.event);
+    else if (row.body === null) throw refusal('a message has neither body nor event', store);
+  }
+}
+
+/**
+ * The request as it can be stored: with whole numbers of ms, with one answer for each id, and with
+ * texts for people that every store holds. `store` names the store in errors.
+ *
+ * @throws UnstorableTextError, StoreError
+ */
+export function storableWrite(request: WriteRequest, store: string): WriteRequest {
+  checkWrite(request, store);
+  const { body, columns, due, once, refused = [] } = request;
+  const state = body === null ? FORGOTTEN : listedState(columns.state);
+  const isWhole = Number.isSafeInteger(due ?? 0) && Number.isSafeInteger(columns.since);
+  const isPlain = !columns.halted && once.length === 0 && refused.length === 0;
+  if (isWhole && isPlain && state === columns.state) return request;
+  return {
+    ...request,
+    // Rounded up: an entity must not run before its time.
+    due: due === null ? null : timeOf('due time', Math.ceil(due), store),
+    columns: {
+      ...columns,
+      state,
+      since: timeOf('start of the state', Math.floor(columns.since), store),
+      halted: columns.halted === null ? null : cleanText(columns.halted),
+    },
+    once: storableAnswers(once, store),
+    refused: storableRefusals(refused, store),
+  };
+}
+
+/** The bytes of the record and of the other parts, nearly as they travel to the store. */
+export function bytesOfWrite({ body, once, sent = [], refused = [] }: WriteRequest): number {
+  let bytes = body?.length ?? 0;
+  for (const { id, answer } of once) bytes += id.length + answer.length;
+  for (const row of sent) bytes += row.key.length + row.body.length;
+  for (const { error } of refused) bytes += error.length;
+  return bytes;
+}
+
+/** The rows that the write changes beside its record. */
+export function rowsOfWrite({ once, sent, ran, refused }: WriteRequest): number {
+  return once.length + (sent?.length ?? 0) + (ran?.length ?? 0) + (refused?.length ?? 0);
+}
+
+/** What a row counts towards `DURABLE.maxInboxBytes`. */
+export function bytesOfMessage({ body, event }: Pick<InboxRow, 'body' | 'event'>): number {
+  return (body?.length ?? 0) + (event === null ? 0 : Buffer.byteLength(event));
+}
+
+/** Until a statement of this size without a reply counts as unknown. */
+export function timeLimitMs(bytes: number, rows: number): number {
+  const { largeWriteBytes, largeWriteRows, largeWriteMs, statementTimeoutMs } = DURABLE;
+  const steps = Math.floor(bytes / largeWriteBytes) + Math.floor(rows / largeWriteRows);
+  return statementTimeoutMs + steps * largeWriteMs;
+}
+
+/** The time limit of one statement with all these writes. */
+export function timeLimitOfWritesMs(requests: readonly WriteRequest[]): number {
+  let bytes = 0;
+  let rows = 0;
+  for (const request of requests) {
+    bytes += bytesOfWrite(request);
+    rows += rowsOfWrite(request);
+  }
+  return timeLimitMs(bytes, rows);
+}
+
+function checkWrite(request: WriteRequest, store: string): void {
+  const { body, columns, once, sent = [], ran = [], erases = 0 } = request;
+  checkName(request);
+  checkText('state', columns.state);
+  checkWhole('shard', request.shard, store, 0, MAX_INT32);
+  checkWhole('tag', request.tag, store);
+  checkWhole('version', columns.version, store);
+  checkWhole('born', columns.born ?? 0, store);
+  checkWhole('revision', columns.revision ?? 0, store);
+  checkWhole('number of attempts', columns.attempts, store, 0, MAX_INT32);
+  checkWhole('erased born', erases, store);
+  checkBytes('the record', body?.length ?? 0, store);
+  for (const { id, print, answer } of once) {
+    checkText('id of once', id, maxIdBytes);
+    checkText('print of once', print);
+    checkBytes('an answer', answer.length, store);
+  }
+  for (const row of sent) {
+    checkKind(row.kind);
+    checkMessage(row, store);
+  }
+  for (const id of ran) checkWhole('id of a message', id, store);
+  checkBytes('the write', bytesOfWrite(request), store, DURABLE.maxWriteBytes);
+}
+
+function checkMessage(row: SentRow | RelayBatch['rows'][number], store: string): void {
+  checkFilled('key', row.key, maxKeyBytes);
+  checkWhole('shard', row.shard, store, -1, MAX_INT32);
+  if (row.once !== null) checkText('id of once', row.once, maxIdBytes);
+  checkBytes('a message', row.body?.length ?? 0, store);
+}
+
+function checkFilled(field: string, text: string, maxBytes: number): void {
+  if (text === '') throw new UnstorableTextError(field, text, 'is empty');
+  checkText(field, text, maxBytes);
+}
+
+function checkWhole(field: string, value: number, store: string, min = 0, max = MAX_WHOLE): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw refusal(`the ${field} must be a whole number from ${min} to ${max}, got ${value}`, store);
+}
+
+function checkBytes(what: string, bytes: number, store: string, max: number = maxBodyBytes): void {
+  if (bytes > max) throw refusal(`${what} has ${bytes} bytes, and at most ${max} fit`, store);
+}
+
+function refusal(problem: string, store: string): StoreError {
+  return new StoreError(store, 'refused', 'undone', { cause: new RangeError(problem) });
+}
+
+/** A time beyond the year 287,000, such as `Infinity`, is stored as that year. */
+function timeOf(field: string, wholeMs: number, store: string): number {
+  if (Number.isNaN(wholeMs)) throw refusal(`the ${field} is NaN`, store);
+  return Math.max(-MAX_WHOLE, Math.min(MAX_WHOLE, wholeMs));
+}
+
+/** For the message of some error, of which anything may be part. */
+function cleanText(text: string): string {
+  return text.toWellFormed().replaceAll('\0', '\uFFFD');
+}
+
 /** Many parallel states make a long text. Lists get its beginning; the record has the whole. */
 function listedState(state: string): string {
   if (state.length * 3 <= maxStateBytes || Buffer.byteLength(state) <= maxStateBytes) return state;
   return state.slice(0, maxStateBytes / 3).toWellFormed();
 }
 
-/**
- * The request as it can be stored: with whole numbers of ms, and with one answer for each id.
- *
- * @throws UnstorableTextError
- */
-export function storableWrite(request: WriteRequest): WriteRequest {
-  checkName(request);
-  const { body, columns, due, once } = request;
-  checkText('state', columns.state);
-  for (const { id, print } of once) {
-    checkText('id of once', id, maxIdBytes);
-    checkText('print of once', print);
-  }
-  const state = body === null ? FORGOTTEN : listedState(columns.state);
-  const isWhole = Number.isInteger(due ?? 0) && Number.isInteger(columns.since);
-  if (isWhole && state === columns.state && !columns.halted && once.length === 0) return request;
-  return {
-    ...request,
-    // Rounded up: an entity must not run before its time.
-    due: due === null ? null : Math.ceil(due),
-    columns: {
-      ...columns,
-      state,
-      since: Math.floor(columns.since),
-      // The message of some error, of which anything may be part.
-      halted: columns.halted?.toWellFormed().replaceAll('\0', '\uFFFD') ?? null,
-    },
-    once: lastOfEach(once),
-  };
+function storableAnswers(answers: readonly StoredAnswer[], store: string): StoredAnswer[] {
+  const last = new Map(answers.map((each) => [each.id, each]));
+  return [...last.values()].map((each) => ({
+    ...each,
+    until: timeOf('end of an answer', Math.ceil(each.until), store),
+  }));
 }
 
-function lastOfEach(answers: WriteRequest['once']): WriteRequest['once'] {
-  const last = new Map(answers.map((each) => [each.id, each]));
-  return [...last.values()].map((each) => ({ ...each, until: Math.ceil(each.until) }));
+function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRow[] {
+  const last = new Map(rows.map((each) => [each.id, each]));
+  return [...last.values()].map(({ id, at, reason, error }) => {
+    checkWhole('id of a message', id, store);
+    return {
+      id,
+      // The index of dead letters in PostgreSQL has no times before 1970.
+      at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
+      reason: cleanText(reason),
+      error: cleanText(error.slice(0, DURABLE.maxErrorLength)),
+    };
+  });
 }

@@ -1,7 +1,7 @@
 import type { EntityStore, StoreSession } from '../../durable/store/entity-store.ts';
 import type { StatementFate } from '../../durable/store/memory/memory-session.ts';
 import { MemoryStore } from '../../durable/store/memory/memory-store.ts';
-import type { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
+import { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
@@ -46,6 +46,7 @@ export interface StoreEnvironment {
  */
 export class SimulatedStore implements EntityStore {
   readonly name = 'memory';
+  readonly isSimulated = true;
   readonly #environment: StoreEnvironment;
   readonly #original: StoreConditions;
   readonly #store: MemoryStore;
@@ -60,12 +61,13 @@ export class SimulatedStore implements EntityStore {
   constructor(
     environment: StoreEnvironment,
     original: StoreConditions = {},
-    createTables?: () => MemoryTables,
+    createTables = () => new MemoryTables('simulated'),
   ) {
     this.#environment = environment;
     this.#original = original;
     this.#store = new MemoryStore({
-      ...{ clock: environment.clock, createTables },
+      clock: environment.clock,
+      createTables,
       isReachable: (node) => !this.#cut.has(nameOf(node)),
       fate: (statement, _cluster, node) => {
         const fate = this.#fateFor(nameOf(node));

@@ -52,7 +52,16 @@ export interface KeyServerOwnership {
   refused(kind: string, shard: number, epoch: number): void;
 }
 
-const COLUMNS = { state: 'on', since: 0, version: 1, halted: null };
+const COLUMNS = {
+  state: 'on',
+  since: 0,
+  version: 1,
+  halted: null,
+  status: null,
+  born: null,
+  revision: null,
+  attempts: 0,
+};
 /** The same time as the window for silent lives. */
 const LEASE_MS = 4_000;
 

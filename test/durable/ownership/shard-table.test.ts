@@ -22,7 +22,7 @@ function table() {
   const shards = new ShardTable(host);
   shards.live(OWN);
   const read = (life: Life | null, epoch: number, askedAt = shards.turn(), isFree = false) =>
-    shards.read([{ kind: KIND, shard: 3, life, epoch, isFree }], askedAt, 50);
+    shards.read([{ kind: KIND, shard: 3, life, epoch, isFree, isMarked: true }], askedAt, 50);
   const learn = (life: Life, epoch: number) => shards.learn({ kind: KIND, shard: 3, life, epoch });
   const known = () => shards.get(KIND, 3);
   return { told, shards, read, learn, known };

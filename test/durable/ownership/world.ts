@@ -250,6 +250,14 @@ export class World {
       }
     };
     return {
+      id: session.id,
+      mark: (...args) => call('mark', () => session.mark(...args)),
+      waitingKinds: (...args) => call('waitingKinds', () => session.waitingKinds(...args)),
+      waiting: (...args) => call('waiting', () => session.waiting(...args)),
+      park: (...args) => call('park', () => session.park(...args)),
+      pack: (...args) => call('pack', () => session.pack(...args)),
+      unpack: (...args) => call('unpack', () => session.unpack(...args)),
+      deadLetters: (...args) => call('deadLetters', () => session.deadLetters(...args)),
       join: (...args) => call('join', () => session.join(...args)),
       renew: async (life) => {
         const sentMs = node.clock.now() - node.keys.pausedMs;

@@ -1,11 +1,18 @@
 /** What every store of entities does. */
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
+  type DueEntity,
   type EntityStore,
+  type InboxPlace,
   type Life,
   type ReadRequest,
+  type RecordColumns,
+  type RelayBatch,
   randomId,
+  type SentRow,
   type StoreSession,
+  type WaitingPage,
+  type WaitingQuery,
   type WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
 import { systemClock } from '../../../src/system/clock.ts';
@@ -15,11 +22,36 @@ const HOUR_MS = 3_600_000;
 const KIND = 'orders';
 const SHARD = 3;
 const SHARDS = 8;
+const BORN = 2 ** 48 - 1;
+const MIB = 1_048_576;
+const FORMAT_1 = { status: null, born: null, revision: null };
+
+const POLL = { kind: KIND, isParked: false, shards: [SHARD], after: null, limit: 99 };
 
 const newId = () => randomId(systemRandom);
 const text = (value: string) => new TextEncoder().encode(value);
 const plain = (bytes: Uint8Array | null | undefined) =>
   bytes ? new TextDecoder().decode(bytes) : null;
+
+/** The columns of a record of format 2. */
+export function newColumns(changes: Partial<RecordColumns> = {}): RecordColumns {
+  return {
+    state: 'open',
+    since: 1_000,
+    version: 1,
+    halted: null,
+    status: 'active',
+    born: BORN,
+    revision: 1,
+    attempts: 0,
+    ...changes,
+  };
+}
+
+/** A message whose body is the text. */
+export function newMessage(key: string, body: string, changes: Partial<SentRow> = {}): SentRow {
+  return { kind: KIND, shard: SHARD, key, once: null, body: text(body), ...changes };
+}
 
 /** A write of a record that is not there yet. */
 export function newRecord(
@@ -36,7 +68,7 @@ export function newRecord(
     tag: newId(),
     body: text('first'),
     due: null,
-    columns: { state: 'open', since: 1_000, version: 1, halted: null },
+    columns: newColumns(),
     once: [],
     ...changes,
   };
@@ -84,7 +116,38 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     return life;
   }
 
+  /** An owner of all shards, with short ways to write as it and to read as it. */
+  async function post() {
+    const on = await session();
+    const life = await owner(on);
+    const read = (key: string, changes: Partial<ReadRequest> = {}) =>
+      on.read(load(life, key, { inbox: 500, ...changes }));
+    /** Replaces whatever record the key has. */
+    const write = async (key: string, changes: Partial<WriteRequest> = {}) => {
+      const { tag: was } = await on.read(load(life, key));
+      expect(await on.write(newRecord(life, key, { was, ...changes }))).toBe(true);
+    };
+    const send = (sent: readonly SentRow[]) => write('sender', { sent });
+    const bodies = async (key: string, changes: Partial<ReadRequest> = {}) =>
+      (await read(key, changes)).inbox.map(({ body }) => plain(body));
+    /** Refuses all messages that wait for the key. */
+    const refuse = async (key: string, at = 5_000, born: number | null = BORN) => {
+      const refused = (await read(key, { inbox: 2_000 })).inbox.map(({ id }) => refusal(id, at));
+      await write(key, { refused, columns: newColumns({ born }) });
+    };
+    return { on, life, read, write, send, bodies, refuse };
+  }
+
   describe('lives', () => {
+    test.each([0.5, 1_000_000.25, 2 ** 52 + 1, -3])(
+      'the served version %d comes back exactly',
+      async (version) => {
+        const on = await session();
+        await on.join(7, 'a', [{ kind: KIND, version }], 1);
+        expect((await on.renew(7)).lives[0]?.serves).toEqual([{ kind: KIND, version }]);
+      },
+    );
+
     test('a life goes on while it renews, and others see its beat', async () => {
       const on = await session();
       const a = await join(on, 'a');
@@ -156,6 +219,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
         epoch: 0,
         life: null,
         isFree: true,
+        isMarked: false,
       });
       expect(await on.claim(a, [{ kind: KIND, shard: SHARD, epoch: 0 }])).toEqual([
         { kind: KIND, shard: SHARD, epoch: 1 },
@@ -163,7 +227,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       const rows = await on.shards();
       expect(rows).toHaveLength(SHARDS);
       expect(rows.filter(({ isFree }) => !isFree)).toEqual([
-        { kind: KIND, shard: SHARD, epoch: 1, life: a, isFree: false },
+        { kind: KIND, shard: SHARD, epoch: 1, life: a, isFree: false, isMarked: true },
       ]);
     });
 
@@ -210,18 +274,35 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.give(b, [shard])).toEqual([{ ...shard, epoch: 2 }]);
       expect(await on.give(b, [shard])).toEqual([]);
     });
+
+    test('a shard is marked from its first claim on', async () => {
+      const on = await session();
+      const [a, b] = [await join(on, 'a'), await join(on, 'b')];
+      const marked = async () =>
+        (await on.shards()).filter(({ isMarked }) => isMarked).map(({ shard }) => shard);
+      await on.mark(a);
+      expect(await marked()).toEqual([]);
+      expect((await on.read(load(a, 'a'))).isMarked).toBe(false);
+      await on.claim(a, [{ kind: KIND, shard: SHARD, epoch: 0 }]);
+      await on.mark(a);
+      await on.give(b, [{ kind: KIND, shard: SHARD, epoch: 1 }]);
+      await on.end(b, null);
+      expect(await marked()).toEqual([SHARD]);
+      expect(await on.claim(a, [{ kind: KIND, shard: SHARD, epoch: 2 }])).toHaveLength(1);
+      expect(await on.read(load(a, 'a'))).toMatchObject({ isMine: true, isMarked: true });
+    });
   });
 
   describe('records', () => {
     test('a record is loaded, and then confirmed without its body', async () => {
       const on = await session();
       const life = await owner(on);
-      const missing = { isMine: true, tag: null, body: null, once: [] };
-      expect(await on.read(load(life, 'a'))).toEqual(missing);
+      const missing = { isMine: true, tag: null, body: null, columns: null, once: [], inbox: [] };
+      expect(await on.read(load(life, 'a'))).toMatchObject(missing);
       const record = newRecord(life, 'a');
       expect(await on.write(record)).toBe(true);
       const loaded = await on.read(load(life, 'a'));
-      expect({ ...loaded, body: plain(loaded.body) }).toEqual({
+      expect({ ...loaded, body: plain(loaded.body) }).toMatchObject({
         isMine: true,
         tag: record.tag,
         body: 'first',
@@ -375,13 +456,529 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
+  describe('columns and sizes', () => {
+    test('the columns come with the body, and not with a confirmation', async () => {
+      const { on, life, read } = await post();
+      const columns = {
+        state: 'paid',
+        since: 9,
+        version: 4,
+        halted: 'no stock',
+        status: 'halted',
+        born: BORN,
+        revision: 2 ** 40,
+        attempts: 3,
+      } as const;
+      const record = newRecord(life, 'a', { columns, due: 77 });
+      await on.write(record);
+      expect((await read('a')).columns).toEqual({ ...columns, due: 77 });
+      expect((await read('a', { was: record.tag })).columns).toBeNull();
+      await on.write(
+        newRecord(life, 'a', { was: record.tag, body: null, columns: newColumns(FORMAT_1) }),
+      );
+      const forgotten = { state: 'forgotten', since: 1_000, version: 1, halted: null, due: null };
+      expect((await read('a')).columns).toEqual({ ...forgotten, ...FORMAT_1, attempts: 0 });
+    });
+
+    test.each([
+      [Number.POSITIVE_INFINITY, 9_007_199_254_740_991],
+      [1e300, 9_007_199_254_740_991],
+      [Number.NEGATIVE_INFINITY, -9_007_199_254_740_991],
+    ])('the time %d is stored as %d', async (time, stored) => {
+      const { read, write } = await post();
+      const once = [{ id: 'x', print: '', answer: text('1'), until: time }];
+      await write('a', { due: time, columns: newColumns({ since: time }), once });
+      expect(await read('a', { once: ['x'] })).toMatchObject({
+        columns: { due: stored, since: stored },
+        once: [{ until: stored }],
+      });
+    });
+
+    test.each<[string, () => Partial<WriteRequest>]>([
+      ['the due time is NaN', () => ({ due: Number.NaN })],
+      ['the revision must be', () => ({ columns: newColumns({ revision: 1.5 }) })],
+      ['the born must be', () => ({ columns: newColumns({ born: 1e30 }) })],
+      ['the number of attempts must be', () => ({ columns: newColumns({ attempts: 2 ** 31 }) })],
+      ['the shard must be', () => ({ sent: [newMessage('a', 'm', { shard: -2 })] })],
+      ['the id of a message must be', () => ({ ran: [Number.NaN] })],
+      ['the record has 67108865 bytes', () => ({ body: new Uint8Array(64 * MIB + 1) })],
+      [
+        'a message has 67108865 bytes',
+        () => ({ sent: [newMessage('a', '', { body: new Uint8Array(64 * MIB + 1) })] }),
+      ],
+    ])('a write is refused alone: %s', async (problem, changes) => {
+      const { on, life } = await post();
+      const [good, bad] = await Promise.allSettled([
+        on.write(newRecord(life, 'good')),
+        on.write(newRecord(life, 'bad', changes())),
+      ]);
+      expect(good).toEqual({ status: 'fulfilled', value: true });
+      const message = expect.stringContaining(problem);
+      expect(bad).toMatchObject({ reason: { reason: 'refused', outcome: 'undone', message } });
+    });
+
+    test('a record of 20 MiB is stored and read beside small ones', {
+      timeout: 60_000,
+    }, async () => {
+      const { on, life, read } = await post();
+      const body = systemRandom.bytes(20 * MIB);
+      const records = [
+        newRecord(life, 'a'),
+        newRecord(life, 'large', { body }),
+        newRecord(life, 'b'),
+      ];
+      expect(await Promise.all(records.map((each) => on.write(each)))).toEqual([true, true, true]);
+      const [large, small] = await Promise.all([read('large'), read('a')]);
+      expect(Buffer.compare(large.body ?? text('none'), body)).toBe(0);
+      expect(plain(small.body)).toBe('first');
+    });
+
+    test('requests beyond those that may wait are refused at once', {
+      timeout: 60_000,
+    }, async () => {
+      const { on, life } = await post();
+      const reads = Array.from({ length: 12_000 }, () => on.read(load(life, 'a')));
+      const outcomes = await Promise.allSettled(reads);
+      expect(outcomes.slice(0, 10_000).every(({ status }) => status === 'fulfilled')).toBe(true);
+      expect(outcomes.at(-1)).toMatchObject({
+        reason: { reason: 'overloaded', outcome: 'undone' },
+      });
+      expect((await on.read(load(life, 'a'))).isMine).toBe(true);
+    });
+  });
+
+  describe('the inbox', () => {
+    test('messages wait in the order of their writes, until their receiver removes them', async () => {
+      const { read, write, send, bodies } = await post();
+      await send([
+        newMessage('a', '1', { once: 'x' }),
+        newMessage('b', 'other'),
+        newMessage('a', '2'),
+      ]);
+      await send([newMessage('a', '', { shard: -1 }), newMessage('a', 'far', { kind: 'others' })]);
+      const { inbox, hasMore, tag } = await read('a');
+      expect(inbox.map(({ once, body, event }) => [once, plain(body), event])).toEqual([
+        ['x', '1', null],
+        [null, '2', null],
+        [null, '', null],
+      ]);
+      expect([hasMore, tag]).toEqual([false, null]);
+      const [first = 0, second = 0, third = 0] = inbox.map(({ id }) => id);
+      expect([first < second, second < third]).toEqual([true, true]);
+      for (const { at } of inbox) expect(Math.abs(at - Date.now())).toBeLessThan(60_000);
+      expect(await bodies('a', { inbox: 0 })).toEqual([]);
+      await write('a', { ran: [first, third] });
+      expect([await bodies('a'), await bodies('b')]).toEqual([['2'], ['other']]);
+      expect(await bodies('a', { kind: 'others' })).toEqual(['far']);
+    });
+
+    test('messages come with a confirmation, too', async () => {
+      const { on, life, bodies } = await post();
+      const record = newRecord(life, 'a', { sent: [newMessage('a', 'to itself')] });
+      await on.write(record);
+      expect(await bodies('a', { was: record.tag })).toEqual(['to itself']);
+    });
+
+    test('an id is not used again when the inbox has been empty', async () => {
+      const { read, write, send } = await post();
+      await send([newMessage('a', '1')]);
+      const ran = (await read('a')).inbox.map(({ id }) => id);
+      await write('a', { ran });
+      await send([newMessage('a', '2')]);
+      expect((await read('a')).inbox[0]?.id).toBeGreaterThan(Math.max(...ran));
+    });
+
+    test('a write that is not stored changes no message, beside one that is', async () => {
+      const { on, life, read, write, send, bodies, refuse } = await post();
+      await send([newMessage('a', 'dead')]);
+      await refuse('a');
+      await write('a', { once: [{ id: 'x', print: '', answer: text('kept'), until: 1 }] });
+      await send([newMessage('a', '1'), newMessage('a', '2')]);
+      const { inbox, tag } = await read('a');
+      const [first = 0, second = 0] = inbox.map(({ id }) => id);
+      const parts = {
+        sent: [newMessage('b', 'lost')],
+        ran: [first],
+        refused: [refusal(second)],
+        erases: BORN,
+      };
+      for (const late of [
+        newRecord(life, 'a', { ...parts, was: 5 }),
+        newRecord(5, 'a', { ...parts, was: tag }),
+      ]) {
+        const neighbour = newRecord(life, `${late.tag}`, { sent: [newMessage('b', 'sent')] });
+        expect(await Promise.all([on.write(late), on.write(neighbour)])).toEqual([false, true]);
+      }
+      await on.clean(0);
+      expect([await bodies('a'), await bodies('b')]).toEqual([
+        ['1', '2'],
+        ['sent', 'sent'],
+      ]);
+      expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual(['dead']);
+      expect(plain((await read('a', { once: ['x'] })).once[0]?.answer)).toBe('kept');
+    });
+
+    test('a read brings as many messages as were asked for, and a MiB at most', async () => {
+      const { read, write, send } = await post();
+      const sizes = [MIB / 2, MIB / 2, 1, 2 * MIB, 1];
+      await send(sizes.map((size) => newMessage('a', '', { body: new Uint8Array(size) })));
+      const one = await read('a', { inbox: 1 });
+      expect([one.inbox.length, one.hasMore]).toEqual([1, true]);
+      const pages: unknown[] = [];
+      for (let page = 0; page < 4; page += 1) {
+        const { inbox, hasMore } = await read('a');
+        pages.push([inbox.map(({ body }) => body?.length), hasMore]);
+        await write('a', { ran: inbox.map(({ id }) => id) });
+      }
+      expect(pages).toEqual([
+        [[524_288, 524_288], true],
+        [[1], true],
+        [[2_097_152], true],
+        [[1], false],
+      ]);
+    });
+
+    test('10,000 messages of one write keep their order', { timeout: 60_000 }, async () => {
+      const { read, write, send } = await post();
+      const numbers = Array.from({ length: 10_000 }, (_, index) => `${index}`);
+      await send(numbers.map((each) => newMessage('a', each)));
+      const found: (string | null)[] = [];
+      for (let page = 0; page < 20; page += 1) {
+        const { inbox } = await read('a');
+        found.push(...inbox.map(({ body }) => plain(body)));
+        await write('a', { ran: inbox.map(({ id }) => id) });
+      }
+      expect(found).toEqual(numbers);
+      expect((await read('a')).inbox).toEqual([]);
+    });
+
+    test('two clusters do not see the messages of each other', async () => {
+      const [one, two] = [await post(), await post()];
+      await one.send([newMessage('a', 'dead')]);
+      await one.refuse('a');
+      await one.send([newMessage('a', '1')]);
+      expect(await two.bodies('a')).toEqual([]);
+      expect(await two.on.waitingKinds()).toEqual([]);
+      expect(await waitingKeys(two.on)).toEqual([]);
+      expect(await two.on.park(KIND, [{ shard: SHARD, key: 'a' }])).toBe(0);
+      expect(await two.on.pack(KIND, null, 1)).toBeNull();
+      expect(await two.on.deadLetters(KIND, 9)).toEqual([]);
+      await two.write('a', { erases: BORN });
+      await two.on.clean(999 * HOUR_MS);
+      expect(await one.on.deadLetters(KIND, 9)).toHaveLength(1);
+    });
+  });
+
+  describe('the poll', () => {
+    test.each([1, 2, 99])('finds each key of the own shards, %d steps a page', async (limit) => {
+      const { on, send } = await post();
+      const places = [
+        [3, '😀'],
+        [3, '\uffff'],
+        [1, 'z'],
+        [2, 'far'],
+        [2, 'farther'],
+        [-1, 'any'],
+        [3, '😀'],
+        [7, 'far'],
+      ] as const;
+      await send(places.map(([shard, key]) => newMessage(key, 'm', { shard })));
+      await send([newMessage('a', 'm', { kind: 'others' })]);
+      expect(await waitingKeys(on, { shards: [3, 1], limit })).toEqual([
+        { shard: -1, key: 'any', status: null },
+        { shard: 1, key: 'z', status: null },
+        { shard: 3, key: '\uffff', status: null },
+        { shard: 3, key: '😀', status: null },
+      ]);
+    });
+
+    test('takes one step for a key, and one for a shard of another node', async () => {
+      const { on, send } = await post();
+      const far = Array.from({ length: 50 }, (_, index) =>
+        newMessage(`${index}`, 'm', { shard: 1 }),
+      );
+      await send([
+        ...far,
+        ...Array(50).fill(newMessage('a', 'm')),
+        newMessage('b', 'm'),
+        newMessage('c', 'm'),
+      ]);
+      const { keys, next } = await on.waiting({ ...POLL, limit: 3 });
+      expect(keys.map(({ key }) => key)).toEqual(['a', 'b']);
+      expect(next).not.toBeNull();
+    });
+
+    test('tells the status of each receiver', async () => {
+      const { on, write, send } = await post();
+      for (const status of ['active', 'done', 'halted', 'unreadable'] as const) {
+        await write(status, { columns: newColumns({ status }) });
+      }
+      await write('old', { columns: newColumns({ ...FORMAT_1, halted: 'no stock' }) });
+      await send(
+        ['active', 'done', 'halted', 'new', 'old', 'unreadable'].map((key) => newMessage(key, 'm')),
+      );
+      expect((await waitingKeys(on)).map(({ status }) => status)).toEqual([
+        'active',
+        'done',
+        'halted',
+        null,
+        'halted',
+        'unreadable',
+      ]);
+    });
+
+    test('parked messages leave the frequent poll, and are read as before', async () => {
+      const { on, send, bodies } = await post();
+      const kinds = async () =>
+        (await on.waitingKinds()).map(({ kind, isParked }) => `${kind} ${isParked}`).sort();
+      const keys = async (isParked: boolean) =>
+        (await waitingKeys(on, { isParked })).map(({ key }) => key);
+      expect(await kinds()).toEqual([]);
+      await send([
+        newMessage('a', '1'),
+        newMessage('a', '2'),
+        newMessage('b', 'm'),
+        newMessage('a', 'm', { kind: 'others' }),
+      ]);
+      expect(await kinds()).toEqual(['orders false', 'others false']);
+      expect(await on.park(KIND, [{ shard: SHARD, key: 'a' }])).toBe(2);
+      expect(await on.park(KIND, [{ shard: SHARD, key: 'a' }])).toBe(0);
+      expect(await on.park(KIND, [])).toBe(0);
+      expect(await kinds()).toEqual(['orders false', 'orders true', 'others false']);
+      expect([await keys(false), await keys(true)]).toEqual([['b'], ['a']]);
+      await send([newMessage('a', '3')]);
+      expect(await keys(false)).toEqual(['a', 'b']);
+      expect(await bodies('a')).toEqual(['1', '2', '3']);
+    });
+
+    test('a call parks 1,000 messages at most', async () => {
+      const { on, send } = await post();
+      await send(['a', 'b'].flatMap((key) => Array(600).fill(newMessage(key, 'm'))));
+      const places = ['a', 'b'].map((key) => ({ shard: SHARD, key }));
+      expect([await on.park(KIND, places), await on.park(KIND, places)]).toEqual([1_000, 200]);
+    });
+  });
+
+  describe('dead letters', () => {
+    test('a refused message leaves the inbox, and is kept whole for two weeks', async () => {
+      const { on, read, write, send, bodies, refuse } = await post();
+      await send([newMessage('a', 'early'), newMessage('b', 'late'), newMessage('b', 'stays')]);
+      await refuse('a', 1_000);
+      const id = (await read('b')).inbox[0]?.id ?? 0;
+      const refused = [{ id, at: 2_000.5, reason: 'finished', error: 'a\0b\ud83d' }];
+      await write('b', {
+        refused,
+        body: null,
+        columns: newColumns({ born: null, since: 999 * HOUR_MS }),
+      });
+      expect([await bodies('a'), await bodies('b')]).toEqual([[], ['stays']]);
+      const letters = async (limit: number) =>
+        (await on.deadLetters(KIND, limit)).map((row) => ({ ...row, body: plain(row.body) }));
+      const late = {
+        key: 'b',
+        id,
+        at: 2_000,
+        reason: 'finished',
+        error: 'a\ufffdb\ufffd',
+        body: 'late',
+        event: null,
+      };
+      expect(await letters(1)).toEqual([late]);
+      expect((await letters(9)).map(({ body }) => body)).toEqual(['late', 'early']);
+      expect(await on.deadLetters('others', 9)).toEqual([]);
+      expect(await on.clean(336 * HOUR_MS + 1_000)).toBe(0);
+      expect(await on.clean(336 * HOUR_MS + 1_001)).toBe(1);
+      expect(await letters(9)).toEqual([late]);
+    });
+
+    test('a long error is cut, and a message that has gone gives no letter', async () => {
+      const { on, read, write, send } = await post();
+      await send([newMessage('a', 'm')]);
+      const refused = (await read('a')).inbox.map(({ id }) => ({
+        ...refusal(id),
+        error: 'e'.repeat(MIB),
+      }));
+      await write('a', { refused: [...refused, ...refused] });
+      await write('a', { refused });
+      expect((await on.deadLetters(KIND, 9)).map(({ error }) => error.length)).toEqual([10_000]);
+    });
+
+    test('a call cleans 1,000 rows of each table at most', { timeout: 60_000 }, async () => {
+      const { on, life, write, send, refuse } = await post();
+      await send(Array(1_100).fill(newMessage('a', 'm')));
+      await refuse('a');
+      await write('a', { once: answers(1_100) });
+      await Promise.all(
+        answers(1_100).map(({ id }) => on.write(newRecord(life, id, { body: null }))),
+      );
+      const now = 999 * HOUR_MS;
+      expect([await on.clean(now), await on.clean(now), await on.clean(now)]).toEqual([
+        3_000, 300, 0,
+      ]);
+    });
+  });
+
+  describe('erasing', () => {
+    test('empties the answers and removes the dead letters of one entity', async () => {
+      const { on, read, write, send, refuse } = await post();
+      const answer = (id: string) => [{ id, print: 'p', answer: text('secret'), until: 9 }];
+      await write('a', { once: answer('format 1'), columns: newColumns(FORMAT_1) });
+      await write('a', { once: answer('earlier'), columns: newColumns({ born: 5 }) });
+      await write('a', { once: answer('own') });
+      await write('b', { once: answer('own') });
+      await send([newMessage('a', 'earlier'), newMessage('b', 'neighbour')]);
+      await refuse('a', 1, 5);
+      await refuse('b', 2);
+      await send([newMessage('a', 'own')]);
+      await refuse('a', 3);
+      await send([newMessage('a', 'waits')]);
+      await write('a', { body: null, erases: BORN, once: answer('forget') });
+      const { once, inbox } = await read('a', { once: ['format 1', 'earlier', 'own', 'forget'] });
+      expect(once.map(({ id, print, answer }) => `${id} ${print}:${plain(answer)}`).sort()).toEqual(
+        ['earlier p:secret', 'forget p:secret', 'format 1 p:', 'own p:'],
+      );
+      expect(inbox).toHaveLength(1);
+      expect(plain((await read('b', { once: ['own'] })).once[0]?.answer)).toBe('secret');
+      expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual([
+        'neighbour',
+        'earlier',
+      ]);
+    });
+
+    test('leaves rows beyond 1,000 to `clean`, which spares the next entity', {
+      timeout: 60_000,
+    }, async () => {
+      const { on, read, write, send, refuse } = await post();
+      await send(Array(1_200).fill(newMessage('a', 'm')));
+      await refuse('a');
+      await write('a', { once: answers(2_300) });
+      const once = [...answers(2_300).map(({ id }) => id), 'next'];
+      const left = async () => [
+        (await read('a', { once })).once.filter(({ answer }) => answer.length > 0).length,
+        (await on.deadLetters(KIND, 9_999)).length,
+      ];
+      await write('a', { body: null, erases: BORN });
+      expect(await left()).toEqual([1_300, 200]);
+      const next = [{ id: 'next', print: '', answer: text('1'), until: 9 }];
+      await write('a', { once: next, columns: newColumns({ born: 6 }) });
+      expect(await on.clean(0)).toBeGreaterThanOrEqual(1_200);
+      expect(await left()).toEqual([301, 0]);
+      expect(await on.clean(0)).toBeLessThan(1_000);
+      expect(await left()).toEqual([1, 0]);
+      await on.clean(0);
+      expect(await on.clean(0)).toBe(0);
+    });
+  });
+
+  describe('messages between stores', () => {
+    const bodiesIn = (batch: RelayBatch | null) => batch?.rows.map(({ body }) => plain(body));
+    const batchOf = (number: number, body: string): RelayBatch => ({
+      number,
+      rows: [{ shard: SHARD, key: 'a', once: null, body: text(body), event: null }],
+    });
+
+    test('sessions on the same tables have the same id', async () => {
+      const on = await session();
+      expect(on.id).toMatch(/^\S{8,}$/);
+      expect((await opened(cluster)).id).toBe(on.id);
+    });
+
+    test('a batch stays the same until it has arrived', async () => {
+      const { on, send, bodies } = await post();
+      expect(await on.pack(KIND, null, 100)).toBeNull();
+      await send([
+        newMessage('a', '1', { once: 'x' }),
+        newMessage('a', '2', { shard: -1 }),
+        newMessage('a', 'stays', { kind: 'others' }),
+      ]);
+      await on.park(KIND, [{ shard: SHARD, key: 'a' }]);
+      const first = await on.pack(KIND, null, 5_000);
+      expect(first?.number).toBe(5_000);
+      expect(first?.rows.map((row) => ({ ...row, body: plain(row.body) }))).toEqual([
+        { shard: SHARD, key: 'a', once: 'x', body: '1', event: null },
+        { shard: -1, key: 'a', once: null, body: '2', event: null },
+      ]);
+      expect(await bodies('a')).toEqual([]);
+      expect(await on.waitingKinds()).toContainEqual({ kind: KIND, isParked: false });
+      await send([newMessage('a', '3')]);
+      for (const arrived of [null, 4_999]) {
+        const again = await on.pack(KIND, arrived, 6_000);
+        expect([again?.number, bodiesIn(again)]).toEqual([5_000, ['1', '2']]);
+      }
+      // The clock has gone back.
+      const second = await on.pack(KIND, 5_000, 10);
+      expect([second?.number, bodiesIn(second)]).toEqual([5_001, ['3']]);
+      expect(bodiesIn(await on.pack(KIND, 5_000, 10))).toEqual(['3']);
+      expect(await on.pack(KIND, 5_001, 10)).toBeNull();
+      expect(await on.waitingKinds()).toEqual([{ kind: 'others', isParked: false }]);
+      await send([newMessage('a', '4')]);
+      expect((await on.pack(KIND, null, 10))?.number).toBeGreaterThan(5_001);
+    });
+
+    test('a batch has 500 messages and a MiB at most, or one message', async () => {
+      const { on, send } = await post();
+      const sizes = [...Array(501).fill(1), MIB - 1, 2 * MIB, 1];
+      await send(sizes.map((size) => newMessage('a', '', { body: new Uint8Array(size) })));
+      const lengths: unknown[] = [];
+      let arrived: number | null = null;
+      for (let round = 0; round < 5; round += 1) {
+        const batch: RelayBatch | null = await on.pack(KIND, arrived, 1);
+        lengths.push(batch?.rows.length);
+        arrived = batch?.number ?? null;
+      }
+      expect(lengths).toEqual([500, 2, 1, 1, undefined]);
+    });
+
+    test('two nodes that pack and unpack at once double nothing', async () => {
+      const { on, send, bodies } = await post();
+      const other = await opened(cluster);
+      for (let round = 1; round <= 10; round += 1) {
+        await send([newMessage('a', `${round}`, { kind: 'others' })]);
+        const relay = async (node: StoreSession) => {
+          const batch = await node.pack('others', round - 1, round);
+          if (batch !== null) await node.unpack(KIND, 'far', batch);
+        };
+        await Promise.all([relay(on), relay(other)]);
+      }
+      expect((await bodies('a')).join(' ')).toBe('1 2 3 4 5 6 7 8 9 10');
+    });
+
+    test('a batch arrives once, and never after a later one of its store', async () => {
+      const { on, bodies } = await post();
+      await on.unpack(KIND, 'far', batchOf(5, '1'));
+      await on.unpack(KIND, 'far', batchOf(5, 'again'));
+      await on.unpack(KIND, 'far', batchOf(9, '2'));
+      await on.unpack(KIND, 'far', batchOf(7, 'late'));
+      await on.unpack(KIND, 'farther', batchOf(1, '3'));
+      await on.unpack('others', 'far', batchOf(1, '4'));
+      expect(await bodies('a')).toEqual(['1', '2', '3']);
+      expect(await bodies('a', { kind: 'others' })).toEqual(['4']);
+    });
+
+    test('an event from plain SQL is read, relayed and refused as JSON', async () => {
+      const { on, read, refuse } = await post();
+      const event = { type: 'pay', note: 'ü "😀"' };
+      const row = { shard: -1, key: 'a', once: 'x', body: null, event: JSON.stringify(event) };
+      await on.unpack('others', 'far', { number: 1, rows: [row] });
+      const batch = await on.pack('others', null, 1);
+      if (batch !== null) await on.unpack(KIND, 'far', batch);
+      const { inbox } = await read('a');
+      await refuse('a');
+      const rows = [...inbox, ...(await on.deadLetters(KIND, 9))];
+      expect(rows.map((each) => [each.body, JSON.parse(each.event ?? '')])).toEqual([
+        [null, event],
+        [null, event],
+      ]);
+    });
+  });
+
   describe('texts', () => {
     test('unusual texts come back as they were', async () => {
       const on = await session();
       const life = await owner(on);
       const keys = ['', ' ', 'NULL', '{a,"b"}', "it's", '\\x00', 'ü', '中', '😀', 'a\nb', '%_'];
       for (const key of keys) {
-        const columns = { state: key, since: 1, version: 2, halted: key };
+        const columns = newColumns({ state: key, halted: key });
         expect(await on.write(newRecord(life, key, { columns }))).toBe(true);
       }
       const rows = await on.list({ kind: KIND, limit: 99 });
@@ -391,7 +988,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(rows.map(({ halted }) => halted)).toEqual(inOrder);
     });
 
-    const state = (name: string) => ({ state: name, since: 1, version: 1, halted: null });
+    const state = (name: string) => newColumns({ state: name });
     const answer = { print: '', answer: text(''), until: 1 };
     test.each<[string, Partial<WriteRequest>]>([
       ['key', { key: 'a\0b' }],
@@ -400,6 +997,10 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       ['kind', { kind: 'a\0b' }],
       ['state', { columns: state('\0') }],
       ['id of once', { once: [{ ...answer, id: '\udc00' }] }],
+      ['key', { sent: [newMessage('', 'm')] }],
+      ['key', { sent: [newMessage('a\0b', 'm')] }],
+      ['kind', { sent: [newMessage('a', 'm', { kind: 'x'.repeat(256) })] }],
+      ['id of once', { sent: [newMessage('a', 'm', { once: 'half \ud83d' })] }],
     ])('a %s that no store can hold is refused alone', async (field, changes) => {
       const on = await session();
       const life = await owner(on);
@@ -422,16 +1023,43 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       const once = [{ ...answer, id: noise(1_024) }];
       // Lists have the beginning of a longer state.
       for (const state of [noise(2_000), noise(9_000)]) {
-        const columns = { state, since: 1, version: 1, halted: noise(9_000) };
+        const columns = newColumns({ state, halted: noise(9_000) });
         const request = newRecord(life, noise(1_024), { kind, shard: 0, once, columns });
         expect(await on.write(request)).toBe(true);
       }
+      // Askers put a sign before the id that the user gives.
+      const message = newMessage(noise(1_024), 'm', { kind, shard: 0, once: noise(1_025) });
+      expect(await on.write(newRecord(life, 'a', { kind, shard: 0, sent: [message] }))).toBe(true);
+      const name = { kind, shard: 0 };
+      const { inbox } = await on.read(load(life, message.key, { ...name, inbox: 1 }));
+      expect(inbox.map((row) => row.once)).toEqual([message.once]);
+      const refused = inbox.map(({ id }) => refusal(id));
+      expect(await on.write(newRecord(life, message.key, { ...name, refused }))).toBe(true);
+    });
+
+    test('no method sends a text that no store can hold', async () => {
+      const on = await session();
+      const bad = 'a\0b';
+      const place = { shard: 0, key: bad };
+      const after = { ...place, kind: KIND, due: 1, isUnreadable: false };
+      const outcomes = await Promise.allSettled([
+        on.due([{ kind: KIND, shard: 0 }], 9, 9, after),
+        on.waiting({ kind: KIND, isParked: false, shards: [0], after: place, limit: 9 }),
+        on.park(KIND, [place]),
+        on.pack(bad, null, 1),
+        on.unpack(KIND, 'far', {
+          number: 1,
+          rows: [{ ...place, once: null, body: text('m'), event: null }],
+        }),
+        on.deadLetters(bad, 9),
+      ]);
+      expect(outcomes).toMatchObject(Array(6).fill({ reason: { code: 'UNSTORABLE_TEXT' } }));
     });
 
     test('the reason of a halt is stored, whatever is in it', async () => {
       const on = await session();
       const life = await owner(on);
-      const columns = { state: 'open', since: 1, version: 1, halted: 'a\0b\ud83d' };
+      const columns = newColumns({ halted: 'a\0b\ud83d' });
       await on.write(newRecord(life, 'a', { columns }));
       const [row] = await on.list({ kind: KIND, limit: 9 });
       expect(row?.halted).toBe('a\ufffdb\ufffd');
@@ -455,18 +1083,70 @@ export function storeContract(open: () => Promise<EntityStore>): void {
         { kind: KIND, shard: 1 },
       ];
       expect(await on.due(shards, 400, 9)).toEqual([
-        { kind: KIND, key: 'first', shard: 1, due: 100 },
-        { kind: KIND, key: 'second', shard: SHARD, due: 200 },
-        { kind: KIND, key: 'third', shard: SHARD, due: 300 },
+        { kind: KIND, key: 'first', shard: 1, due: 100, isUnreadable: false },
+        { kind: KIND, key: 'second', shard: SHARD, due: 200, isUnreadable: false },
+        { kind: KIND, key: 'third', shard: SHARD, due: 300, isUnreadable: false },
       ]);
       expect(await on.due(shards, 400, 1)).toHaveLength(1);
       expect(await on.due([], 400, 9)).toEqual([]);
     });
 
+    test('entities with the same due time are paged by kind and key', async () => {
+      const on = await session();
+      const life = newId();
+      await on.join(
+        life,
+        'a',
+        [
+          { kind: 'a', version: 1 },
+          { kind: 'b', version: 1 },
+        ],
+        2,
+      );
+      const shards = await on.claim(life, await on.shards());
+      const rows = [
+        ['b', 'z', 0, 4],
+        ['a', 'B', 1, 5],
+        ['a', 'a', 0, 5],
+        ['a', '\uffff', 1, 5],
+        ['a', '😀', 0, 5],
+        ['b', 'A', 1, 5],
+        ['b', 'a', 1, 5],
+        ['a', 'A', 0, 6],
+      ] as const;
+      for (const [kind, key, shard, due] of [...rows].reverse()) {
+        const columns = newColumns({ status: due === 6 ? 'unreadable' : 'active' });
+        await on.write(newRecord(life, key, { kind, shard, due, columns }));
+      }
+      for (const limit of [1, 3]) {
+        const found: DueEntity[] = [];
+        for (let page = 0; page < 9; page += 1)
+          found.push(...(await on.due(shards, 9, limit, found.at(-1))));
+        expect(found.map(({ kind, key, shard, due }) => [kind, key, shard, due])).toEqual(rows);
+        expect(found.filter(({ isUnreadable }) => isUnreadable).map(({ due }) => due)).toEqual([6]);
+      }
+    });
+
+    test('an entity is due at the time of its latest write only', async () => {
+      const { on, write } = await post();
+      const times = async () =>
+        (await on.due([{ kind: KIND, shard: SHARD }], 99, 9)).map(({ due }) => due);
+      await write('a', { due: 5 });
+      await write('a', { due: 7 });
+      expect(await times()).toEqual([7]);
+      await write('a', { due: null });
+      expect(await times()).toEqual([]);
+    });
+
     const fill = async (on: StoreSession) => {
       const life = await owner(on);
       const add = (key: string, state: string, since: number, halted: string | null = null) =>
-        on.write(newRecord(life, key, { due: 7, columns: { state, since, version: 2, halted } }));
+        on.write(
+          newRecord(life, key, {
+            due: 7,
+            columns: newColumns({ state, since, version: 2, halted }),
+          }),
+        );
       await add('c', 'open', 5);
       await add('a', 'open', 5, 'no stock');
       await add('b', 'paid', 3);
@@ -546,4 +1226,33 @@ export function storeContract(open: () => Promise<EntityStore>): void {
 /** Such texts do not get shorter when a database packs them. */
 function noise(length: number): string {
   return Buffer.from(systemRandom.bytes(length)).toString('base64url').slice(0, length);
+}
+
+function refusal(id: number, at = 5_000) {
+  return { id, at, reason: 'threw', error: 'no stock' };
+}
+
+function answers(length: number) {
+  return Array.from({ length }, (_, id) => ({
+    id: `${id}`,
+    print: '',
+    answer: text('1'),
+    until: 9,
+  }));
+}
+
+/** The keys of all pages. */
+async function waitingKeys(
+  on: StoreSession,
+  changes: Partial<WaitingQuery> = {},
+): Promise<WaitingPage['keys']> {
+  const found: WaitingPage['keys'][number][] = [];
+  let after: InboxPlace | null = null;
+  for (let page = 0; page < 99; page += 1) {
+    const { keys, next }: WaitingPage = await on.waiting({ ...POLL, ...changes, after });
+    found.push(...keys);
+    if (next === null) return found;
+    after = next;
+  }
+  throw new Error('The pages have no end');
 }

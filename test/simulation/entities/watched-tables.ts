@@ -37,7 +37,7 @@ export class WatchedTables extends MemoryTables {
   readonly #written = new Map<string, number>();
 
   constructor(host: TablesHost) {
-    super();
+    super('simulated');
     this.#host = host;
   }
 

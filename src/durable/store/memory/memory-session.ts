@@ -2,28 +2,15 @@ import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { Deferred } from '../../containers/deferred.ts';
-import type {
-  DueEntity,
-  EntityQuery,
-  EntityRow,
-  KindTotals,
-  Life,
-  ReadAnswer,
-  ReadRequest,
-  Renewal,
-  Served,
-  ShardClaim,
-  ShardName,
-  ShardRow,
-  StoreSession,
-  WriteRequest,
-} from '../entity-store.ts';
-import { checkLife, checkQuery, checkRead, storableWrite } from '../storable.ts';
+import { isLarge, WaitingRoom } from '../batch-queue.ts';
+import type { ReadAnswer, ReadRequest, WriteRequest } from '../entity-store.ts';
+import { bytesOfWrite, checkRead, rowsOfWrite, storableWrite, timeLimitMs } from '../storable.ts';
+import { type Operation, TableSession } from '../table-session.ts';
 import type { MemoryTables } from './memory-tables.ts';
 
 const NAME = 'memory';
 
-export type StatementName = 'open' | Exclude<keyof StoreSession, 'close'>;
+export type StatementName = 'open' | Operation;
 
 /** Disturbs a statement. An undisturbed statement succeeds and takes no time. */
 export interface StatementFate {
@@ -48,7 +35,7 @@ export interface MemoryServer {
   closed(session: MemorySession): void;
 }
 
-export class MemorySession implements StoreSession {
+export class MemorySession extends TableSession {
   readonly #tables: MemoryTables;
   readonly #clock: Clock;
   readonly #server: MemoryServer;
@@ -56,75 +43,36 @@ export class MemorySession implements StoreSession {
   readonly #disturbed = new Set<Statement>();
   /** Undisturbed statements, which run together at the end of the turn. */
   readonly #ready: Statement[] = [];
+  /** As in a session on a database, so many requests may be without an answer. */
+  readonly #reads = new WaitingRoom();
+  readonly #writes = new WaitingRoom();
+  readonly #largeWrites = new WaitingRoom();
   #isClosed = false;
 
   constructor(tables: MemoryTables, clock: Clock, server: MemoryServer) {
+    super(NAME, tables.id);
     this.#tables = tables;
     this.#clock = clock;
     this.#server = server;
   }
 
-  async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
-    checkLife(name, serves);
-    return this.#run('join', (tables) => tables.join(life, name, serves, shards));
-  }
-
-  renew(life: Life): Promise<Renewal> {
-    return this.#run('renew', (tables) => tables.renew(life));
-  }
-
-  end(life: Life, beat: number | null): Promise<boolean> {
-    return this.#run('end', (tables) => tables.end(life, beat));
-  }
-
-  shards(): Promise<readonly ShardRow[]> {
-    return this.#run('shards', (tables) => tables.shards());
-  }
-
-  claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#run('claim', (tables) => tables.claim(life, shards));
-  }
-
-  give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#run('give', (tables) => tables.give(to, shards));
-  }
-
   async read(request: ReadRequest): Promise<ReadAnswer> {
     checkRead(request);
-    return this.#run('read', (tables) => tables.read(request));
+    return this.#admit(this.#reads, 0, () => this.run('read', (tables) => tables.read(request)));
   }
 
   write(request: WriteRequest): Promise<boolean> {
     // `async` would take three more turns of promises for each record.
     try {
-      const storable = storableWrite(request);
-      return this.#run('write', (tables) => tables.write(storable));
+      const storable = storableWrite(request, NAME);
+      const bytes = bytesOfWrite(storable);
+      const rows = rowsOfWrite(storable);
+      return this.#admit(isLarge(bytes, rows) ? this.#largeWrites : this.#writes, bytes, () => {
+        return this.run('write', (tables) => tables.write(storable), timeLimitMs(bytes, rows));
+      });
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  due(shards: readonly ShardName[], before: number, limit: number): Promise<readonly DueEntity[]> {
-    return this.#run('due', (tables) => tables.due(shards, before, limit));
-  }
-
-  async list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    checkQuery(query);
-    return this.#run('list', (tables) => tables.list(query));
-  }
-
-  async states(kind: string): Promise<readonly string[]> {
-    checkQuery({ kind, limit: 0 });
-    return this.#run('states', (tables) => tables.states(kind));
-  }
-
-  async count(kind: string): Promise<KindTotals> {
-    checkQuery({ kind, limit: 0 });
-    return this.#run('count', (tables) => tables.count(kind));
-  }
-
-  clean(now: number): Promise<number> {
-    return this.#run('clean', (tables) => tables.clean(now - DURABLE.keepForgottenMs));
   }
 
   async close(): Promise<void> {
@@ -143,11 +91,23 @@ export class MemorySession implements StoreSession {
     return [...this.#ready, ...this.#disturbed];
   }
 
-  #run<Answer>(name: StatementName, run: (tables: MemoryTables) => Answer): Promise<Answer> {
+  #admit<Answer>(room: WaitingRoom, bytes: number, send: () => Promise<Answer>): Promise<Answer> {
+    if (!room.enter(bytes)) return rejected('overloaded');
+    const answer = send();
+    const leave = () => room.leave(bytes);
+    answer.then(leave, leave);
+    return answer;
+  }
+
+  protected run<Answer>(
+    name: Operation,
+    run: (tables: MemoryTables) => Answer,
+    limitMs: number = DURABLE.statementTimeoutMs,
+  ): Promise<Answer> {
     if (this.#isClosed) return rejected('closed');
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
-    const statement = { run, reply: new Deferred<unknown>() };
+    const statement = { run, limitMs, reply: new Deferred<unknown>() };
     // After `disconnect` the promise is settled, and an answer changes nothing.
     if (fate !== null || !this.#server.isReachable()) this.#suffer(statement, fate ?? {});
     else if (this.#ready.push(statement) === 1) this.#clock.endOfTurn(() => this.#runReady());
@@ -155,7 +115,13 @@ export class MemorySession implements StoreSession {
   }
 
   #runReady(): void {
-    for (const { run, reply } of this.#ready.splice(0)) reply.resolve(run(this.#tables));
+    for (const statement of this.#ready.splice(0))
+      statement.reply.resolve(this.#execute(statement));
+  }
+
+  #execute({ run }: Statement): unknown {
+    this.#tables.now = Math.floor((this.#server.clock ?? this.#clock).wallNow());
+    return run(this.#tables);
   }
 
   #suffer(statement: Statement, { lost, delayMs = 0, replyMs = 0 }: StatementFate): void {
@@ -164,11 +130,11 @@ export class MemorySession implements StoreSession {
     statement.reply.promise.then(over, over);
     const timer = this.#clock.setTimeout(() => {
       statement.reply.reject(new StoreError(NAME, 'timeout', 'unknown'));
-    }, DURABLE.statementTimeoutMs);
+    }, statement.limitMs);
     if (lost === 'request' || !this.#server.isReachable()) return;
     const server = this.#server.clock ?? this.#clock;
     server.setTimeout(() => {
-      const value = statement.run(this.#tables);
+      const value = this.#execute(statement);
       if (lost === 'reply' || !this.#server.isReachable()) return;
       this.#clock.setTimeout(() => {
         this.#clock.clearTimeout(timer);
@@ -180,6 +146,7 @@ export class MemorySession implements StoreSession {
 
 interface Statement {
   readonly run: (tables: MemoryTables) => unknown;
+  readonly limitMs: number;
   readonly reply: Deferred<unknown>;
 }
 

@@ -1,44 +1,84 @@
 import { DURABLE } from '../../../limits.ts';
+import { systemRandom } from '../../../system/random.ts';
 import { ByKind } from '../../containers/by-kind.ts';
 import type {
+  DeadRow,
   DueEntity,
   EntityName,
   EntityQuery,
   EntityRow,
+  EntityStatus,
+  InboxPlace,
   KindTotals,
   Life,
   LifeRow,
   ReadAnswer,
   ReadRequest,
+  RelayBatch,
   Renewal,
   Served,
   ShardClaim,
   ShardName,
   ShardRow,
   StateTotal,
-  StoredAnswer,
+  WaitingKind,
+  WaitingPage,
+  WaitingQuery,
   WriteRequest,
 } from '../entity-store.ts';
+import { walkInbox } from '../inbox-pages.ts';
+import { byAge, byDue, compareTexts } from '../orders.ts';
+import type { Tables } from '../table-session.ts';
+import { Answers } from './answers.ts';
+import { DeadLetters } from './dead-letters.ts';
+import { Inbox } from './inbox.ts';
 import { Row } from './row.ts';
+import { SortedSet } from './sorted-set.ts';
 
 interface ShardState extends ShardClaim {
   readonly life: Life | null;
+  readonly isMarked: boolean;
+}
+
+interface Erased {
+  readonly kind: string;
+  readonly key: string;
+  readonly born: number;
 }
 
 /** The tables of one cluster. Each method corresponds to a statement on a database. */
-export class MemoryTables {
+export class MemoryTables implements Tables {
+  readonly id: string;
+  /** The wall time of the store. The session sets it before each statement. */
+  now = 0;
   readonly #lives = new Map<Life, LifeRow>();
   readonly #ended = new Set<Life>();
   readonly #shards = new ByKind<number, ShardState>();
   readonly #entities = new ByKind<string, Row>();
-  /** By the entity, then by the id of the answer. */
-  readonly #once = new Map<string, Map<string, StoredAnswer>>();
+  /** The entities with a due time, by their shard. */
+  readonly #due = new ByKind<number, SortedSet<Row>>();
+  readonly #forgotten = new SortedSet<Row>(
+    (a, b) =>
+      a.columns.since - b.columns.since ||
+      compareTexts(a.kind, b.kind) ||
+      compareTexts(a.key, b.key),
+  );
+  readonly #once = new Answers();
+  readonly #inbox = new Inbox();
+  readonly #dead = new DeadLetters();
+  /** Erased entities with rows that `clean` has yet to remove. */
+  readonly #erased = new Set<Erased>();
+
+  /** By default the id is random: the stores of two processes are never the same store. */
+  constructor(id = Buffer.from(systemRandom.bytes(16)).toString('hex')) {
+    this.id = id;
+  }
 
   join(life: Life, name: string, serves: readonly Served[], shards: number): void {
     for (const { kind } of serves) {
       for (let shard = 0; shard < shards; shard += 1) {
-        const row = this.#shards.get(kind, shard) ?? { kind, shard, epoch: 0, life: null };
-        this.#shards.set(kind, shard, row);
+        if (this.#shards.get(kind, shard) !== undefined) continue;
+        this.#shards.set(kind, shard, { kind, shard, epoch: 0, life: null, isMarked: false });
       }
     }
     if (this.#ended.has(life)) return;
@@ -61,10 +101,7 @@ export class MemoryTables {
   }
 
   shards(): readonly ShardRow[] {
-    return this.#shards.values().map((row) => {
-      const { kind, shard, epoch, life } = row;
-      return { kind, shard, epoch, life, isFree: this.#isFree(row) };
-    });
+    return this.#shards.values().map((row) => ({ ...row, isFree: this.#isFree(row) }));
   }
 
   claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
@@ -75,60 +112,135 @@ export class MemoryTables {
     return this.#hand(to, shards, () => true);
   }
 
+  mark(life: Life): void {
+    for (const row of this.#shards.values()) {
+      if (row.life === life) this.#shards.set(row.kind, row.shard, { ...row, isMarked: true });
+    }
+  }
+
   read(request: ReadRequest): ReadAnswer {
-    const { kind, key, was, once = [] } = request;
+    const { kind, key, shard, was, once = [], inbox = 0 } = request;
     const row = this.#entities.get(kind, key);
+    const isNews = row !== undefined && row.tag !== was;
     const answers = this.#once.get(idOf(kind, key));
+    const { rows, hasMore } = this.#inbox.read(kind, key, inbox);
     return {
       isMine: this.#owns(request),
+      isMarked: this.#shards.get(kind, shard)?.isMarked ?? false,
       tag: row?.tag ?? null,
-      body: row === undefined || row.tag === was ? null : row.body,
-      once: [...new Set(once)].flatMap((each) => {
-        const answer = answers?.get(each);
-        return answer === undefined ? [] : [copyOf(answer)];
-      }),
+      body: isNews ? row.body : null,
+      columns: isNews ? { ...row.columns, due: row.due } : null,
+      once: [...new Set(once)].flatMap((id) => answers?.get(id)?.copy() ?? []),
+      inbox: rows,
+      hasMore,
     };
   }
 
   write(request: WriteRequest): boolean {
-    const { kind, key, once } = request;
+    const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
     const present = this.#entities.get(kind, key);
     const tag = present?.tag ?? null;
     if (!this.#owns(request) || tag !== request.was) return false;
-    (present ?? this.#entities.set(kind, key, new Row(request))).write(request);
-    if (once.length === 0) return true;
-    const id = idOf(kind, key);
-    const answers = this.#once.get(id) ?? new Map<string, StoredAnswer>();
-    this.#once.set(id, answers);
-    for (const answer of once) answers.set(answer.id, copyOf(answer));
+    this.#replace(present ?? this.#entities.set(kind, key, new Row(request)), request);
+    if (erases !== undefined) {
+      const erased = { kind, key, born: erases };
+      const most = Math.max(...this.#erase(erased, DURABLE.maxCleaned, DURABLE.maxCleaned));
+      if (most === DURABLE.maxCleaned) this.#erased.add(erased);
+    }
+    for (const answer of once) this.#once.set(idOf(kind, key), answer, erases ?? columns.born);
+    for (const id of ran) this.#inbox.take(kind, key, id);
+    for (const refusal of refused) {
+      const row = this.#inbox.take(kind, key, refusal.id);
+      if (row !== null) this.#dead.add(row, refusal, columns.born ?? 0);
+    }
+    for (const row of sent) this.#inbox.add(row.kind, { ...row, event: null }, this.now);
     return true;
   }
 
-  due(shards: readonly ShardName[], before: number, limit: number): readonly DueEntity[] {
-    const wanted = new Set(shards.map(({ kind, shard }) => idOf(kind, shard)));
-    return this.#entities
-      .values()
-      .flatMap(({ kind, key, shard, due }) =>
-        due !== null && due < before && wanted.has(idOf(kind, shard))
-          ? [{ kind, key, shard, due }]
-          : [],
-      )
-      .sort((a, b) => a.due - b.due)
-      .slice(0, limit);
+  /** A row leaves its indexes while it changes, as they are ordered by its columns. */
+  #replace(row: Row, request: WriteRequest): void {
+    const isMoved = row.due !== request.due || row.shard !== request.shard;
+    if (isMoved && row.due !== null) this.#dueIn(row).delete(row);
+    if (row.length === null) this.#forgotten.delete(row);
+    row.write(request);
+    if (isMoved && row.due !== null) this.#dueIn(row).add(row);
+    if (row.length === null) this.#forgotten.add(row);
+  }
+
+  #dueIn({ kind, shard }: ShardName): SortedSet<Row> {
+    return this.#due.get(kind, shard) ?? this.#due.set(kind, shard, new SortedSet<Row>(byDue));
+  }
+
+  due(
+    shards: readonly ShardName[],
+    before: number,
+    limit: number,
+    after?: DueEntity,
+  ): readonly DueEntity[] {
+    const page = new SortedSet<Row>(byDue);
+    const isAfter = (row: Row) => after === undefined || byDue(row, after) > 0;
+    for (const { kind, shard } of shards) {
+      for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
+        if (row.due === null || row.due >= before) break;
+        page.add(row);
+        // The later rows of this shard cannot get into a page that has no room for this row.
+        if (page.size > limit && page.pop() === row) break;
+      }
+    }
+    return [...page.from(() => true)].map(({ kind, key, shard, due, columns }) => {
+      return { kind, key, shard, due: due ?? 0, isUnreadable: columns.status === 'unreadable' };
+    });
   }
 
   nextDue(after: number): number | null {
     let next: number | null = null;
-    for (const { due } of this.#entities.values()) {
-      if (due !== null && due > after && (next === null || due < next)) next = due;
+    for (const rows of this.#due.values()) {
+      const due = rows.first((row) => row.due !== null && row.due > after)?.due ?? null;
+      if (due !== null && (next === null || due < next)) next = due;
     }
     return next;
+  }
+
+  waitingKinds(): readonly WaitingKind[] {
+    return this.#inbox.kinds();
+  }
+
+  waiting(query: WaitingQuery): WaitingPage {
+    const { keys, next } = walkInbox(query, (from) => this.#inbox.placeAfter(query, from));
+    return {
+      keys: keys.map((each) => ({ ...each, status: this.#statusOf(query.kind, each.key) })),
+      next,
+    };
+  }
+
+  #statusOf(kind: string, key: string): EntityStatus | null {
+    const row = this.#entities.get(kind, key);
+    if (row === undefined || row.length === null) return null;
+    return row.columns.status ?? (row.columns.halted === null ? null : 'halted');
+  }
+
+  park(kind: string, places: readonly InboxPlace[]): number {
+    return this.#inbox.park(kind, places);
+  }
+
+  pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
+    return this.#inbox.pack(kind, arrived, now);
+  }
+
+  unpack(kind: string, source: string, batch: RelayBatch): void {
+    this.#inbox.unpack(kind, source, batch, this.now);
+  }
+
+  deadLetters(kind: string, limit: number): readonly DeadRow[] {
+    return this.#dead.newest(kind, limit);
   }
 
   list({ kind, limit, ...only }: EntityQuery): readonly EntityRow[] {
     const { states, before = Number.POSITIVE_INFINITY, text = '', isHalted, after } = only;
     return this.#present(kind)
-      .map(({ key, due, columns }) => ({ key, due, ...columns }))
+      .map(({ key, due, columns: { state, since, version, halted } }) => {
+        return { key, due, state, since, version, halted };
+      })
       .filter(({ state, since }) => states?.includes(state) !== false && since < before)
       .filter(({ key, halted }) => key.includes(text) && (!isHalted || halted !== null))
       .filter((row) => after === undefined || byAge(row, after) > 0)
@@ -156,20 +268,37 @@ export class MemoryTables {
     return this.#entities.values().filter((row) => row.kind === kind && row.length !== null);
   }
 
-  clean(before: number): number {
-    let removed = 0;
-    for (const { kind, key, length, columns } of this.#entities.values()) {
-      if (removed === DURABLE.maxCleaned) break;
-      const isOld = length === null && columns.since < before;
-      if (isOld && this.#entities.delete(kind, key)) removed += 1;
+  clean(now: number): number {
+    const before = now - DURABLE.keepForgottenMs;
+    const forgotten = this.#forgotten.shift(
+      ({ columns }) => columns.since < before,
+      DURABLE.maxCleaned,
+    );
+    for (const row of forgotten) {
+      this.#entities.delete(row.kind, row.key);
+      if (row.due !== null) this.#dueIn(row).delete(row);
     }
-    for (const [entity, answers] of this.#once) {
-      for (const [id, { until }] of answers) {
-        if (until < before && answers.delete(id)) removed += 1;
-      }
-      if (answers.size === 0) this.#once.delete(entity);
+    const expired = this.#once.clean(before) + this.#dead.clean(now - DURABLE.keepDeadMs);
+    return forgotten.length + expired + this.#eraseRest();
+  }
+
+  #eraseRest(): number {
+    let answersLeft: number = DURABLE.maxCleaned;
+    let deadLeft: number = DURABLE.maxCleaned;
+    for (const erased of this.#erased) {
+      const [answers, dead] = this.#erase(erased, answersLeft, deadLeft);
+      answersLeft -= answers;
+      deadLeft -= dead;
+      if (answersLeft === 0 || deadLeft === 0) break;
+      this.#erased.delete(erased);
     }
-    return removed;
+    return 2 * DURABLE.maxCleaned - answersLeft - deadLeft;
+  }
+
+  /** Returns the numbers of emptied answers and of removed dead letters. */
+  #erase({ kind, key, born }: Erased, maxAnswers: number, maxDead: number): [number, number] {
+    const answers = this.#once.empty(idOf(kind, key), born, maxAnswers);
+    return [answers, this.#dead.erase(kind, key, born, maxDead)];
   }
 
   #hand(
@@ -181,7 +310,7 @@ export class MemoryTables {
     return shards.flatMap(({ kind, shard, epoch }) => {
       const row = this.#shards.get(kind, shard);
       if (row === undefined || row.epoch !== epoch || !allowed(row)) return [];
-      this.#shards.set(kind, shard, { ...row, life: to, epoch: epoch + 1 });
+      this.#shards.set(kind, shard, { ...row, life: to, epoch: epoch + 1, isMarked: true });
       return [{ kind, shard, epoch: epoch + 1 }];
     });
   }
@@ -196,19 +325,6 @@ export class MemoryTables {
 }
 
 /** Texts hold no NUL. */
-function idOf(kind: string, rest: string | number): string {
-  return `${kind}\0${rest}`;
-}
-
-function byAge(a: Pick<EntityRow, 'since' | 'key'>, b: Pick<EntityRow, 'since' | 'key'>): number {
-  return a.since - b.since || compareBytes(a.key, b.key);
-}
-
-/** As databases order texts; code units have another order beyond U+FFFF. */
-function compareBytes(a: string, b: string): number {
-  return Buffer.compare(Buffer.from(a), Buffer.from(b));
-}
-
-function copyOf(answer: StoredAnswer): StoredAnswer {
-  return { ...answer, answer: new Uint8Array(answer.answer) };
+function idOf(kind: string, key: string): string {
+  return `${kind}\0${key}`;
 }

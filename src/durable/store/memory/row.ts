@@ -1,4 +1,4 @@
-import type { EntityColumns, EntityName, WriteRequest } from '../entity-store.ts';
+import type { EntityName, RecordColumns, WriteRequest } from '../entity-store.ts';
 
 /** An entity. A write changes its row in place, as new memory takes longer than the copy. */
 export class Row {
@@ -7,7 +7,16 @@ export class Row {
   shard = 0;
   tag = 0;
   due: number | null = null;
-  readonly columns: EntityColumns = { state: '', since: 0, version: 0, halted: null };
+  readonly columns: RecordColumns = {
+    state: '',
+    since: 0,
+    version: 0,
+    halted: null,
+    status: null,
+    born: null,
+    revision: null,
+    attempts: 0,
+  };
   /** Null for an entity that is forgotten. */
   length: number | null = null;
   #bytes = new Uint8Array();

@@ -81,6 +81,41 @@ describe('on a virtual clock the store in memory', () => {
     expect(await storedTag(world, session)).toBe(isStored ? record.tag : null);
   });
 
+  test('gives a large write more time', async () => {
+    const { world, session } = await ownedSession({ delayMs: 5_900 });
+    const large = session.write(newRecord(LIFE, 'a', { body: new Uint8Array(20 * 1_048_576) }));
+    const small = expect(session.write(newRecord(LIFE, 'b'))).rejects.toMatchObject(unknown);
+    world.advance(5_900);
+    await small;
+    expect(await large).toBe(true);
+  });
+
+  test('refuses writes beyond the bytes that may wait, but no small write for large ones', async () => {
+    const { world, session } = await ownedSession(null);
+    const body = new Uint8Array(33 * 1_048_576);
+    const records = [
+      newRecord(LIFE, 'a', { body }),
+      newRecord(LIFE, 'b', { body }),
+      newRecord(LIFE, 'c'),
+    ];
+    const outcomes = await run(
+      world,
+      Promise.allSettled(records.map((each) => session.write(each))),
+    );
+    expect(outcomes).toMatchObject([
+      { value: true },
+      { reason: { reason: 'overloaded' } },
+      { value: true },
+    ]);
+  });
+
+  test('knows the next due time', async () => {
+    const { world, store, session } = await ownedSession(null);
+    for (const due of [30, 10, 20])
+      await run(world, session.write(newRecord(LIFE, `${due}`, { due })));
+    expect([0, 10, 29, 30].map((after) => store.nextDue(after))).toEqual([10, 20, 30, null]);
+  });
+
   test('stores a late write when its node is gone', async () => {
     const { world, node, store, session } = await ownedSession({ delayMs: 5_000 });
     const record = newRecord(LIFE, 'a');
@@ -115,4 +150,9 @@ test('a later write changes no body that was read, whatever their lengths', asyn
     found.push((await run(world, session.read({ ...name, was: null }))).body);
   }
   expect(found.map((body) => body && [...body])).toEqual(written);
+});
+
+test('two stores have different ids', async () => {
+  const [one, two] = [await ownedSession(null), await ownedSession(null)];
+  expect(one.session.id).not.toBe(two.session.id);
 });

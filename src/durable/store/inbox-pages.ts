@@ -1,0 +1,39 @@
+/** How pages of the inbox are cut, for the stores that step along an index in this process. */
+import { DURABLE } from '../../limits.ts';
+import type { InboxPlace, WaitingQuery } from './entity-store.ts';
+
+/** The first rows: at most `limit`, and within `DURABLE.maxInboxBytes` but for the first. */
+export function firstMessages<Row extends { readonly bytes: number }>(
+  candidates: Iterable<Row>,
+  limit: number,
+): { readonly rows: readonly Row[]; readonly hasMore: boolean } {
+  const rows: Row[] = [];
+  let bytes = 0;
+  for (const row of candidates) {
+    bytes += row.bytes;
+    const isFull = rows.length >= limit || (rows.length > 0 && bytes > DURABLE.maxInboxBytes);
+    if (isFull) return { rows, hasMore: true };
+    rows.push(row);
+  }
+  return { rows, hasMore: false };
+}
+
+/**
+ * One page of `waiting`. `placeAfter` takes a step along the index. No message has an empty key, so
+ * the place with that key lies before all messages of its shard.
+ */
+export function walkInbox(
+  { shards, after, limit }: WaitingQuery,
+  placeAfter: (from: InboxPlace) => InboxPlace | undefined,
+): { readonly keys: readonly InboxPlace[]; readonly next: InboxPlace | null } {
+  const own = new Set([-1, ...shards]);
+  const keys: InboxPlace[] = [];
+  let at = after ?? { shard: -1, key: '' };
+  for (let step = 0; step < limit; step += 1) {
+    const found = placeAfter(own.has(at.shard) ? at : { shard: at.shard + 1, key: '' });
+    if (found === undefined) return { keys, next: null };
+    at = { shard: found.shard, key: found.key };
+    if (own.has(at.shard)) keys.push(at);
+  }
+  return { keys, next: at };
+}

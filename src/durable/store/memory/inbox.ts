@@ -1,0 +1,138 @@
+import { DURABLE } from '../../../limits.ts';
+import { ByKind } from '../../containers/by-kind.ts';
+import type { InboxPlace, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';
+import { firstMessages } from '../inbox-pages.ts';
+import { compareTexts } from '../orders.ts';
+import { bytesOfMessage } from '../storable.ts';
+import { SortedSet } from './sorted-set.ts';
+
+type Cargo = RelayBatch['rows'][number];
+
+export interface Message extends InboxRow, InboxPlace {
+  readonly kind: string;
+  readonly bytes: number;
+  isParked: boolean;
+}
+
+function byKind(a: WaitingKind, b: WaitingKind): number {
+  return compareTexts(a.kind, b.kind) || Number(a.isParked) - Number(b.isParked);
+}
+
+function byPlace(a: InboxPlace, b: InboxPlace): number {
+  return a.shard - b.shard || compareTexts(a.key, b.key);
+}
+
+function copyOf({ shard, key, once, body, event }: Cargo): Cargo {
+  return { shard, key, once, body: body && new Uint8Array(body), event };
+}
+
+const NOTHING = { rows: [], hasMore: false } as const;
+
+/** The waiting messages of one cluster, and those on their way to another store. */
+export class Inbox {
+  readonly #byId = new Map<number, Message>();
+  readonly #byKey = new SortedSet<Message>(
+    (a, b) => compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key) || a.id - b.id,
+  );
+  readonly #byPlace = new SortedSet<Message>(
+    (a, b) => byKind(a, b) || byPlace(a, b) || a.id - b.id,
+  );
+  /** The latest batch for each kind in another store. */
+  readonly #leaving = new Map<string, RelayBatch>();
+  /** The number of the latest batch from each other store. */
+  readonly #arrived = new ByKind<string, number>();
+  #lastId = 0;
+
+  add(kind: string, row: Cargo, at: number): void {
+    this.#lastId += 1;
+    const { shard, key, once, body, event } = copyOf(row);
+    const id = this.#lastId;
+    const bytes = bytesOfMessage(row);
+    const message = { kind, shard, key, id, at, once, body, event, bytes, isParked: false };
+    this.#byId.set(id, message);
+    this.#byKey.add(message);
+    this.#byPlace.add(message);
+  }
+
+  /** Removes a message of that entity, and returns it; null when it has no such message. */
+  take(kind: string, key: string, id: number): Message | null {
+    const message = this.#byId.get(id);
+    if (message?.kind !== kind || message.key !== key) return null;
+    this.#byId.delete(id);
+    this.#byKey.delete(message);
+    this.#byPlace.delete(message);
+    return message;
+  }
+
+  read(
+    kind: string,
+    key: string,
+    limit: number,
+  ): { readonly rows: readonly InboxRow[]; readonly hasMore: boolean } {
+    if (limit === 0) return NOTHING;
+    const place = (each: Message) => compareTexts(each.kind, kind) || compareTexts(each.key, key);
+    const { rows, hasMore } = this.#first(place, limit);
+    const copies = rows.map(({ id, at, once, body, event }) => {
+      return { id, at, once, body: body?.slice() ?? null, event };
+    });
+    return { rows: copies, hasMore };
+  }
+
+  kinds(): readonly WaitingKind[] {
+    const found = new SortedSet<WaitingKind>(byKind);
+    for (let next = this.#byPlace.first(() => true); next !== undefined; ) {
+      const last = { kind: next.kind, isParked: next.isParked };
+      found.add(last);
+      next = this.#byPlace.first((each) => byKind(each, last) > 0);
+    }
+    for (const [kind, { rows }] of this.#leaving) {
+      if (rows.length > 0) found.add({ kind, isParked: false });
+    }
+    return [...found.from(() => true)];
+  }
+
+  placeAfter(kind: WaitingKind, from: InboxPlace): InboxPlace | undefined {
+    const found = this.#byPlace.first((each) => (byKind(each, kind) || byPlace(each, from)) > 0);
+    return found && byKind(found, kind) === 0 ? found : undefined;
+  }
+
+  park(kind: string, places: readonly InboxPlace[]): number {
+    let left: number = DURABLE.maxCleaned;
+    for (const place of places) {
+      const order = (each: Message) =>
+        byKind(each, { kind, isParked: false }) || byPlace(each, place);
+      const isReached = (each: Message) => order(each) >= 0;
+      for (const message of this.#byPlace.range(isReached, (each) => order(each) === 0, left)) {
+        this.#byPlace.delete(message);
+        message.isParked = true;
+        this.#byPlace.add(message);
+        left -= 1;
+      }
+    }
+    return DURABLE.maxCleaned - left;
+  }
+
+  pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
+    let batch = this.#leaving.get(kind) ?? { number: 0, rows: [] };
+    if (batch.rows.length === 0 || batch.number === arrived) {
+      const { rows } = this.#first((each) => compareTexts(each.kind, kind), DURABLE.maxBatch);
+      for (const { key, id } of rows) this.take(kind, key, id);
+      batch = { number: rows.length === 0 ? batch.number : Math.max(batch.number + 1, now), rows };
+      this.#leaving.set(kind, batch);
+    }
+    return batch.rows.length === 0 ? null : { number: batch.number, rows: batch.rows.map(copyOf) };
+  }
+
+  unpack(kind: string, source: string, { number, rows }: RelayBatch, at: number): void {
+    if (number <= (this.#arrived.get(kind, source) ?? -1)) return;
+    this.#arrived.set(kind, source, number);
+    for (const row of rows) this.add(kind, row, at);
+  }
+
+  /** `place` is 0 for the wanted messages, and less for those before them. */
+  #first(place: (message: Message) => number, limit: number) {
+    const isReached = (each: Message) => place(each) >= 0;
+    const candidates = this.#byKey.range(isReached, (each) => place(each) === 0, limit + 1);
+    return firstMessages(candidates, limit);
+  }
+}

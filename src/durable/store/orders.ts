@@ -1,0 +1,21 @@
+/** The orders of rows, for the stores that sort in this process. */
+import type { DueEntity, EntityRow } from './entity-store.ts';
+
+type Aged = Pick<EntityRow, 'since' | 'key'>;
+type Due = Pick<DueEntity, 'kind' | 'key'> & { readonly due: number | null };
+
+/** By UTF-8 bytes, as databases order texts. Code units have another order beyond U+FFFF. */
+export function compareTexts(a: string, b: string): number {
+  if (a === b) return 0;
+  let at = 0;
+  while (a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
+  return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
+}
+
+export function byAge(a: Aged, b: Aged): number {
+  return a.since - b.since || compareTexts(a.key, b.key);
+}
+
+export function byDue(a: Due, b: Due): number {
+  return (a.due ?? 0) - (b.due ?? 0) || compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key);
+}

@@ -1,0 +1,154 @@
+import type {
+  DeadRow,
+  DueEntity,
+  EntityQuery,
+  EntityRow,
+  InboxPlace,
+  KindTotals,
+  Life,
+  ReadAnswer,
+  ReadRequest,
+  RelayBatch,
+  Renewal,
+  Served,
+  ShardClaim,
+  ShardName,
+  ShardRow,
+  StoreSession,
+  WaitingKind,
+  WaitingPage,
+  WaitingQuery,
+  WriteRequest,
+} from './entity-store.ts';
+import {
+  bytesOfMessage,
+  checkBatch,
+  checkDue,
+  checkKind,
+  checkLife,
+  checkPlaces,
+  checkQuery,
+  checkWaiting,
+  timeLimitMs,
+} from './storable.ts';
+
+export type Operation = Exclude<keyof StoreSession, 'id' | 'close'>;
+
+/** The tables of one cluster in this process: each operation of a session, answered at once. */
+export type Tables = {
+  [Name in Operation]: (
+    ...args: Parameters<StoreSession[Name]>
+  ) => Awaited<ReturnType<StoreSession[Name]>>;
+};
+
+/** A session on `Tables`. It checks the arguments; a subclass decides when a statement runs. */
+export abstract class TableSession implements StoreSession {
+  readonly id: string;
+  readonly #store: string;
+
+  /** `store` names the store in errors. */
+  constructor(store: string, id: string) {
+    this.#store = store;
+    this.id = id;
+  }
+
+  /** Runs the work as one transaction. `limitMs` replaces the usual time limit. */
+  protected abstract run<Answer>(
+    operation: Operation,
+    work: (tables: Tables) => Answer,
+    limitMs?: number,
+  ): Promise<Answer>;
+
+  abstract read(request: ReadRequest): Promise<ReadAnswer>;
+  abstract write(request: WriteRequest): Promise<boolean>;
+  abstract close(): Promise<void>;
+
+  async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
+    checkLife(name, serves);
+    return this.run('join', (tables) => tables.join(life, name, serves, shards));
+  }
+
+  renew(life: Life): Promise<Renewal> {
+    return this.run('renew', (tables) => tables.renew(life));
+  }
+
+  end(life: Life, beat: number | null): Promise<boolean> {
+    return this.run('end', (tables) => tables.end(life, beat));
+  }
+
+  shards(): Promise<readonly ShardRow[]> {
+    return this.run('shards', (tables) => tables.shards());
+  }
+
+  claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
+    return this.run('claim', (tables) => tables.claim(life, shards));
+  }
+
+  give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
+    return this.run('give', (tables) => tables.give(to, shards));
+  }
+
+  mark(life: Life): Promise<void> {
+    return this.run('mark', (tables) => tables.mark(life));
+  }
+
+  async due(
+    shards: readonly ShardName[],
+    before: number,
+    limit: number,
+    after?: DueEntity,
+  ): Promise<readonly DueEntity[]> {
+    checkDue(shards, after);
+    return this.run('due', (tables) => tables.due(shards, before, limit, after));
+  }
+
+  waitingKinds(): Promise<readonly WaitingKind[]> {
+    return this.run('waitingKinds', (tables) => tables.waitingKinds());
+  }
+
+  async waiting(query: WaitingQuery): Promise<WaitingPage> {
+    checkWaiting(query);
+    return this.run('waiting', (tables) => tables.waiting(query));
+  }
+
+  async park(kind: string, places: readonly InboxPlace[]): Promise<number> {
+    checkPlaces(kind, places);
+    return this.run('park', (tables) => tables.park(kind, places));
+  }
+
+  async pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null> {
+    checkKind(kind);
+    return this.run('pack', (tables) => tables.pack(kind, arrived, Math.ceil(now)));
+  }
+
+  async unpack(kind: string, source: string, batch: RelayBatch): Promise<void> {
+    checkBatch(kind, source, batch, this.#store);
+    const bytes = batch.rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
+    const limitMs = timeLimitMs(bytes, batch.rows.length);
+    return this.run('unpack', (tables) => tables.unpack(kind, source, batch), limitMs);
+  }
+
+  async deadLetters(kind: string, limit: number): Promise<readonly DeadRow[]> {
+    checkQuery({ kind, limit });
+    return this.run('deadLetters', (tables) => tables.deadLetters(kind, limit));
+  }
+
+  async list(query: EntityQuery): Promise<readonly EntityRow[]> {
+    checkQuery(query);
+    return this.run('list', (tables) => tables.list(query));
+  }
+
+  async states(kind: string): Promise<readonly string[]> {
+    checkQuery({ kind, limit: 0 });
+    return this.run('states', (tables) => tables.states(kind));
+  }
+
+  async count(kind: string): Promise<KindTotals> {
+    checkQuery({ kind, limit: 0 });
+    return this.run('count', (tables) => tables.count(kind));
+  }
+
+  clean(now: number): Promise<number> {
+    return this.run('clean', (tables) => tables.clean(now));
+  }
+}

@@ -15,6 +15,9 @@ const STORE_ADVICE = {
     permission: 'Give the user the rights to read and write the tables chartmesh_*.',
     overloaded: 'Send less at once, or give the store a faster machine.',
     closed: 'The session was closed, or its cluster was stopped.',
+    file_changed:
+      'Restart the node. Delete, move or restore its files only while all nodes are stopped. ' +
+      'If this process opens the file with SQLite of its own, give that database to sqliteStore().',
     failed: 'See `cause`.',
   },
   retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'overloaded'],
@@ -31,6 +34,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
   permission: 'does not permit the statement',
   overloaded: 'has too many requests waiting',
   closed: 'is closed',
+  file_changed: 'has stopped, as its files were changed behind it',
   failed: 'reports an error',
 };
 

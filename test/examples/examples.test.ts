@@ -59,7 +59,7 @@ const EXPECTED = {
   ],
   'one-shard-node': ['GetUser: hello, Ada'],
   // The test of the demo has SQLite.
-  orders: ['This Node.js has no SQLite. Run `npm install better-sqlite3@12`.'],
+  orders: ['This Node.js has no SQLite. Run `npm install libsql`.'],
   'ping-pong': [
     'pong, on b, gets ball 1',
     'ping, on a, gets ball 2',

@@ -1,4 +1,10 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import type { EntityStore, StoreSession } from '../../src/durable/store/entity-store.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { systemClock } from '../../src/system/clock.ts';
 import { describeUnless } from './describe-unless.ts';
 
 const problem = await openDatabase(':memory:').then(
@@ -12,4 +18,36 @@ export const missingSqlite = problem ?? null;
 /** Without SQLite skipped with the reason; in CI that is a failure. */
 export function describeSqlite(name: string, tests: () => void): void {
   describeUnless(missingSqlite?.message ?? null, name, tests);
+}
+
+/** The path of a file in a new folder, which is removed after the test. */
+export function newFile(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-sqlite-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  return join(folder, 'orders.db');
+}
+
+/** A session of the cluster `shop`, which is closed after the test. */
+export async function sessionOf(store: EntityStore, clock = systemClock): Promise<StoreSession> {
+  const session = await store.open('shop', clock);
+  onTestFinished(() => session.close());
+  return session;
+}
+
+export const LIFE = 7;
+
+/** The same, in which `LIFE` owns four shards of `orders`. */
+export async function ownerOf(store: EntityStore, clock = systemClock): Promise<StoreSession> {
+  const session = await sessionOf(store, clock);
+  await session.join(LIFE, 'a', [{ kind: 'orders', version: 1 }], 4);
+  await session.claim(LIFE, await session.shards());
+  return session;
+}
+
+/** The keys of all orders in the store. */
+export async function keysIn(store: EntityStore): Promise<readonly string[]> {
+  const session = await store.open('shop', systemClock);
+  const rows = await session.list({ kind: 'orders', limit: 999 });
+  await session.close();
+  return rows.map(({ key }) => key);
 }

@@ -1,6 +1,6 @@
-/** Hides SQLite from a program and its children: that of Node.js, and the package. */
+/** Hides SQLite from a program and its children: that of Node.js, and the packages. */
 const RESOLVE = `export function resolve(name, context, next) {
-  if (name === 'better-sqlite3') throw new Error('hidden');
+  if (name === 'better-sqlite3' || name === 'libsql') throw new Error('hidden');
   return next(name, context);
 }`;
 

@@ -14,7 +14,6 @@ import {
 import { shardOf } from '../../../src/durable/mesh/entity-service.ts';
 import { POSTGRES_SCHEMA } from '../../../src/durable/store/postgres/schema.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
-import { SQLITE_SCHEMA } from '../../../src/durable/store/sqlite/schema.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { inGate } from '../../support/gate.ts';
 import { LocalNode } from '../../support/local-node.ts';
@@ -121,7 +120,6 @@ inGate(describePostgres, () => {})('with PostgreSQL', () => {
 // Nothing adds an index to the tables that a released format has made.
 test('the newest format has the tables of this release', () => {
   expect(sampleOf('postgres')).toContain(POSTGRES_SCHEMA);
-  expect(sampleOf('sqlite')).toContain(SQLITE_SCHEMA.trim());
 });
 
 test('CONTRIBUTING.md names the commit that wrote the entity', () => {

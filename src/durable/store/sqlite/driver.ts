@@ -5,13 +5,16 @@ import { MissingPackageError } from '../../../errors/sharding.ts';
  */
 export type SqliteValues = Readonly<Record<string, string | number | null | Uint8Array>>;
 
-/** The common part of `node:sqlite` and `better-sqlite3`. */
+/** The common part of `node:sqlite`, `better-sqlite3` and `libsql`. */
 export interface SqliteStatement {
   run(values: SqliteValues): { readonly changes: number | bigint };
-  get(): unknown;
   all(values: SqliteValues): readonly unknown[];
+  /** Only `node:sqlite` has these two, whose defaults are options of its databases. */
+  setAllowBareNamedParameters?(isAllowed: boolean): unknown;
+  setReturnArrays?(isEnabled: boolean): unknown;
 }
 
+/** An open database of `node:sqlite`, `better-sqlite3` or `libsql`. */
 export interface SqliteDatabase {
   exec(script: string): unknown;
   prepare(text: string): SqliteStatement;
@@ -20,41 +23,54 @@ export interface SqliteDatabase {
 
 type DatabaseClass = new (file: string) => SqliteDatabase;
 
-/** Version 13 crashes on Node 20, and newer releases of Node need neither. */
-const PACKAGE = 'better-sqlite3@12';
+export interface Driver {
+  readonly name: 'node:sqlite' | 'better-sqlite3' | 'libsql';
+  readonly Database: DatabaseClass;
+}
 
 /**
- * Opens a database with `node:sqlite`, or with the package `better-sqlite3` where Node does not
- * have it.
+ * The SQLite of Node.js, else that of the first installed package. `libsql` has the oldest SQLite,
+ * so it comes last. The error names it, since it installs without a compiler.
  *
  * @throws MissingPackageError
  */
+export async function loadDriver(): Promise<Driver> {
+  // Missing before Node.js 22.5, and without a flag before 22.13.
+  const builtIn = classIn(process.getBuiltinModule?.('node:sqlite'), 'DatabaseSync');
+  if (builtIn !== null) return { name: 'node:sqlite', Database: builtIn };
+  // @ts-expect-error: an optional package, whose types need not be installed either.
+  const better = classIn(await import('better-sqlite3').catch(() => null), 'default');
+  if (better !== null) return { name: 'better-sqlite3', Database: better };
+  // biome-ignore lint/suspicious/noTsIgnore: the types are there only with the optional package.
+  // @ts-ignore
+  const module: unknown = await import('libsql').catch((cause: unknown) => {
+    throw new MissingPackageError('libsql', { cause });
+  });
+  const libsql = classIn(module, 'default');
+  if (libsql === null) throw new MissingPackageError('libsql');
+  return { name: 'libsql', Database: libsql };
+}
+
+/** @throws MissingPackageError */
 export async function openDatabase(file: string): Promise<SqliteDatabase> {
-  const Database = builtIn() ?? (await installed());
+  const { Database } = await loadDriver();
   return new Database(file);
 }
 
-/** Null before Node 22.5, and without a flag before 22.13. */
-function builtIn(): DatabaseClass | null {
-  const module: unknown = process.getBuiltinModule?.('node:sqlite');
-  return classIn(module, 'DatabaseSync');
+export function isDatabase(value: unknown): value is SqliteDatabase {
+  const has = (name: string) => typeof fieldOf(value, name) === 'function';
+  return has('exec') && has('prepare') && has('close');
 }
 
-async function installed(): Promise<DatabaseClass> {
-  // @ts-expect-error: an optional package, whose types need not be installed either.
-  const module: unknown = await import('better-sqlite3').catch((cause: unknown) => {
-    throw new MissingPackageError(PACKAGE, { cause });
-  });
-  const found = classIn(module, 'default');
-  if (found === null) throw new MissingPackageError(PACKAGE);
-  return found;
+export function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
 }
 
 function classIn(module: unknown, name: string): DatabaseClass | null {
-  const found: unknown = Object(module)[name];
+  const found = fieldOf(module, name);
   return isDatabaseClass(found) ? found : null;
 }
 
 function isDatabaseClass(value: unknown): value is DatabaseClass {
-  return typeof value === 'function' && 'prepare' in Object(value.prototype);
+  return typeof value === 'function' && isDatabase(value.prototype);
 }

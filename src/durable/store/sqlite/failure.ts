@@ -5,10 +5,11 @@ import {
   StoreSetupError,
 } from '../../../errors/stores.ts';
 import { ClusterError } from '../../../errors.ts';
+import { fieldOf } from './driver.ts';
 
 const NAME = 'sqlite';
 
-/** Primary result codes of SQLite, as `better-sqlite3` writes them and as numbers. */
+/** Primary result codes of SQLite, as the packages write them and as numbers. */
 const CODES = {
   SQLITE_BUSY: 5,
   SQLITE_LOCKED: 6,
@@ -36,7 +37,8 @@ function isCode(name: string): name is Code {
 
 /** Null for other errors, and for codes that are handled alike. */
 function codeOf(error: unknown): Code | null {
-  const { code, errcode } = Object(error);
+  const code = fieldOf(error, 'code');
+  const errcode = fieldOf(error, 'errcode');
   const names = Object.keys(CODES).filter(isCode);
   if (typeof errcode === 'number') {
     // The higher bits say more about the same failure.
@@ -45,10 +47,23 @@ function codeOf(error: unknown): Code | null {
   return names.find((name) => typeof code === 'string' && code.startsWith(name)) ?? null;
 }
 
-/** Another process writes, or opens the file for the first time. */
+/** The texts of SQLite and of `better-sqlite3` for these cases, which have no code of their own. */
+const IN_USE = /within a transaction|busy executing a query/;
+
+/**
+ * Another process writes, or opens the file for the first time. Or the application has a
+ * transaction or an iterator open on the shared connection.
+ */
 export function isBusy(error: unknown): boolean {
   const code = codeOf(error);
-  return code === 'SQLITE_BUSY' || code === 'SQLITE_LOCKED';
+  if (code === 'SQLITE_BUSY' || code === 'SQLITE_LOCKED') return true;
+  return !ClusterError.is(error) && IN_USE.test(String(fieldOf(error, 'message')));
+}
+
+/** The driver could not hand a value to SQLite. */
+export function isBadValue(error: unknown): boolean {
+  const name = fieldOf(error, 'name');
+  return name === 'TypeError' || name === 'RangeError';
 }
 
 export function failureOf(error: unknown, outcome: StoreOutcome): ClusterError {
@@ -58,8 +73,12 @@ export function failureOf(error: unknown, outcome: StoreOutcome): ClusterError {
   return new StoreError(NAME, reason, outcome, { cause: error });
 }
 
-export function failure(reason: StoreErrorReason, outcome: StoreOutcome): StoreError {
-  return new StoreError(NAME, reason, outcome);
+export function failure(
+  reason: StoreErrorReason,
+  outcome: StoreOutcome,
+  cause?: unknown,
+): StoreError {
+  return new StoreError(NAME, reason, outcome, cause === undefined ? undefined : { cause });
 }
 
 /** For the first statements on a file: the file itself may have to be changed. */

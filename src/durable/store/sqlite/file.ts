@@ -45,6 +45,6 @@ function pathOfUrl(url: string, given: unknown): string {
 
 function invalid(file: unknown, cause?: unknown): StoreSetupError {
   const text = file instanceof URL ? file.href : preview(file);
-  const hint = 'Give sqliteStore() a path or a `file:` URL.';
+  const hint = 'Give sqliteStore() a path, a `file:` URL or an open database.';
   return new StoreSetupError(NAME, 'invalid', `${text} names no file`, hint, { cause });
 }

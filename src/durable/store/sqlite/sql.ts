@@ -28,24 +28,33 @@ where cluster = :cluster and life = :life and beat = coalesce(:beat, beat)`;
 export const IS_LIVING = `select 1 where ${isLiving(':life')}`;
 
 export const SHARDS = `
-select kind, shard, epoch, life, not ${isLiving('s.life')} as free
+select kind, shard, epoch, life, not ${isLiving('s.life')} as free,
+  marked is not null as marked
 from chartmesh_shard s where cluster = :cluster`;
 
 /** The epoch is the fence: only the present owner uses the present epoch. */
 export const GIVE = `
-update chartmesh_shard as s set life = :life, epoch = epoch + 1
+update chartmesh_shard as s set life = :life, epoch = epoch + 1, marked = epoch + 1
 where cluster = :cluster and kind = :kind and shard = :shard and epoch = :epoch
   and ${isLiving(':life')}`;
 
 export const CLAIM = `${GIVE} and not ${isLiving('s.life')}`;
 
-export const OWNS = `
-select 1 from chartmesh_shard
-where cluster = :cluster and kind = :kind and shard = :shard and life = :life`;
+export const MARK = `
+update chartmesh_shard set marked = epoch
+where cluster = :cluster and life = :life and marked is null`;
+
+export const OWNER = `
+select life, marked from chartmesh_shard
+where cluster = :cluster and kind = :kind and shard = :shard`;
+
+const OF_KEY = 'cluster = :cluster and kind = :kind and key = :key';
+
+export const READ_TAG = `select tag from chartmesh_entity where ${OF_KEY}`;
 
 export const READ = `
-select tag, case when tag is not :was then body end as body
-from chartmesh_entity where cluster = :cluster and kind = :kind and key = :key`;
+select tag, body, state, since, version, halted, due, status, born, revision, attempts
+from chartmesh_entity where ${OF_KEY}`;
 
 export const READ_ONCE = `
 select id, print, until, answer from chartmesh_once
@@ -53,23 +62,93 @@ where cluster = :cluster and kind = :kind and key = :key and id = :id`;
 
 export const INSERT = `
 insert or ignore into chartmesh_entity
-  (cluster, kind, key, shard, state, since, due, halted, version, tag, body)
+  (cluster, kind, key, shard, state, since, due, halted, version, tag, body,
+  status, born, revision, attempts)
 values
-  (:cluster, :kind, :key, :shard, :state, :since, :due, :halted, :version, :tag, :body)`;
+  (:cluster, :kind, :key, :shard, :state, :since, :due, :halted, :version, :tag, :body,
+  :status, :born, :revision, :attempts)`;
 
 export const UPDATE = `
 update chartmesh_entity set shard = :shard, state = :state, since = :since, due = :due,
-  halted = :halted, version = :version, tag = :tag, body = :body
+  halted = :halted, version = :version, tag = :tag, body = :body,
+  status = :status, born = :born, revision = :revision, attempts = :attempts
 where cluster = :cluster and kind = :kind and key = :key and tag = :was`;
 
 export const STORE_ONCE = `
-insert or replace into chartmesh_once (cluster, kind, key, id, print, until, answer)
-values (:cluster, :kind, :key, :id, :print, :until, :answer)`;
+insert or replace into chartmesh_once (cluster, kind, key, id, print, until, answer, born)
+values (:cluster, :kind, :key, :id, :print, :until, :answer, :born)`;
 
+/** From after (:due, :key) to before (:lastDue, :lastKey). */
 export const DUE = `
-select kind, key, shard, due from chartmesh_entity
-where cluster = :cluster and kind = :kind and shard = :shard and due < :before
-order by due limit :limit`;
+select key, due from chartmesh_entity
+where cluster = :cluster and kind = :kind and shard = :shard and due is not null
+  and (due, key) > (:due, :key) and (due, key) < (:lastDue, :lastKey)
+order by due, key limit :limit`;
+
+export const STATUS = `
+select coalesce(status, case when halted is not null then 'halted' end) as status
+from chartmesh_entity where ${OF_KEY} and body is not null`;
+
+export const SEND = `
+insert into chartmesh_inbox (cluster, kind, key, shard, once, event, body)
+values (:cluster, :kind, :key, :shard, :once, :event, :body)`;
+
+const SIZES = `
+select id, coalesce(length(body), 0) + coalesce(length(cast(event as blob)), 0) as bytes
+from chartmesh_inbox`;
+
+export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
+
+export const SIZES_OF_KIND = `
+${SIZES} where cluster = :cluster and kind = :kind order by key, id limit :limit`;
+
+export const READ_INBOX = `
+select id, at, once, body, event from chartmesh_inbox where ${OF_KEY} order by id limit :limit`;
+
+export const REMOVE = `delete from chartmesh_inbox where id = :id and ${OF_KEY}`;
+
+export const TAKE = `
+delete from chartmesh_inbox where id = :id and cluster = :cluster
+returning shard, key, once, body, event`;
+
+export const BURY = `
+insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, event, body)
+select cluster, kind, key, :born, id, :at, :reason, :error, event, body
+from chartmesh_inbox where id = :id and ${OF_KEY}`;
+
+export const DEAD_LETTERS = `
+select key, id, at, reason, error, body, event from chartmesh_dead
+where cluster = :cluster and kind = :kind order by at desc, id desc limit :limit`;
+
+/** One step along the index of the poll. */
+const step = (columns: string, condition: string) => `
+select ${columns} from chartmesh_inbox indexed by chartmesh_inbox_poll
+where cluster = :cluster and ${condition} order by kind, parked, shard, key limit 1`;
+
+const OF_POLL = 'kind = :kind and parked = :parked';
+
+export const FIRST_KIND = step('kind, parked', 'true');
+export const NEXT_KIND = step('kind, parked', 'kind > :kind');
+export const HAS_PARKED = step('1', 'kind = :kind and parked = 1');
+export const NEXT_KEY = step('shard, key', `${OF_POLL} and shard = :shard and key > :key`);
+export const NEXT_SHARD = step('shard, key', `${OF_POLL} and shard > :shard`);
+
+export const PARK = `
+update chartmesh_inbox set parked = 1 where id in (
+  select id from chartmesh_inbox indexed by chartmesh_inbox_poll
+  where ${OF_KEY} and parked = 0 and shard = :shard limit :limit
+)`;
+
+export const LEAVING_KINDS = `
+select kind from chartmesh_relay where cluster = :cluster and cargo is not null`;
+
+export const RELAY = `
+select batch, cargo from chartmesh_relay
+where cluster = :cluster and kind = :kind and source = :source`;
+
+export const SET_RELAY = `
+insert or replace into chartmesh_relay (cluster, kind, source, batch, cargo)
+values (:cluster, :kind, :source, :batch, :cargo)`;
 
 const list = (condition: string) => `
 select key, state, since, version, halted, due from chartmesh_entity
@@ -114,3 +193,27 @@ delete from ${table} where rowid in (
 export const CLEAN_ENTITIES = clean('chartmesh_entity', 'body is null and since');
 
 export const CLEAN_ONCE = clean('chartmesh_once', 'until');
+
+export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
+
+const erase = (table: string) => `
+delete from ${table} where rowid in (
+  select rowid from ${table} where ${OF_KEY} and born = :born limit :limit
+)`;
+
+const EMPTY_ANSWERS = `
+update chartmesh_once set answer = x'' where rowid in (
+  select rowid from chartmesh_once
+  where ${OF_KEY} and length(answer) > 0 and coalesce(born, :born) = :born limit :limit
+)`;
+
+export const ERASE = [EMPTY_ANSWERS, erase('chartmesh_dead'), erase('chartmesh_history')];
+
+export const ADD_ERASED = `
+insert or ignore into chartmesh_erase (cluster, kind, key, born)
+values (:cluster, :kind, :key, :born)`;
+
+export const ERASED = `
+select kind, key, born from chartmesh_erase where cluster = :cluster limit :limit`;
+
+export const REMOVE_ERASED = `delete from chartmesh_erase where ${OF_KEY} and born = :born`;

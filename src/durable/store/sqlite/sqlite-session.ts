@@ -1,82 +1,79 @@
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
-import type {
-  DueEntity,
-  EntityQuery,
-  EntityRow,
-  KindTotals,
-  Life,
-  ReadAnswer,
-  ReadRequest,
-  Renewal,
-  Served,
-  ShardClaim,
-  ShardName,
-  ShardRow,
-  StoreSession,
-  WriteRequest,
-} from '../entity-store.ts';
-import { checkLife, checkQuery, checkRead, storableWrite } from '../storable.ts';
-import type { SqliteDatabase } from './driver.ts';
-import { failure } from './failure.ts';
+import type { ReadAnswer, ReadRequest, WriteRequest } from '../entity-store.ts';
+import {
+  bytesOfWrite,
+  checkRead,
+  rowsOfWrite,
+  storableWrite,
+  timeLimitOfWritesMs,
+} from '../storable.ts';
+import { type Operation, TableSession, type Tables } from '../table-session.ts';
+import type { Connection } from './connection.ts';
+import { failure, failureOf } from './failure.ts';
+import { FileWatch } from './file-watch.ts';
 import { SqliteTables } from './sqlite-tables.ts';
-import { type Begin, Transactions } from './transactions.ts';
+import { Transactions } from './transactions.ts';
 import type { WalFile } from './wal-file.ts';
 
-export class SqliteSession implements StoreSession {
-  readonly #database: SqliteDatabase;
+const NAME = 'sqlite';
+
+const READING: ReadonlySet<Operation> = new Set<Operation>([
+  'shards',
+  'read',
+  'due',
+  'waitingKinds',
+  'waiting',
+  'deadLetters',
+  'list',
+  'states',
+  'count',
+]);
+
+/** A connection whose tables are there. */
+export interface OpenFile {
+  readonly connection: Connection;
+  readonly wal: WalFile | null;
+  /** Of the store. */
+  readonly id: string;
+}
+
+export class SqliteSession extends TableSession {
+  readonly #connection: Connection;
   readonly #tables: SqliteTables;
   readonly #transactions: Transactions;
   readonly #wal: WalFile | null;
+  readonly #watch: FileWatch;
   readonly #reads: BatchQueue<ReadRequest, ReadAnswer>;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
   readonly #running = new Set<Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
-  constructor(database: SqliteDatabase, wal: WalFile | null, cluster: string, clock: Clock) {
-    this.#database = database;
+  constructor({ connection, wal, id }: OpenFile, cluster: string, clock: Clock) {
+    super(NAME, id);
+    this.#connection = connection;
     this.#wal = wal;
-    this.#tables = new SqliteTables(database, cluster);
-    this.#transactions = new Transactions(database, clock);
+    this.#watch = new FileWatch(connection);
+    this.#tables = new SqliteTables(connection, cluster);
+    this.#transactions = new Transactions(connection, clock);
     // The connection runs one transaction at a time in any case.
-    const options = { store: 'sqlite', clock, width: 1, maxBatch: DURABLE.maxBlockingBatch };
+    const options = { store: NAME, clock, width: 1, maxBatch: DURABLE.maxBlockingBatch };
     this.#reads = new BatchQueue({
       ...options,
-      run: (requests) => this.#run('begin', (tables) => requests.map((each) => tables.read(each))),
+      run: (requests) =>
+        this.#transact('read', (tables) => requests.map((each) => tables.read(each))),
       bytesOf: () => 0,
     });
     this.#writes = new BatchQueue({
       ...options,
-      run: (requests) =>
-        this.#run('begin immediate', (tables) => requests.map((each) => tables.write(each))),
-      bytesOf: ({ body }) => body?.length ?? 0,
+      run: (requests) => {
+        const work = (tables: Tables) => requests.map((each) => tables.write(each));
+        return this.#transact('write', work, timeLimitOfWritesMs(requests));
+      },
+      bytesOf: bytesOfWrite,
+      rowsOf: rowsOfWrite,
     });
-  }
-
-  async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
-    checkLife(name, serves);
-    await this.#write((tables) => tables.join(life, name, serves, shards));
-  }
-
-  renew(life: Life): Promise<Renewal> {
-    return this.#write((tables) => tables.renew(life));
-  }
-
-  end(life: Life, beat: number | null): Promise<boolean> {
-    return this.#write((tables) => tables.end(life, beat));
-  }
-
-  shards(): Promise<readonly ShardRow[]> {
-    return this.#read((tables) => tables.shards());
-  }
-
-  claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#write((tables) => tables.claim(life, shards));
-  }
-
-  give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#write((tables) => tables.give(to, shards));
   }
 
   async read(request: ReadRequest): Promise<ReadAnswer> {
@@ -85,32 +82,10 @@ export class SqliteSession implements StoreSession {
   }
 
   async write(request: WriteRequest): Promise<boolean> {
-    return this.#writes.add(storableWrite(request));
+    return this.#writes.add(storableWrite(request, NAME));
   }
 
-  due(shards: readonly ShardName[], before: number, limit: number): Promise<readonly DueEntity[]> {
-    return this.#read((tables) => tables.due(shards, before, limit));
-  }
-
-  async list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    checkQuery(query);
-    return this.#read((tables) => tables.list(query));
-  }
-
-  async states(kind: string): Promise<readonly string[]> {
-    checkQuery({ kind, limit: 0 });
-    return this.#read((tables) => tables.states(kind));
-  }
-
-  async count(kind: string): Promise<KindTotals> {
-    checkQuery({ kind, limit: 0 });
-    return this.#read((tables) => tables.count(kind));
-  }
-
-  clean(now: number): Promise<number> {
-    return this.#write((tables) => tables.clean(now - DURABLE.keepForgottenMs));
-  }
-
+  /** Resolves when the file is closed. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -120,20 +95,27 @@ export class SqliteSession implements StoreSession {
     await Promise.all([this.#reads.close(), this.#writes.close()]);
     await Promise.allSettled(this.#running);
     await this.#wal?.close();
-    this.#database.close();
+    this.#emptyLog();
+    this.#connection.close();
   }
 
-  #read<Answer>(work: (tables: SqliteTables) => Answer): Promise<Answer> {
-    return this.#whileOpen('begin', work);
+  /** Copies the log into the file. SQLite does so by itself only for the last connection. */
+  #emptyLog(): void {
+    try {
+      this.#watch.check('undone');
+      this.#connection.pragma('wal_checkpoint(passive)');
+    } catch {
+      // The log keeps its commits, and the next start reads them there.
+    }
   }
 
-  #write<Answer>(work: (tables: SqliteTables) => Answer): Promise<Answer> {
-    return this.#whileOpen('begin immediate', work);
-  }
-
-  async #whileOpen<Answer>(begin: Begin, work: (tables: SqliteTables) => Answer): Promise<Answer> {
+  protected async run<Answer>(
+    operation: Operation,
+    work: (tables: Tables) => Answer,
+    limitMs?: number,
+  ): Promise<Answer> {
     if (this.#closing !== null) throw failure('closed', 'undone');
-    const running = this.#run(begin, work);
+    const running = this.#transact(operation, work, limitMs);
     this.#running.add(running);
     try {
       return await running;
@@ -143,12 +125,36 @@ export class SqliteSession implements StoreSession {
   }
 
   /** Nothing is answered, or read, before it is on the disk. */
-  async #run<Answer>(begin: Begin, work: (tables: SqliteTables) => Answer): Promise<Answer> {
-    const answer = await this.#transactions.run(begin, () => {
-      this.#wal?.look();
-      return work(this.#tables);
-    });
-    await (begin === 'begin' ? this.#wal?.synced() : this.#wal?.sync());
-    return answer;
+  async #transact<Answer>(
+    operation: Operation,
+    work: (tables: Tables) => Answer,
+    limitMs: number = DURABLE.statementTimeoutMs,
+  ): Promise<Answer> {
+    const isWriting = !READING.has(operation);
+    // An unfinished statement of the application would keep a reader in the past. A writer is
+    // refused there, and waits.
+    const begin = isWriting || this.#connection.isShared ? 'begin immediate' : 'begin';
+    const answer = await this.#transactions.whenFree(() => {
+      this.#watch.check('undone');
+      const done = this.#transactions.run(begin, () => {
+        const commits = this.#watch.count();
+        if (isWriting) this.#watch.raise();
+        this.#wal?.look(isWriting ? commits + 1 : commits);
+        return work(this.#tables);
+      });
+      if (isWriting) this.#watch.raised();
+      return done;
+    }, limitMs);
+    if (!isWriting) {
+      await this.#wal?.synced();
+      return answer;
+    }
+    try {
+      await this.#wal?.sync(limitMs);
+      this.#watch.check('unknown');
+      return answer;
+    } catch (error) {
+      throw failureOf(error, 'unknown');
+    }
   }
 }

@@ -3,75 +3,90 @@ import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import type { EntityStore } from '../entity-store.ts';
 import { checkCluster } from '../storable.ts';
-import { openDatabase, type SqliteDatabase } from './driver.ts';
+import { Connection } from './connection.ts';
+import { isDatabase, loadDriver, type SqliteDatabase } from './driver.ts';
 import { openFailureOf } from './failure.ts';
 import { checkFolder, pathOf } from './file.ts';
-import { SQLITE_FORMAT, SQLITE_SCHEMA } from './schema.ts';
-import { SqliteSession } from './sqlite-session.ts';
+import { createTables } from './schema.ts';
+import { type OpenFile, SqliteSession } from './sqlite-session.ts';
 import { Transactions } from './transactions.ts';
 import { WalFile } from './wal-file.ts';
 
-const stores = new Map<string, EntityStore>();
+const ofFiles = new Map<string, EntityStore>();
+const ofDatabases = new WeakMap<SqliteDatabase, EntityStore>();
 
 /**
  * Entities in a file, for the processes of one machine. The file must lie on a local disk: SQLite
- * cannot share a file over a network. Takes a path or a `file:` URL; the folder must exist.
+ * cannot share a file over a network.
  *
- * The same file gives the same store.
+ * Takes a path or a `file:` URL, whose folder must exist, or an open database of `node:sqlite`,
+ * `better-sqlite3` or `libsql`. An application that uses the file as well must pass its database:
+ * two copies of SQLite in one process do not see each other's locks. The store leaves that database
+ * open.
+ *
+ * The same file, or the same database, gives the same store.
  *
  * @throws StoreSetupError
  */
-export function sqliteStore(file: string | URL): EntityStore {
+export function sqliteStore(file: string | URL | SqliteDatabase): EntityStore {
+  if (isDatabase(file)) {
+    const store =
+      ofDatabases.get(file) ?? storeOn('the database', async () => Connection.share(file));
+    ofDatabases.set(file, store);
+    return store;
+  }
   const path = pathOf(file);
-  const known = stores.get(path);
-  if (known !== undefined) return known;
-  const store: EntityStore = {
-    name: 'sqlite',
-    open: async (cluster, clock) => {
-      checkCluster(cluster);
-      checkFolder(path);
-      const [database, wal] = await openTables(path, clock);
-      return new SqliteSession(database, wal, cluster, clock);
-    },
-  };
-  stores.set(path, store);
+  const store = ofFiles.get(path) ?? storeOn(path, () => connect(path));
+  ofFiles.set(path, store);
   return store;
 }
 
-async function openTables(path: string, clock: Clock): Promise<[SqliteDatabase, WalFile | null]> {
-  let database: SqliteDatabase | undefined;
-  try {
-    database = await openDatabase(path);
-    await prepare(database, clock);
-    return [database, await WalFile.open(database, clock)];
-  } catch (error) {
-    database?.close();
-    throw openFailureOf(error, path);
-  }
+async function connect(path: string): Promise<Connection> {
+  checkFolder(path);
+  return Connection.open(await loadDriver(), path);
 }
 
-async function prepare(database: SqliteDatabase, clock: Clock): Promise<void> {
-  const transactions = new Transactions(database, clock);
-  const settings = 'pragma busy_timeout = 0; pragma journal_mode = wal; pragma synchronous = full';
+/** `label` names the file in errors. */
+function storeOn(label: string, open: () => Promise<Connection>): EntityStore {
+  return {
+    name: 'sqlite',
+    open: async (cluster, clock) => {
+      checkCluster(cluster);
+      let connection: Connection | undefined;
+      try {
+        connection = await open();
+        return new SqliteSession(await prepare(connection, clock), cluster, clock);
+      } catch (error) {
+        connection?.close();
+        throw openFailureOf(error, label);
+      }
+    },
+  };
+}
+
+async function prepare(connection: Connection, clock: Clock): Promise<OpenFile> {
+  const transactions = new Transactions(connection, clock);
   // The first process locks the file for a moment.
-  await transactions.whenFree(() => database.exec(settings), DURABLE.openTimeoutMs);
-  await transactions.run('begin immediate', () => createTables(database), DURABLE.openTimeoutMs);
+  await transactions.whenFree(() => configure(connection), DURABLE.openTimeoutMs);
+  const create = () => {
+    createTables(connection);
+    return connection.all<{ id: string }>('select id from chartmesh_store')[0]?.id ?? '';
+  };
+  const id = await transactions.whenFree(
+    () => transactions.run('begin immediate', create),
+    DURABLE.openTimeoutMs,
+  );
+  return { connection, id, wal: await WalFile.open(connection, clock) };
 }
 
-/** @throws StoreSetupError */
-function createTables(database: SqliteDatabase): void {
-  const named = "select 1 from sqlite_schema where name = 'chartmesh_format'";
-  if (database.prepare(named).get() !== undefined) {
-    const latest = 'select max(format) as format from chartmesh_format';
-    const { format } = Object(database.prepare(latest).get());
-    if (format > SQLITE_FORMAT) {
-      throw new StoreSetupError(
-        'sqlite',
-        'format',
-        `its tables have format ${format}, and this release knows format ${SQLITE_FORMAT}`,
-        'Upgrade chartmesh on this node.',
-      );
-    }
+/** Of a shared database only the journal is changed. @throws StoreSetupError */
+function configure(connection: Connection): void {
+  if (!connection.isShared) {
+    connection.exec(`pragma busy_timeout = 0; pragma ${connection.schema}.synchronous = full`);
+  } else if (connection.file !== '' && connection.pragma('synchronous') === 0) {
+    const problem = 'with `synchronous = off` a loss of power can destroy the database';
+    const hint = 'Run `pragma synchronous = normal` on the database.';
+    throw new StoreSetupError('sqlite', 'invalid', problem, hint);
   }
-  database.exec(SQLITE_SCHEMA);
+  connection.exec(`pragma ${connection.schema}.journal_mode = wal`);
 }

@@ -1,13 +1,16 @@
 import { DURABLE } from '../../../limits.ts';
 import type {
+  DeadRow,
   DueEntity,
   EntityQuery,
   EntityRow,
+  InboxPlace,
   KindTotals,
   Life,
   LifeRow,
   ReadAnswer,
   ReadRequest,
+  RelayBatch,
   Renewal,
   Served,
   ShardClaim,
@@ -15,55 +18,69 @@ import type {
   ShardRow,
   StateTotal,
   StoredAnswer,
+  Tag,
+  WaitingKind,
+  WaitingPage,
+  WaitingQuery,
   WriteRequest,
 } from '../entity-store.ts';
-import type { SqliteDatabase, SqliteStatement, SqliteValues } from './driver.ts';
+import { byAge, byDue, compareTexts } from '../orders.ts';
+import type { Tables } from '../table-session.ts';
+import { blobOf, type Connection } from './connection.ts';
 import * as sql from './sql.ts';
+import { SqliteInbox } from './sqlite-inbox.ts';
+import { Statements } from './statements.ts';
 
 type LifeColumns = Omit<LifeRow, 'serves'> & { readonly serves: string };
-type ShardColumns = Omit<ShardRow, 'isFree'> & { readonly free: number };
-type RecordColumns = Pick<ReadAnswer, 'body'> & { readonly tag: number };
+type ShardColumns = Omit<ShardRow, 'isFree' | 'isMarked'> & {
+  readonly free: number;
+  readonly marked: number;
+};
+type Owner = { readonly life: Life | null; readonly marked: number | null };
+type StoredRecord = Pick<ReadAnswer, 'tag' | 'body'> & NonNullable<ReadAnswer['columns']>;
+type Due = Omit<DueEntity, 'isUnreadable'>;
+type Erased = { readonly kind: string; readonly key: string; readonly born: number };
 
-/** `node:sqlite` of Node 22 takes an array without memory of its own for null. */
-const NO_BYTES = new Uint8Array(1).subarray(1);
-
-function blobOf(bytes: Uint8Array): Uint8Array {
-  return bytes.length === 0 ? NO_BYTES : bytes;
-}
+/** SQLite orders blobs behind all texts. */
+const BEHIND_ALL_KEYS = new Uint8Array(1);
 
 /** The statements of one cluster. Each method runs within a transaction of its caller. */
-export class SqliteTables {
-  readonly #cluster: string;
-  readonly #database: SqliteDatabase;
-  readonly #prepared = new Map<string, SqliteStatement>();
+export class SqliteTables implements Tables {
+  readonly #statements: Statements;
+  readonly #inbox: SqliteInbox;
 
-  constructor(database: SqliteDatabase, cluster: string) {
-    this.#database = database;
-    this.#cluster = cluster;
+  constructor(connection: Connection, cluster: string) {
+    this.#statements = new Statements(connection, cluster);
+    this.#inbox = new SqliteInbox(this.#statements);
   }
 
   join(life: Life, name: string, serves: readonly Served[], shards: number): void {
-    this.#run(sql.REMOVE_ENDED, { life });
+    this.#statements.run(sql.REMOVE_ENDED, { life });
     for (const { kind } of serves) {
-      for (let shard = 0; shard < shards; shard += 1) this.#run(sql.ADD_SHARD, { kind, shard });
+      for (let shard = 0; shard < shards; shard += 1)
+        this.#statements.run(sql.ADD_SHARD, { kind, shard });
     }
-    this.#run(sql.ADD_LIFE, { life, name, serves: JSON.stringify(serves) });
+    this.#statements.run(sql.ADD_LIFE, { life, name, serves: JSON.stringify(serves) });
   }
 
   renew(life: Life): Renewal {
-    const isMine = this.#run(sql.RENEW, { life }) > 0;
-    const lives = this.#all<LifeColumns>(sql.LIVES);
+    const isMine = this.#statements.run(sql.RENEW, { life }) > 0;
+    const lives = this.#statements.all<LifeColumns>(sql.LIVES);
     return { isMine, lives: lives.map((row) => ({ ...row, serves: JSON.parse(row.serves) })) };
   }
 
   end(life: Life, beat: number | null): boolean {
-    this.#run(sql.END, { life, beat });
-    return this.#all(sql.IS_LIVING, { life }).length === 0;
+    this.#statements.run(sql.END, { life, beat });
+    return this.#statements.all(sql.IS_LIVING, { life }).length === 0;
   }
 
   shards(): readonly ShardRow[] {
-    const rows = this.#all<ShardColumns>(sql.SHARDS);
-    return rows.map(({ free, ...row }) => ({ ...row, isFree: free === 1 }));
+    const rows = this.#statements.all<ShardColumns>(sql.SHARDS);
+    return rows.map(({ free, marked, ...row }) => ({
+      ...row,
+      isFree: free === 1,
+      isMarked: marked === 1,
+    }));
   }
 
   claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
@@ -74,38 +91,140 @@ export class SqliteTables {
     return this.#hand(sql.GIVE, to, shards);
   }
 
-  read({ kind, key, shard, life, was, once = [] }: ReadRequest): ReadAnswer {
-    const [row] = this.#all<RecordColumns>(sql.READ, { kind, key, was });
+  mark(life: Life): void {
+    this.#statements.run(sql.MARK, { life });
+  }
+
+  read({ kind, key, shard, life, was, once = [], inbox = 0 }: ReadRequest): ReadAnswer {
+    const [owner] = this.#statements.all<Owner>(sql.OWNER, { kind, shard });
     return {
-      isMine: this.#owns(kind, shard, life),
-      tag: row?.tag ?? null,
-      body: row?.body ?? null,
+      isMine: owner?.life === life,
+      isMarked: typeof owner?.marked === 'number',
+      ...this.#record(kind, key, was),
       once: [...new Set(once)].flatMap((id) =>
-        this.#all<StoredAnswer>(sql.READ_ONCE, { kind, key, id }),
+        this.#statements.all<StoredAnswer>(sql.READ_ONCE, { kind, key, id }),
       ),
+      ...this.#inbox.read(kind, key, inbox),
     };
   }
 
+  #record(
+    kind: string,
+    key: string,
+    was: Tag | null,
+  ): Pick<ReadAnswer, 'tag' | 'body' | 'columns'> {
+    const isKnown =
+      was !== null &&
+      this.#statements.all<{ tag: Tag }>(sql.READ_TAG, { kind, key })[0]?.tag === was;
+    if (isKnown) return { tag: was, body: null, columns: null };
+    const [row] = this.#statements.all<StoredRecord>(sql.READ, { kind, key });
+    if (row === undefined) return { tag: null, body: null, columns: null };
+    const { tag, body, ...columns } = row;
+    return { tag, body, columns };
+  }
+
   write(request: WriteRequest): boolean {
-    const { kind, key, shard, life, was, tag, body, due, columns, once } = request;
-    if (!this.#owns(kind, shard, life)) return false;
-    const { state, since, version, halted } = columns;
-    const bytes = body && blobOf(body);
-    const values = { kind, key, shard, state, since, due, halted, version, tag, body: bytes };
-    const changes =
-      was === null ? this.#run(sql.INSERT, values) : this.#run(sql.UPDATE, { ...values, was });
-    if (changes === 0) return false;
+    if (!this.#replace(request)) return false;
+    const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
+    if (erases !== undefined) this.#erase({ kind, key, born: erases });
+    const born = erases ?? columns.born;
     for (const { id, print, until, answer } of once) {
-      this.#run(sql.STORE_ONCE, { kind, key, id, print, until, answer: blobOf(answer) });
+      this.#statements.run(sql.STORE_ONCE, {
+        kind,
+        key,
+        id,
+        print,
+        until,
+        answer: blobOf(answer),
+        born,
+      });
     }
+    for (const { id, at, reason, error } of refused) {
+      this.#statements.run(sql.BURY, { kind, key, id, at, reason, error, born: columns.born ?? 0 });
+      this.#statements.run(sql.REMOVE, { kind, key, id });
+    }
+    for (const id of ran) this.#statements.run(sql.REMOVE, { kind, key, id });
+    for (const row of sent) this.#inbox.add(row.kind, row, null);
     return true;
   }
 
-  due(shards: readonly ShardName[], before: number, limit: number): readonly DueEntity[] {
-    return shards
-      .flatMap(({ kind, shard }) => this.#all<DueEntity>(sql.DUE, { kind, shard, before, limit }))
-      .sort((a, b) => a.due - b.due)
-      .slice(0, limit);
+  #replace({ kind, key, shard, life, was, tag, body, due, columns }: WriteRequest): boolean {
+    if (this.#statements.all<Owner>(sql.OWNER, { kind, shard })[0]?.life !== life) return false;
+    const { state, since, version, halted, status, born, revision, attempts } = columns;
+    const values = {
+      kind,
+      key,
+      shard,
+      tag,
+      due,
+      state,
+      since,
+      version,
+      halted,
+      status,
+      born,
+      revision,
+      attempts,
+      body: blobOf(body),
+    };
+    if (was === null) return this.#statements.run(sql.INSERT, values) > 0;
+    return this.#statements.run(sql.UPDATE, { ...values, was }) > 0;
+  }
+
+  due(
+    shards: readonly ShardName[],
+    before: number,
+    limit: number,
+    after?: DueEntity,
+  ): readonly DueEntity[] {
+    let page: readonly Due[] = [];
+    for (const { kind, shard } of shards) {
+      // Once the page is full, a shard is asked only for rows that would get into it.
+      const last = page[limit - 1];
+      const found = this.#statements.all<Pick<Due, 'key' | 'due'>>(sql.DUE, {
+        kind,
+        shard,
+        limit,
+        due: after?.due ?? Number.NEGATIVE_INFINITY,
+        key: boundIn(kind, after),
+        lastDue: last?.due ?? before,
+        lastKey: boundIn(kind, last),
+      });
+      if (found.length === 0) continue;
+      const rows = found.map(({ key, due }) => ({ kind, key, shard, due }));
+      page = [...page, ...rows].sort(byDue).slice(0, limit);
+    }
+    return page.map((row) => {
+      const [found] = this.#statements.all<{ status: string | null }>(sql.STATUS, {
+        kind: row.kind,
+        key: row.key,
+      });
+      return { ...row, isUnreadable: found?.status === 'unreadable' };
+    });
+  }
+
+  waitingKinds(): readonly WaitingKind[] {
+    return this.#inbox.kinds();
+  }
+
+  waiting(query: WaitingQuery): WaitingPage {
+    return this.#inbox.waiting(query);
+  }
+
+  park(kind: string, places: readonly InboxPlace[]): number {
+    return this.#inbox.park(kind, places);
+  }
+
+  pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
+    return this.#inbox.pack(kind, arrived, now);
+  }
+
+  unpack(kind: string, source: string, batch: RelayBatch): void {
+    this.#inbox.unpack(kind, source, batch);
+  }
+
+  deadLetters(kind: string, limit: number): readonly DeadRow[] {
+    return this.#statements.all<DeadRow>(sql.DEAD_LETTERS, { kind, limit });
   }
 
   list({ kind, states, isHalted, limit, ...only }: EntityQuery): readonly EntityRow[] {
@@ -113,56 +232,71 @@ export class SqliteTables {
     const { since = Number.MIN_SAFE_INTEGER, key = '' } = after ?? {};
     const values = { kind, before, text, since, after: key, limit };
     if (states === undefined) {
-      return this.#all<EntityRow>(isHalted ? sql.LIST_HALTED : sql.LIST, values);
+      return this.#statements.all<EntityRow>(isHalted ? sql.LIST_HALTED : sql.LIST, values);
     }
     const halted = isHalted ? 1 : 0;
     return states
-      .flatMap((state) => this.#all<EntityRow>(sql.LIST_STATE, { ...values, state, halted }))
-      .sort((a, b) => a.since - b.since || Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)))
+      .flatMap((state) =>
+        this.#statements.all<EntityRow>(sql.LIST_STATE, { ...values, state, halted }),
+      )
+      .sort(byAge)
       .slice(0, limit);
   }
 
   states(kind: string): readonly string[] {
-    return this.#all<{ readonly state: string }>(sql.STATES, { kind }).map(({ state }) => state);
+    return this.#statements
+      .all<{ readonly state: string }>(sql.STATES, { kind })
+      .map(({ state }) => state);
   }
 
   count(kind: string): KindTotals {
-    const [halted] = this.#all<{ readonly count: number }>(sql.COUNT_HALTED, { kind });
-    return { states: this.#all<StateTotal>(sql.COUNT, { kind }), halted: halted?.count ?? 0 };
+    const [halted] = this.#statements.all<{ readonly count: number }>(sql.COUNT_HALTED, { kind });
+    return {
+      states: this.#statements.all<StateTotal>(sql.COUNT, { kind }),
+      halted: halted?.count ?? 0,
+    };
   }
 
-  clean(before: number): number {
-    const values = { before, limit: DURABLE.maxCleaned };
-    return this.#run(sql.CLEAN_ENTITIES, values) + this.#run(sql.CLEAN_ONCE, values);
+  clean(now: number): number {
+    const limit = DURABLE.maxCleaned;
+    const values = { before: now - DURABLE.keepForgottenMs, limit };
+    const expired =
+      this.#statements.run(sql.CLEAN_ENTITIES, values) +
+      this.#statements.run(sql.CLEAN_ONCE, values);
+    const dead = this.#statements.run(sql.CLEAN_DEAD, { before: now - DURABLE.keepDeadMs, limit });
+    const rooms = sql.ERASE.map((text) => ({ text, left: limit }));
+    for (const erased of this.#statements.all<Erased>(sql.ERASED, { limit })) {
+      if (!this.#eraseWithin(erased, rooms)) break;
+      this.#statements.run(sql.REMOVE_ERASED, erased);
+    }
+    return rooms.reduce((sum, { left }) => sum + limit - left, expired + dead);
+  }
+
+  /** Leaves a row in chartmesh_erase when `clean` has to go on. */
+  #erase(erased: Erased): void {
+    const rooms = sql.ERASE.map((text) => ({ text, left: DURABLE.maxCleaned }));
+    if (!this.#eraseWithin(erased, rooms)) this.#statements.run(sql.ADD_ERASED, erased);
+  }
+
+  /** Each statement may change `left` rows, which it counts down. True when no row remains. */
+  #eraseWithin(erased: Erased, rooms: readonly { readonly text: string; left: number }[]): boolean {
+    for (const room of rooms)
+      room.left -= this.#statements.run(room.text, { ...erased, limit: room.left });
+    return rooms.every(({ left }) => left > 0);
   }
 
   #hand(statement: string, life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return shards
-      .filter(({ kind, shard, epoch }) => this.#run(statement, { life, kind, shard, epoch }) > 0)
+      .filter(
+        ({ kind, shard, epoch }) =>
+          this.#statements.run(statement, { life, kind, shard, epoch }) > 0,
+      )
       .map(({ kind, shard, epoch }) => ({ kind, shard, epoch: epoch + 1 }));
   }
+}
 
-  #owns(kind: string, shard: number, life: Life): boolean {
-    return this.#all(sql.OWNS, { kind, shard, life }).length > 0;
-  }
-
-  /** Returns the number of changed rows. */
-  #run(text: string, values: SqliteValues): number {
-    return Number(this.#prepare(text).run({ cluster: this.#cluster, ...values }).changes);
-  }
-
-  /** `Row` has the columns that the statement names. */
-  #all<Row>(text: string, values: SqliteValues = {}): readonly Row[] {
-    const rows = this.#prepare(text).all({ cluster: this.#cluster, ...values });
-    // Rows of `node:sqlite` have no prototype.
-    return rows.map((row) => ({ ...(row as Row) }));
-  }
-
-  #prepare(text: string): SqliteStatement {
-    const known = this.#prepared.get(text);
-    if (known !== undefined) return known;
-    const statement = this.#database.prepare(text);
-    this.#prepared.set(text, statement);
-    return statement;
-  }
+/** The key at which the entities of a kind meet that row, among those with the same due time. */
+function boundIn(kind: string, row: Due | undefined): string | Uint8Array {
+  if (row?.kind === kind) return row.key;
+  return row === undefined || compareTexts(kind, row.kind) > 0 ? '' : BEHIND_ALL_KEYS;
 }

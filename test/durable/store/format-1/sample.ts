@@ -15,7 +15,9 @@ export function sampleOf(store: 'postgres' | 'sqlite'): string {
 export async function expectSample(session: StoreSession): Promise<void> {
   const orders = { kind: 'orders', shard: 0, life: LIFE };
   const since = 1_767_225_600_000;
-  expect(await session.read({ ...orders, key: 'o-17', was: null, once: ['payment 1'] })).toEqual({
+  expect(
+    await session.read({ ...orders, key: 'o-17', was: null, once: ['payment 1'] }),
+  ).toMatchObject({
     isMine: true,
     tag: 42,
     body: expect.toSatisfy((body) => Buffer.from(body).toString('hex') === '0102ff'),
@@ -30,7 +32,7 @@ export async function expectSample(session: StoreSession): Promise<void> {
       },
     ],
   });
-  expect(await session.read({ ...orders, key: 'o-19', was: null })).toEqual({
+  expect(await session.read({ ...orders, key: 'o-19', was: null })).toMatchObject({
     isMine: true,
     tag: 44,
     body: null,
@@ -41,7 +43,7 @@ export async function expectSample(session: StoreSession): Promise<void> {
     { key: 'o-18', state: 'paid', since, due: null, version: 2, halted: 'no stock' },
   ]);
   const shards = await session.shards();
-  expect([...shards].sort((a, b) => a.shard - b.shard)).toEqual([
+  expect([...shards].sort((a, b) => a.shard - b.shard)).toMatchObject([
     { kind: 'orders', shard: 0, epoch: 7, life: LIFE, isFree: false },
     { kind: 'orders', shard: 1, epoch: 2, life: 5, isFree: true },
     { kind: 'orders', shard: 2, epoch: 0, life: null, isFree: true },

@@ -1,34 +1,61 @@
 import { expect, test } from 'vitest';
+import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
-import { SQLITE_SCHEMA } from '../../../../src/durable/store/sqlite/schema.ts';
-import {
-  COUNT,
-  COUNT_HALTED,
-  LIST_HALTED,
-  LIST_STATE,
-} from '../../../../src/durable/store/sqlite/sql.ts';
+import { createTables } from '../../../../src/durable/store/sqlite/schema.ts';
+import * as sql from '../../../../src/durable/store/sqlite/sql.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 
-const VALUES = { cluster: 'shop', kind: 'orders', since: 0, after: '', before: 9, text: '' };
+const { COUNT, COUNT_HALTED, LIST_HALTED, LIST_STATE } = sql;
 
 /** The steps of the plan that read the table or its indexes. */
-async function reads(statement: string, values: Readonly<Record<string, string | number>>) {
+async function reads(statement: string): Promise<readonly string[]> {
   const database = await openDatabase(':memory:');
-  database.exec(SQLITE_SCHEMA);
-  const steps = database
-    .prepare(`explain query plan ${statement}`)
-    .all(values)
-    .map((step) => Reflect.get(Object(step), 'detail'));
+  const connection = Connection.share(database);
+  createTables(connection);
+  const values = Object.fromEntries(
+    [...statement.matchAll(/:(\w+)/g)].map(([, name]) => [name, 1]),
+  );
+  const steps = connection.all<{ detail: string }>(`explain query plan ${statement}`, values);
   database.close();
-  return steps;
+  return steps.map(({ detail }) => detail);
 }
+
+describeSqlite('a frequent statement', () => {
+  const OF_KEY = 'cluster=? AND kind=? AND key=?';
+  const OF_POLL = 'chartmesh_inbox_poll (cluster=? AND kind=? AND parked=?';
+
+  test.each([
+    ['SIZES_OF_KEY', sql.SIZES_OF_KEY, `chartmesh_inbox_key (${OF_KEY})`],
+    ['READ_INBOX', sql.READ_INBOX, `chartmesh_inbox_key (${OF_KEY})`],
+    ['SIZES_OF_KIND', sql.SIZES_OF_KIND, 'chartmesh_inbox_key (cluster=? AND kind=?)'],
+    ['REMOVE', sql.REMOVE, 'PRIMARY KEY (rowid=?)'],
+    ['BURY', sql.BURY, 'PRIMARY KEY (rowid=?)'],
+    ['FIRST_KIND', sql.FIRST_KIND, 'chartmesh_inbox_poll (cluster=?)'],
+    ['NEXT_KIND', sql.NEXT_KIND, 'chartmesh_inbox_poll (cluster=? AND kind>?)'],
+    ['HAS_PARKED', sql.HAS_PARKED, `${OF_POLL})`],
+    ['NEXT_KEY', sql.NEXT_KEY, `${OF_POLL} AND shard=? AND key>?)`],
+    ['NEXT_SHARD', sql.NEXT_SHARD, `${OF_POLL} AND shard>?)`],
+    ['PARK', sql.PARK, `${OF_POLL} AND shard=? AND key=?)`],
+    [
+      'DUE',
+      sql.DUE,
+      'chartmesh_entity_due (cluster=? AND kind=? AND shard=? AND (due,key)>(?,?) AND (due,key)<(?,?))',
+    ],
+    ['DEAD_LETTERS', sql.DEAD_LETTERS, 'chartmesh_dead_at (cluster=? AND kind=?)'],
+    ['CLEAN_DEAD', sql.CLEAN_DEAD, 'chartmesh_dead_old (cluster=? AND at<?)'],
+  ])('reads only its own rows, and sorts nothing: %s', async (_, statement, index) => {
+    const steps = (await reads(statement)).join('\n');
+    expect(steps).toContain(index);
+    expect(steps).not.toMatch(/SCAN|TEMP B-TREE/);
+  });
+});
 
 describeSqlite('a page of a long list', () => {
   test.each([
-    ['chartmesh_entity_state', LIST_STATE, { state: 'open', halted: 0 }],
-    ['chartmesh_entity_halted', LIST_HALTED, {}],
-  ])('is read along %s, and needs no sorting', async (index, list, more) => {
-    const steps = await reads(list, { ...VALUES, limit: 200, ...more });
+    ['chartmesh_entity_state', LIST_STATE],
+    ['chartmesh_entity_halted', LIST_HALTED],
+  ])('is read along %s, and needs no sorting', async (index, list) => {
+    const steps = await reads(list);
     expect(steps).toEqual([
       expect.stringContaining(`SEARCH chartmesh_entity USING INDEX ${index}`),
     ]);
@@ -53,7 +80,7 @@ describeSqlite('the counts of a kind', () => {
       [`${SEARCH} INDEX chartmesh_entity_halted (cluster=? AND kind=?)`],
     ],
   ])('%s read rows only of forgotten or halted entities', async (_, count, searches) => {
-    const steps = await reads(count, { cluster: 'shop', kind: 'orders' });
+    const steps = await reads(count);
     expect(steps.filter((step) => /^(SEARCH|SCAN)/.test(step))).toEqual(searches);
   });
 });

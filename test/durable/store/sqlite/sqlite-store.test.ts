@@ -17,14 +17,15 @@ import {
 import { createMachine } from 'xstate';
 import { entities } from '../../../../src/durable/index.ts';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
-import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
+import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
+import { loadDriver, openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
 import { WalFile } from '../../../../src/durable/store/sqlite/wal-file.ts';
+import type { Clock } from '../../../../src/ports.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { LocalNode } from '../../../support/local-node.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord, storeContract } from '../contract.ts';
-import { expectSample, sampleOf } from '../format-1/sample.ts';
 
 const LIFE = 7;
 const folder = mkdtempSync(join(tmpdir(), 'chartmesh-sqlite-'));
@@ -39,14 +40,17 @@ const setupProblem = (reason: string, hint: string) => ({
 test('without SQLite a node names the command that installs it', async () => {
   // Neither Node.js nor a package has SQLite.
   vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
-  vi.doMock('better-sqlite3', () => {
-    throw new Error('not installed');
-  });
+  const packages = ['better-sqlite3', 'libsql'];
+  for (const name of packages) {
+    vi.doMock(name, () => {
+      throw new Error('not installed');
+    });
+  }
   onTestFinished(() => {
     vi.restoreAllMocks();
-    vi.doUnmock('better-sqlite3');
+    for (const name of packages) vi.doUnmock(name);
   });
-  const missing = { code: 'MISSING_PACKAGE', hint: 'Run `npm install better-sqlite3@12`.' };
+  const missing = { code: 'MISSING_PACKAGE', hint: 'Run `npm install libsql`.' };
   const { cluster } = await LocalNode.start({ nodeName: 'a' });
   const options = { name: 'orders', machine: createMachine({}) };
   const orders = entities(cluster, { ...options, store: sqliteStore(join(folder, 'none.db')) });
@@ -123,19 +127,12 @@ describeSqlite('the store in a file of SQLite', () => {
     await expect(open('folder.db')).rejects.toMatchObject(setupProblem('file', 'rights'));
   });
 
-  test('tables of format 1 are read by this release', async () => {
-    const database = await openDatabase(join(folder, 'format-1.db'));
-    database.exec(sampleOf('sqlite'));
-    database.close();
-    await expectSample(await open('format-1.db'));
-  });
-
   test('a newer format is refused by its number', async () => {
     await open('newer.db');
     const database = await openDatabase(join(folder, 'newer.db'));
-    database.exec('update chartmesh_format set format = 2');
+    database.exec('update chartmesh_format set format = 3');
     database.close();
-    const problem = { reason: 'format', message: expect.stringContaining('format 2') };
+    const problem = { reason: 'format', message: expect.stringContaining('format 3') };
     await expect(open('newer.db')).rejects.toMatchObject(problem);
   });
 
@@ -164,6 +161,68 @@ describeSqlite('the store in a file of SQLite', () => {
     const late = { reason: 'timeout', outcome: 'undone' };
     await expect(session.write(newRecord(LIFE, 'b'))).rejects.toMatchObject(late);
     database.exec('rollback');
+    database.close();
+  });
+
+  test('a value that the driver cannot take fails its own write only', async () => {
+    const session = await owned('value.db');
+    const { run } = Connection.prototype;
+    const spy = vi.spyOn(Connection.prototype, 'run').mockImplementation(function (
+      this: Connection,
+      text,
+      values,
+    ) {
+      if (values?.key === 'bad') throw new TypeError('cannot be bound');
+      return run.call(this, text, values);
+    });
+    onTestFinished(() => spy.mockRestore());
+    const writes = ['a', 'bad', 'b'].map((key) => session.write(newRecord(LIFE, key)));
+    const refused = { reason: { reason: 'refused', cause: { message: 'cannot be bound' } } };
+    expect(await Promise.allSettled(writes)).toMatchObject([
+      { value: true },
+      refused,
+      { value: true },
+    ]);
+  });
+
+  test('plain SQL may add an event with a type to the inbox', async () => {
+    const session = await owned('plain.db');
+    const database = await openDatabase(join(folder, 'plain.db'));
+    const add = (key: string, event: string) =>
+      database.exec(
+        `insert into chartmesh_inbox (cluster, kind, key, event) values ('shop', 'orders', ${key}, ${event})`,
+      );
+    add("'a'", `'{"type":"pay"}'`);
+    expect(() => add("'a'", "'{}'")).toThrow('CHECK');
+    expect(() => add("'a'", 'null')).toThrow('CHECK');
+    expect(() => add("''", `'{"type":"pay"}'`)).toThrow('CHECK');
+    expect(() => add("'a' || char(0)", `'{"type":"pay"}'`)).toThrow('CHECK');
+    database.close();
+    const query = { kind: 'orders', isParked: false, shards: [], after: null, limit: 9 };
+    expect((await session.waiting(query)).keys).toEqual([{ shard: -1, key: 'a', status: null }]);
+    const { inbox } = await session.read({
+      kind: 'orders',
+      key: 'a',
+      shard: 3,
+      life: LIFE,
+      was: null,
+      inbox: 9,
+    });
+    expect(inbox).toMatchObject([{ id: 1, once: null, body: null, event: '{"type":"pay"}' }]);
+  });
+
+  test('erasing removes the history of that entity only', async () => {
+    const session = await owned('history.db');
+    const database = await openDatabase(join(folder, 'history.db'));
+    database.exec(`
+      with recursive steps (n) as (select 1 union all select n + 1 from steps where n < 1201)
+      insert into chartmesh_history select 'shop', 'orders', 'a', 5 + n / 1201, n, n, x'01' from steps`);
+    const left = () => database.prepare('select born from chartmesh_history').all({}).length;
+    await session.write(newRecord(LIFE, 'a', { erases: 5 }));
+    expect(left()).toBe(201);
+    expect(await session.clean(0)).toBe(200);
+    expect(left()).toBe(1);
+    expect(database.prepare('select * from chartmesh_erase').all({})).toEqual([]);
     database.close();
   });
 
@@ -204,14 +263,25 @@ describeSqlite('the store in a file of SQLite', () => {
     });
 
     test('has the pages of a checkpoint before the next writes, on macOS, too', async () => {
-      const database = await openDatabase(join(folder, 'checkpoint.db'));
-      database.exec('pragma journal_mode = wal; create table any (id)');
-      const wal = await WalFile.open(database, systemClock);
-      expect(database.prepare('pragma synchronous').get()).toMatchObject({ synchronous: 1 });
-      const full = { checkpoint_fullfsync: 1 };
-      expect(database.prepare('pragma checkpoint_fullfsync').get()).toMatchObject(full);
+      const connection = Connection.open(await loadDriver(), join(folder, 'checkpoint.db'));
+      connection.exec(`pragma journal_mode = wal; create table ${connection.schema}.any (id)`);
+      const wal = await WalFile.open(connection, systemClock);
+      expect(connection.pragma('synchronous')).toBe(1);
+      expect(connection.pragma('checkpoint_fullfsync')).toBe(1);
       await wal?.close();
-      database.close();
+      connection.close();
+    });
+
+    test('may take longer for a large record, and so for the writes behind it', async () => {
+      const delays: number[] = [];
+      const setTimeout: Clock['setTimeout'] = (fire, delayMs) => {
+        delays.push(delayMs);
+        return systemClock.setTimeout(fire, delayMs);
+      };
+      const session = await owned('large.db', { ...systemClock, now: () => 0, setTimeout });
+      await session.write(newRecord(LIFE, 'a', { body: new Uint8Array(4 * 1_048_576) }));
+      await session.renew(LIFE);
+      expect(delays.slice(-3)).toEqual([1_000, 2_000, 2_000]);
     });
 
     test('may stand still: then nobody knows whether it has the write', async () => {

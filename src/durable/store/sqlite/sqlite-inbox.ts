@@ -1,0 +1,131 @@
+import { DURABLE } from '../../../limits.ts';
+import type {
+  InboxPlace,
+  InboxRow,
+  ReadAnswer,
+  RelayBatch,
+  WaitingKind,
+  WaitingPage,
+  WaitingQuery,
+} from '../entity-store.ts';
+import { firstMessages, walkInbox } from '../inbox-pages.ts';
+import { blobOf } from './connection.ts';
+import * as sql from './sql.ts';
+import type { Statements } from './statements.ts';
+
+type Cargo = RelayBatch['rows'][number];
+type Sized = { readonly id: number; readonly bytes: number };
+type KindColumns = { readonly kind: string; readonly parked: number };
+type WaitingKey = WaitingPage['keys'][number];
+
+/** The waiting messages of one cluster, and those on their way to another store. */
+export class SqliteInbox {
+  readonly #statements: Statements;
+
+  constructor(statements: Statements) {
+    this.#statements = statements;
+  }
+
+  add(kind: string, { shard, key, once, body }: Omit<Cargo, 'event'>, event: string | null): void {
+    this.#statements.run(sql.SEND, { kind, shard, key, once, event, body: blobOf(body) });
+  }
+
+  /** The sizes are read first, so that no body is loaded in vain. */
+  read(kind: string, key: string, limit: number): Pick<ReadAnswer, 'inbox' | 'hasMore'> {
+    if (limit === 0) return { inbox: [], hasMore: false };
+    const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KEY, { kind, key, limit: limit + 1 });
+    const { rows, hasMore } = firstMessages(sizes, limit);
+    if (rows.length === 0) return { inbox: [], hasMore };
+    const values = { kind, key, limit: rows.length };
+    return { inbox: this.#statements.all<InboxRow>(sql.READ_INBOX, values), hasMore };
+  }
+
+  kinds(): readonly WaitingKind[] {
+    const kinds: WaitingKind[] = [];
+    let [next] = this.#statements.all<KindColumns>(sql.FIRST_KIND);
+    while (next !== undefined) {
+      const { kind, parked } = next;
+      kinds.push({ kind, isParked: parked === 1 });
+      if (parked === 0 && this.#statements.all(sql.HAS_PARKED, { kind }).length > 0) {
+        kinds.push({ kind, isParked: true });
+      }
+      [next] = this.#statements.all<KindColumns>(sql.NEXT_KIND, { kind });
+    }
+    for (const { kind } of this.#statements.all<{ kind: string }>(sql.LEAVING_KINDS)) {
+      const isKnown = kinds.some((each) => each.kind === kind && !each.isParked);
+      if (!isKnown) kinds.push({ kind, isParked: false });
+    }
+    return kinds;
+  }
+
+  waiting(query: WaitingQuery): WaitingPage {
+    const { kind } = query;
+    const parked = Number(query.isParked);
+    const { keys, next } = walkInbox(query, ({ shard, key }) => {
+      const [inShard] = this.#statements.all<InboxPlace>(sql.NEXT_KEY, {
+        kind,
+        parked,
+        shard,
+        key,
+      });
+      return (
+        inShard ?? this.#statements.all<InboxPlace>(sql.NEXT_SHARD, { kind, parked, shard })[0]
+      );
+    });
+    const withStatus = ({ shard, key }: InboxPlace): WaitingKey => {
+      const [row] = this.#statements.all<Pick<WaitingKey, 'status'>>(sql.STATUS, { kind, key });
+      return { shard, key, status: row?.status ?? null };
+    };
+    return { keys: keys.map(withStatus), next };
+  }
+
+  park(kind: string, places: readonly InboxPlace[]): number {
+    let limit: number = DURABLE.maxCleaned;
+    for (const { shard, key } of places) {
+      if (limit > 0) limit -= this.#statements.run(sql.PARK, { kind, shard, key, limit });
+    }
+    return DURABLE.maxCleaned - limit;
+  }
+
+  pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
+    const { batch, cargo } = this.#relay(kind, '') ?? { batch: 0, cargo: null };
+    if (cargo !== null && batch !== arrived) return { number: batch, rows: rowsIn(cargo) };
+    const limit = DURABLE.maxBatch;
+    const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KIND, { kind, limit });
+    const rows = firstMessages(sizes, limit).rows.flatMap(({ id }) =>
+      this.#statements.all<Cargo>(sql.TAKE, { id }),
+    );
+    const isEmpty = rows.length === 0;
+    const number = isEmpty ? batch : Math.max(batch + 1, now);
+    const values = { kind, source: '', batch: number, cargo: isEmpty ? null : cargoOf(rows) };
+    this.#statements.run(sql.SET_RELAY, values);
+    return isEmpty ? null : { number, rows };
+  }
+
+  unpack(kind: string, source: string, { number, rows }: RelayBatch): void {
+    if (number <= (this.#relay(kind, source)?.batch ?? -1)) return;
+    this.#statements.run(sql.SET_RELAY, { kind, source, batch: number, cargo: null });
+    for (const row of rows) this.add(kind, row, row.event);
+  }
+
+  #relay(kind: string, source: string) {
+    return this.#statements.all<{ batch: number; cargo: string | null }>(sql.RELAY, {
+      kind,
+      source,
+    })[0];
+  }
+}
+
+/** JSON, with each body in base64. */
+function cargoOf(rows: readonly Cargo[]): string {
+  const textOf = (body: Uint8Array | null) => body && Buffer.from(body).toString('base64');
+  return JSON.stringify(rows.map((row) => ({ ...row, body: textOf(row.body) })));
+}
+
+function rowsIn(cargo: string): readonly Cargo[] {
+  const rows: readonly (Omit<Cargo, 'body'> & { body: string | null })[] = JSON.parse(cargo);
+  return rows.map((row) => ({
+    ...row,
+    body: row.body === null ? null : Buffer.from(row.body, 'base64'),
+  }));
+}

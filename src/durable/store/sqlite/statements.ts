@@ -1,0 +1,23 @@
+import type { Connection } from './connection.ts';
+import type { SqliteValues } from './driver.ts';
+
+/** Runs the statements of `sql.ts` for one cluster. */
+export class Statements {
+  readonly #connection: Connection;
+  readonly #cluster: string;
+
+  constructor(connection: Connection, cluster: string) {
+    this.#connection = connection;
+    this.#cluster = cluster;
+  }
+
+  /** Returns the number of changed rows. */
+  run(text: string, values: SqliteValues): number {
+    return this.#connection.run(text, { cluster: this.#cluster, ...values });
+  }
+
+  /** `Row` has the columns that the statement names. */
+  all<Row>(text: string, values: SqliteValues = {}): readonly Row[] {
+    return this.#connection.all<Row>(text, { cluster: this.#cluster, ...values });
+  }
+}

@@ -1,0 +1,187 @@
+/** The store on a database that the application has opened, with each driver that is there. */
+import { copyFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  fieldOf,
+  openDatabase,
+  type SqliteDatabase,
+} from '../../../../src/durable/store/sqlite/driver.ts';
+import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
+import { systemClock } from '../../../../src/system/clock.ts';
+import {
+  describeSqlite,
+  keysIn,
+  LIFE,
+  newFile,
+  ownerOf,
+  sessionOf,
+} from '../../../support/sqlite.ts';
+import { newMessage, newRecord, storeContract } from '../contract.ts';
+
+const require = createRequire(import.meta.url);
+const READ = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
+
+/** Each with options that change what its statements take and return. */
+const DRIVERS: Record<string, (file: string) => SqliteDatabase> = {
+  'node:sqlite': (file) => {
+    const options = { readBigInts: true, returnArrays: true, allowBareNamedParameters: false };
+    return new (require('node:sqlite').DatabaseSync)(file, options);
+  },
+  'better-sqlite3': (file) => new (require('better-sqlite3'))(file).defaultSafeIntegers(),
+  libsql: (file) => new (require('libsql'))(file).defaultSafeIntegers(),
+};
+
+/** `node:sqlite` needs a later Node.js, and `better-sqlite3` is built for one release of Node.js. */
+const PRESENT = Object.entries(DRIVERS).filter(([name, open]) => {
+  try {
+    open(':memory:').close();
+    return true;
+  } catch {
+    return name === 'libsql';
+  }
+});
+
+function numberOf(database: SqliteDatabase, text: string): number {
+  const [row] = database.prepare(text).all({});
+  return Number(Object.values(row ?? {})[0]);
+}
+
+/** A clock on which time limits pass only after `pass`. `waiting` resolves at the next retry. */
+function patientClock() {
+  let nowMs = 0;
+  let retried = () => {};
+  const clock: typeof systemClock = {
+    ...systemClock,
+    now: () => nowMs,
+    setTimeout: (fire, delayMs) => {
+      if (delayMs < 10) retried();
+      return systemClock.setTimeout(fire, delayMs < 10 ? delayMs : 60_000);
+    },
+  };
+  const waiting = () =>
+    new Promise<void>((resolve) => {
+      retried = resolve;
+    });
+  const pass = () => {
+    nowMs += 1_000;
+  };
+  return { clock, waiting, pass };
+}
+
+describeSqlite('the store on a database in memory', () => {
+  storeContract(async () => sqliteStore(await openDatabase(':memory:')));
+});
+
+describe.each(PRESENT)('the store on a database of %s', (_, open) => {
+  function application(file = newFile()) {
+    const database = open(file);
+    onTestFinished(() => void database.close());
+    database.exec('create table if not exists users (name text)');
+    return { file, database, store: sqliteStore(database) };
+  }
+
+  test('stores entities, and leaves the database open with a whole file', async () => {
+    const { file, database, store } = application();
+    expect(sqliteStore(database)).toBe(store);
+    const session = await ownerOf(store);
+    const record = newRecord(LIFE, 'a', { sent: [newMessage('a', 'm')] });
+    expect(await session.write(record)).toBe(true);
+    const { body, ...rest } = await session.read({ ...READ, inbox: 1 });
+    expect(rest).toMatchObject({ isMine: true, tag: record.tag, inbox: [{ id: 1 }] });
+    expect(body instanceof Uint8Array && Buffer.from(body).toString()).toBe('first');
+    await session.close();
+    database.exec("insert into users values ('u')");
+    expect(await keysIn(store)).toEqual(['a']);
+    copyFileSync(file, `${file}.copy`);
+    expect(await keysIn(sqliteStore(`${file}.copy`))).toEqual(['a']);
+  });
+
+  test('keeps the settings of the application, but for the journal', async () => {
+    const { database, store } = application();
+    database.exec('pragma synchronous = extra; pragma busy_timeout = 1234');
+    await (await ownerOf(store)).write(newRecord(LIFE, 'a'));
+    expect(numberOf(database, 'pragma synchronous')).toBe(3);
+    expect(numberOf(database, 'pragma busy_timeout')).toBe(1_234);
+    expect(numberOf(database, "select journal_mode = 'wal' from pragma_journal_mode")).toBe(1);
+  });
+
+  test('waits for a transaction of the application, and takes no part in it', async () => {
+    const { database, store } = application();
+    const { clock, waiting } = patientClock();
+    const session = await ownerOf(store, clock);
+    database.exec("begin; insert into users values ('undone')");
+    const written = session.write(newRecord(LIFE, 'a'));
+    await waiting();
+    database.exec('rollback');
+    expect(await written).toBe(true);
+    expect(numberOf(database, 'select count(*) from users')).toBe(0);
+    expect(await keysIn(store)).toEqual(['a']);
+  });
+
+  test('names a transaction that lasts too long, and leaves it open', async () => {
+    const { database, store } = application();
+    const { clock, waiting, pass } = patientClock();
+    const session = await ownerOf(store, clock);
+    database.exec("begin; insert into users values ('kept')");
+    const read = session.read(READ);
+    await waiting();
+    pass();
+    const message = expect.stringContaining('within a transaction');
+    await expect(read).rejects.toMatchObject({ reason: 'timeout', outcome: 'undone', message });
+    database.exec('commit');
+    expect(numberOf(database, 'select count(*) from users')).toBe(1);
+  });
+
+  test('waits for another writer without stopping the process', async () => {
+    const { file, database, store } = application();
+    const other = application(file).database;
+    database.exec('pragma busy_timeout = 20000');
+    const { clock, waiting } = patientClock();
+    const session = await ownerOf(store, clock);
+    other.exec('begin immediate');
+    const written = session.write(newRecord(LIFE, 'a'));
+    await waiting();
+    other.exec('commit');
+    expect(await written).toBe(true);
+  });
+
+  test('reads nothing from the past while the application iterates', async () => {
+    const { file, database, store } = application();
+    const { clock, waiting } = patientClock();
+    const session = await ownerOf(store, clock);
+    const other = await sessionOf(application(file).store);
+    const statement = database.prepare(
+      'select a.shard from chartmesh_shard a, chartmesh_shard, chartmesh_shard, chartmesh_shard',
+    );
+    const iterate = fieldOf(statement, 'iterate');
+    const rows: Iterator<unknown> = typeof iterate === 'function' && iterate.call(statement);
+    rows.next();
+    const record = newRecord(LIFE, 'a');
+    await other.write(record);
+    const read = session.read(READ);
+    await Promise.race([waiting(), read]);
+    while (!rows.next().done);
+    expect((await read).tag).toBe(record.tag);
+  });
+
+  test('refuses a database that does not wait for the disk', async () => {
+    const { database, store } = application();
+    database.exec('pragma synchronous = off');
+    const hint = 'Run `pragma synchronous = normal` on the database.';
+    await expect(sessionOf(store)).rejects.toMatchObject({ code: 'STORE_SETUP', hint });
+  });
+
+  test('fails with the cause once the application has closed the database', async () => {
+    const database = open(newFile());
+    const session = await ownerOf(sqliteStore(database));
+    database.close();
+    const closed = {
+      reason: 'failed',
+      outcome: 'undone',
+      message: expect.stringContaining('not open'),
+    };
+    await expect(session.write(newRecord(LIFE, 'a'))).rejects.toMatchObject(closed);
+    await expect(sessionOf(sqliteStore(database))).rejects.toMatchObject(closed);
+  });
+});

@@ -271,6 +271,16 @@ export const DURABLE = {
   connectTimeoutMs: 3_000,
   /** To connect, read the format and create the tables, while another node may do the same. */
   openTimeoutMs: 10_000,
+  /** For statements that no caller waits for. A dump makes a search of the inbox take a second. */
+  slowStatementMs: 5_000,
+  /** Between attempts to upgrade the tables, each of which may hold up other nodes for a moment. */
+  upgradePauseMs: 1_000,
+  /** While the server still runs the statements that a node gave up, the node asks so often. */
+  crowdedMs: 500,
+  /** The bytes for all reads of a statement while their sizes are unknown: some 50 ms of work. */
+  firstReadBytes: 2_097_152,
+  /** A read with more bytes travels alone, so that small reads need not wait for it. */
+  largeReadBytes: 262_144,
   /** Records in one statement: larger statements take longer and are hardly cheaper per record. */
   maxBatch: 500,
   /**

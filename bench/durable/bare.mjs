@@ -1,6 +1,6 @@
 // The bare client of `pg`: the same conditional writes in the same groups, and nothing around them.
 import pg from 'pg';
-import { bytesArray, int8Array, textArray, WRITE } from '../../dist/parts.js';
+import { writeStatement } from '../../dist/parts.js';
 import { runCommands } from './commands.mjs';
 import { Load } from './load.mjs';
 
@@ -16,6 +16,8 @@ const DUE = Date.now() + 30 * 86_400_000;
 const WIDTH = 2;
 const MAX_BATCH = 500;
 const EARLY_BATCH = 50;
+/** The store sets these with each statement. */
+const PLANNER = '-c enable_seqscan=off -c enable_bitmapscan=off -c enable_sort=off -c jit=off';
 
 const waiting = [];
 const tags = new Map();
@@ -53,28 +55,20 @@ function start() {
 
 async function write(batch) {
   const now = Date.now();
+  const columns = { state: 'open', since: now, version: 1, halted: null, status: 'active' };
   const rows = batch.map(({ key, body }) => ({
-    ...{ key, body, was: tags.get(key) ?? null },
+    kind: KIND,
+    key,
+    shard: Number(key.slice(1)) % SHARDS,
+    life: LIFE,
+    was: tags.get(key) ?? null,
     tag: Math.floor(Math.random() * 2 ** 53),
+    body,
+    due: DUE,
+    columns: { ...columns, born: 1, revision: 1, attempts: 0 },
+    once: [],
   }));
-  const { rowCount } = await pool.query({
-    text: WRITE,
-    values: [
-      CLUSTER,
-      textArray(rows.map(() => KIND)),
-      textArray(rows.map(({ key }) => key)),
-      int8Array(rows.map(({ key }) => Number(key.slice(1)) % SHARDS)),
-      int8Array(rows.map(() => LIFE)),
-      int8Array(rows.map(({ was }) => was)),
-      int8Array(rows.map(({ tag }) => tag)),
-      int8Array(rows.map(() => DUE)),
-      textArray(rows.map(() => 'open')),
-      int8Array(rows.map(() => now)),
-      int8Array(rows.map(() => 1)),
-      textArray(rows.map(() => null)),
-      bytesArray(rows.map(({ body }) => body)),
-    ],
-  });
+  const { rowCount } = await pool.query(writeStatement(CLUSTER, rows));
   if (rowCount !== batch.length) throw new Error(`${rowCount} of ${batch.length} are stored`);
   for (const { key, tag } of rows) tags.set(key, tag);
   for (const { key, sum, resolve } of batch) {
@@ -85,7 +79,7 @@ async function write(batch) {
 
 runCommands({
   async start(_, { postgres }) {
-    pool = new pg.Pool(postgres);
+    pool = new pg.Pool({ ...postgres, options: PLANNER });
     await pool.query(
       `insert into chartmesh_shard (cluster, kind, shard, life)
        select $1, $2, shard, $3 from generate_series(0, $4::integer - 1) shard`,

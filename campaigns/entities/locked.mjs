@@ -9,8 +9,8 @@ import { NODES, pause, withService } from './service.mjs';
 const PATIENCE = { timeoutMs: 40_000 };
 const LOCKED_MS = 6_000;
 const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
-/** See `Connections`: one for the life of a node, and three for the rest. */
-const PER_NODE = 4;
+/** See `Connections`: one for the life of a node, one for its polls, and three for the rest. */
+const PER_NODE = 5;
 
 readOptions({ record: flag });
 

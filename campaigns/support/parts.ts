@@ -2,12 +2,7 @@
 export { Actors } from '../../src/actors/actors.ts';
 export { LocalCluster } from '../../src/api/cluster.ts';
 export { systemPorts } from '../../src/api/config/cluster-ports.ts';
-export {
-  bytesArray,
-  int8Array,
-  textArray,
-} from '../../src/durable/store/postgres/binary-array.ts';
-export { WRITE } from '../../src/durable/store/postgres/sql.ts';
+export { writeStatement } from '../../src/durable/store/postgres/writes.ts';
 export { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 export { systemKeys } from '../../src/system/keys.ts';
 export { encode } from '../../src/wire/codec.ts';

@@ -10,6 +10,9 @@ export declare class PostgresServer {
   /** Options of `pg` that lead to this server, as its superuser. */
   readonly options: { readonly host: string; readonly user: string; readonly database: string };
   static start(): Promise<PostgresServer>;
+  tool(name: string, args: readonly string[], variables?: Record<string, string>): Promise<string>;
+  startStandby(): Promise<PostgresServer>;
+  promote(): Promise<void>;
   restart(): Promise<void>;
   startBouncer(): Promise<ClientConfig>;
   makeReplica(): void;

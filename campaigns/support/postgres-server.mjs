@@ -6,11 +6,12 @@ import {
   constants,
   mkdtempSync,
   readdirSync,
+  realpathSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { run, spawn } from './child-process.mjs';
 
 const START_LIMIT_MS = 60_000;
@@ -24,16 +25,21 @@ const SETTINGS = ['listen_addresses=', 'fsync=off', 'shared_buffers=16MB', 'max_
 export const BOUNCER = 'pgbouncer';
 const BOUNCER_PORT = 6432;
 
-/** Debian keeps the server's programs outside of the `PATH`. */
+/**
+ * The folder in `PG_BIN` chooses one of several releases. Debian keeps the server's programs
+ * outside of the `PATH`.
+ */
 export function programFolder() {
+  const chosen = process.env.PG_BIN;
+  if (chosen) return isThere(`${chosen}/initdb`) ? chosen : null;
   const debian = '/usr/lib/postgresql';
   const folders = [
     ...(process.env.PATH ?? '').split(':'),
     ...(isThere(debian) ? readdirSync(debian).map((version) => `${debian}/${version}/bin`) : []),
   ];
-  return (
-    folders.find((folder) => isThere(`${folder}/initdb`) && isThere(`${folder}/postgres`)) ?? null
-  );
+  const found = folders.find((each) => isThere(`${each}/initdb`) && isThere(`${each}/postgres`));
+  // A folder of the `PATH` may have links to only some of the programs.
+  return found === undefined ? null : dirname(realpathSync(`${found}/postgres`));
 }
 
 export function isThere(path) {
@@ -60,33 +66,50 @@ export class PostgresServer {
   }
 
   static async start() {
-    const programs = programFolder();
-    if (programs === null) throw new Error('PostgreSQL is not installed');
-    const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pg-'));
-    const server = new PostgresServer(folder, programs);
-    if (isRoot()) chownSync(folder, UNPRIVILEGED, UNPRIVILEGED);
-    const made = await run(
-      `${programs}/initdb`,
-      [
-        '-D',
-        `${folder}/data`,
-        '-U',
-        'test',
-        '-A',
-        'trust',
-        '-E',
-        'UTF8',
-        '--locale=C',
-        '--no-sync',
-      ],
-      server.#spawnOptions,
-    );
-    if (made.status !== 0) throw new Error(`initdb has failed:\n${made.stdout}${made.stderr}`);
+    const server = PostgresServer.#inNewFolder();
+    const folder = server.#folder;
+    const settings = ['-U', 'test', '-A', 'trust', '-E', 'UTF8', '--locale=C', '--no-sync'];
+    await server.tool('initdb', ['-D', `${folder}/data`, ...settings]);
     // Roles of tests have no password, except for one.
     const rules = ['local all secretive scram-sha-256', 'local all all trust'];
+    rules.push('local replication all trust');
     writeFileSync(`${folder}/data/pg_hba.conf`, `${rules.join('\n')}\n`);
     await server.restart();
     return server;
+  }
+
+  static #inNewFolder() {
+    const programs = programFolder();
+    if (programs === null) throw new Error('PostgreSQL is not installed');
+    const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pg-'));
+    if (isRoot()) chownSync(folder, UNPRIVILEGED, UNPRIVILEGED);
+    return new PostgresServer(folder, programs);
+  }
+
+  /**
+   * Runs a program of PostgreSQL, such as `psql` or `pg_dump`, as the superuser of this server, and
+   * returns what it prints. It may write files to the folder in `options.host`, where it runs.
+   */
+  async tool(name, args, variables = {}) {
+    const { host, user, database } = this.options;
+    const env = { ...process.env, PGHOST: host, PGUSER: user, PGDATABASE: database, ...variables };
+    const ran = await run(`${this.#programs}/${name}`, args, { ...this.#spawnOptions, env });
+    if (ran.status !== 0) throw new Error(`${name} has failed:\n${ran.stdout}${ran.stderr}`);
+    return ran.stdout;
+  }
+
+  /** A further server that follows this one. In `synchronous_standby_names` it is `standby`. */
+  async startStandby() {
+    const standby = PostgresServer.#inNewFolder();
+    const copy = ['-D', `${standby.#folder}/data`, '-R', '--checkpoint=fast', '--no-sync'];
+    await this.tool('pg_basebackup', [...copy, '-d', 'application_name=standby']);
+    await standby.restart();
+    return standby;
+  }
+
+  /** Makes a standby the primary. */
+  async promote() {
+    await this.tool('psql', ['-c', 'select pg_promote()']);
   }
 
   /** On the same socket, with the same data. */
@@ -103,7 +126,7 @@ export class PostgresServer {
   }
 
   /**
-   * Starts PgBouncer, which gives each transaction another of two connections. Returns the options
+   * Starts PgBouncer, which gives each transaction another connection. Returns the options
    * of `pg` that lead to it. It ends with this process or with `stop`.
    */
   async startBouncer() {
@@ -114,7 +137,7 @@ export class PostgresServer {
       '[pgbouncer]',
       'pool_mode = transaction',
       'server_round_robin = 1',
-      'default_pool_size = 2',
+      'default_pool_size = 10',
       'min_pool_size = 2',
       'auth_type = any',
       'listen_addr =',

@@ -23,5 +23,5 @@ export type { MigratedState, Migrations, OldState } from './executor/migrations.
 export type { EntityOptions } from './options.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
-export { postgresStore } from './store/postgres/postgres-store.ts';
+export { type PostgresStoreOptions, postgresStore } from './store/postgres/postgres-store.ts';
 export { sqliteStore } from './store/sqlite/sqlite-store.ts';

@@ -12,7 +12,8 @@ const STORE_ADVICE = {
     connection_lost: 'The store has restarted or the network failed: repeated by itself.',
     read_only: 'Connect to the primary server: a replica cannot judge what is newest.',
     refused: 'See `cause`: the store does not take these values.',
-    permission: 'Give the user the rights to read and write the tables chartmesh_*.',
+    permission: 'See `cause`: let the user read and write all rows of the tables chartmesh_*.',
+    full: 'Free some space on the disk of the store, or give it a larger one.',
     overloaded: 'Send less at once, or give the store a faster machine.',
     closed: 'The session was closed, or its cluster was stopped.',
     file_changed:
@@ -20,7 +21,7 @@ const STORE_ADVICE = {
       'If this process opens the file with SQLite of its own, give that database to sqliteStore().',
     failed: 'See `cause`.',
   },
-  retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'overloaded'],
+  retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'full', 'overloaded'],
 } as const;
 
 export type StoreErrorReason = keyof typeof STORE_ADVICE.hints;
@@ -32,6 +33,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
   read_only: 'is a replica, or its connection is read-only',
   refused: 'refuses the values',
   permission: 'does not permit the statement',
+  full: 'has no space left',
   overloaded: 'has too many requests waiting',
   closed: 'is closed',
   file_changed: 'has stopped, as its files were changed behind it',
@@ -46,12 +48,18 @@ export class StoreError extends ReasonError<StoreErrorReason> {
 
   constructor(store: string, reason: StoreErrorReason, outcome: StoreOutcome, options?: Cause) {
     const { cause } = options ?? {};
-    const detail = isError(cause) ? `: ${cause.message}` : '';
+    const detail = isError(cause) ? `: ${textOf(cause)}` : '';
     const message = `The ${store} store ${TEXTS[reason]} (${outcome})${detail}`;
     super(message, reason, STORE_ADVICE, options);
     this.store = store;
     this.outcome = outcome;
   }
+}
+
+/** When all addresses of a name refuse a connection, Node.js gives an error without a message. */
+function textOf(cause: Error): string {
+  if (cause.message !== '' || !(cause instanceof AggregateError)) return cause.message;
+  return cause.errors.map((each) => (isError(each) ? each.message : preview(each))).join(', ');
 }
 
 export type StoreSetupReason = 'invalid' | 'file' | 'tables' | 'format';

@@ -1,46 +1,77 @@
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
+import { textArray } from './binary-array.ts';
 import type { Dialer, PostgresClient } from './client.ts';
 import { dialFailureOf, failure, failureOf, isConflict } from './failure.ts';
 import { LimitedStatement, type Parameter, type Row } from './statement.ts';
 
+export interface ConnectionsOptions {
+  readonly dialer: Dialer;
+  readonly clock: Clock;
+  readonly max: number;
+  /** Of the tables; null leaves them to the `search_path`. */
+  readonly schema: string | null;
+}
+
+interface Connection {
+  readonly client: PostgresClient;
+  /** Begins each statement, and so shows in `pg_stat_activity`, also behind PgBouncer. */
+  comment: string;
+  readonly expiresAt: number;
+}
+
+/** A process that waits for its client has no work left, and ends when it notices that. */
+const STILL_RUNNING = `
+select comment, pid, wait_event from unnest($1::text[]) comment
+join pg_stat_activity on starts_with(query, comment)
+where state = 'active' and wait_event_type is distinct from 'Client'`;
+
+/** The server's limit precedes the node's, since its answer tells that nothing was changed. */
+const SERVER_SHARE = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutMs;
+
 /**
  * A few connections, each with one statement at a time. A connection is made when needed, and
  * stays.
+ *
+ * The limit holds in the server, too. A commit that waits for a synchronous standby outlasts its
+ * time limit and its connection, so a statement that was given up keeps its place for as long as
+ * the server runs it. It is never cancelled: that would show a commit which the standby does not
+ * have.
  */
 export class Connections {
-  readonly #dialer: Dialer;
-  readonly #clock: Clock;
-  readonly #max: number;
-  readonly #open = new Set<PostgresClient>();
-  #idle: PostgresClient[] = [];
+  readonly #options: ConnectionsOptions;
+  readonly #searchPath: string | null;
+  readonly #open = new Set<Connection>();
+  #idle: Connection[] = [];
+  /** The comments of the connections that have ended without the answer to a statement. */
+  readonly #givenUp = new Set<string>();
+  /** Those that were given up have left no place. Nobody asks the server again before `until`. */
+  #crowded: { readonly error: StoreError; readonly until: number } | null = null;
   /** Calls that wait for a connection, in their order. A call that ends hands its place on. */
-  #waiting: (() => void)[] = [];
+  readonly #waiting: (() => void)[] = [];
   #busy = 0;
   #whenIdle: () => void = () => {};
   #isClosed = false;
 
-  constructor(dialer: Dialer, max: number, clock: Clock) {
-    this.#dialer = dialer;
-    this.#max = max;
-    this.#clock = clock;
+  constructor(options: ConnectionsOptions) {
+    this.#options = options;
+    this.#searchPath = options.schema === null ? null : quoted(options.schema);
   }
 
   /** Runs a statement, and repeats it after a deadlock while there is time. @throws StoreError */
-  async run(text: string, values: readonly Parameter[]): Promise<readonly Row[]> {
-    const until = this.#clock.now() + DURABLE.statementTimeoutMs;
+  async run(
+    text: string,
+    values: readonly Parameter[],
+    limitMs: number = DURABLE.statementTimeoutMs,
+  ): Promise<readonly Row[]> {
+    const { clock } = this.#options;
+    const until = clock.now() + limitMs;
     for (;;) {
       try {
-        return await this.#with(DURABLE.statementTimeoutMs, (client) => {
-          return new Promise((resolve, reject) => {
-            const done = (error: Error | null, rows: readonly Row[] = []) =>
-              error === null ? resolve(rows) : reject(error);
-            client.query(new LimitedStatement(text, values, done));
-          });
-        });
+        return await this.#with(limitMs, (on) => this.#query(on, text, values, limitMs));
       } catch (error) {
-        if (StoreError.is(error) && isConflict(error.cause) && this.#clock.now() < until) continue;
+        if (StoreError.is(error) && isConflict(error.cause) && clock.now() < until) continue;
         throw error;
       }
     }
@@ -48,7 +79,15 @@ export class Connections {
 
   /** Runs several statements without parameters in one transaction. @throws StoreError */
   async script(text: string): Promise<void> {
-    await this.#with(DURABLE.openTimeoutMs, (client) => client.query(text));
+    const settings = [
+      // After waiting for another node, the script has to see what that node has done.
+      'set transaction isolation level read committed',
+      `set local statement_timeout = ${DURABLE.openTimeoutMs * SERVER_SHARE}`,
+      ...(this.#searchPath === null ? [] : [`set local search_path = ${this.#searchPath}`]),
+    ];
+    await this.#with(DURABLE.openTimeoutMs, ({ client, comment }) =>
+      client.query(`${comment}${settings.join(';')};${text}`),
+    );
   }
 
   /** Waits for the statements under way. */
@@ -59,21 +98,53 @@ export class Connections {
         this.#whenIdle = resolve;
       });
     }
-    await Promise.all([...this.#open].map((client) => this.#end(client)));
+    await Promise.all([...this.#open].map((connection) => this.#end(connection)));
+  }
+
+  #query(
+    { client, comment }: Connection,
+    text: string,
+    values: readonly Parameter[],
+    limitMs: number,
+  ): Promise<readonly Row[]> {
+    const statement = {
+      text: comment + text,
+      values,
+      serverLimitMs: Math.min(limitMs * SERVER_SHARE, this.#options.dialer.statementLimitMs),
+      searchPath: this.#searchPath,
+    };
+    return new Promise((resolve, reject) => {
+      client.query(
+        new LimitedStatement(statement, (error, result) => {
+          if (result === undefined) reject(error);
+          else if (result.isReadOnly) reject(failure('read_only', 'undone'));
+          else resolve(result.rows);
+        }),
+      );
+    });
   }
 
   async #with<Answer>(
     limitMs: number,
-    use: (client: PostgresClient) => Promise<Answer>,
+    use: (connection: Connection) => Promise<Answer>,
   ): Promise<Answer> {
-    if (this.#busy < this.#max) this.#busy += 1;
+    if (this.#busy < this.#options.max) this.#busy += 1;
     else await new Promise<void>((resolve) => void this.#waiting.push(resolve));
     try {
       if (this.#isClosed) throw failure('closed', 'undone');
-      return await this.#use(this.#idle.pop() ?? (await this.#connect()), limitMs, use);
+      return await this.#use(this.#takeIdle() ?? (await this.#connect()), limitMs, use);
     } finally {
       this.#leave();
     }
+  }
+
+  #takeIdle(): Connection | undefined {
+    const connection = this.#idle.pop();
+    if (connection === undefined || this.#options.clock.now() < connection.expiresAt) {
+      return connection;
+    }
+    void this.#end(connection);
+    return this.#takeIdle();
   }
 
   #leave(): void {
@@ -87,74 +158,128 @@ export class Connections {
   }
 
   async #use<Answer>(
-    client: PostgresClient,
+    connection: Connection,
     limitMs: number,
-    use: (client: PostgresClient) => Promise<Answer>,
+    use: (connection: Connection) => Promise<Answer>,
   ): Promise<Answer> {
     try {
-      const answer = await this.#within(limitMs, use(client));
-      this.#release(client);
+      const answer = await this.#within(limitMs, use(connection), () =>
+        failure('timeout', 'unknown'),
+      );
+      this.#release(connection);
       return answer;
     } catch (error) {
       const problem = StoreError.is(error) ? error : failureOf(error);
+      if (problem.outcome === 'unknown') this.#givenUp.add(connection.comment);
       // After a change of servers the next connection may lead to the new primary.
       const isUsable = problem.outcome === 'undone' && problem.reason !== 'read_only';
-      if (isUsable) this.#release(client);
-      else void this.#end(client);
+      if (isUsable) this.#release(connection);
+      else void this.#end(connection);
       throw problem;
     }
   }
 
-  async #connect(): Promise<PostgresClient> {
-    const client = this.#dialer.newClient();
-    // An idle connection may end at any time. On a busy connection the statement fails, too.
-    client.on('error', () => this.#forget(client));
-    client.on('end', () => this.#forget(client));
+  async #connect(): Promise<Connection> {
+    const { dialer, clock } = this.#options;
+    if (this.#crowded !== null && clock.now() < this.#crowded.until) throw this.#crowded.error;
+    const limitMs = dialer.connectLimitMs;
+    const late = () =>
+      new Error(`no connection within ${limitMs} ms (\`connectionTimeoutMillis\` of the pool)`);
+    let connection: Connection | undefined;
     try {
-      await this.#within(DURABLE.connectTimeoutMs, this.#greet(client));
+      connection = this.#newConnection();
+      this.#admit(connection, await this.#within(limitMs, this.#greet(connection), late));
+      return connection;
     } catch (error) {
-      void this.#end(client);
-      throw dialFailureOf(error);
+      if (connection !== undefined) void this.#end(connection);
+      throw StoreError.is(error) ? error : dialFailureOf(error);
     }
-    this.#open.add(client);
-    return client;
   }
 
-  async #greet(client: PostgresClient): Promise<void> {
-    await client.connect();
-    await this.#dialer.connected(client);
+  #newConnection(): Connection {
+    const { dialer, clock } = this.#options;
+    const connection = {
+      client: dialer.newClient(),
+      comment: '',
+      expiresAt: clock.now() + dialer.lifetimeMs,
+    };
+    // An idle connection may end at any time. On a busy connection the statement fails, too.
+    connection.client.on('error', () => this.#forget(connection));
+    connection.client.on('end', () => this.#forget(connection));
+    return connection;
   }
 
-  #release(client: PostgresClient): void {
-    if (this.#open.has(client)) this.#idle.push(client);
+  /** Connects, and returns the rows of `STILL_RUNNING`. */
+  async #greet(connection: Connection): Promise<readonly Row[]> {
+    const { dialer } = this.#options;
+    await dialer.connect(connection.client);
+    const ask = (text: string, ...values: readonly Parameter[]) =>
+      this.#query(connection, text, values, dialer.connectLimitMs);
+    const [[name] = []] = await ask('select gen_random_uuid()');
+    connection.comment = `/* chartmesh ${name} */`;
+    const asked = [...this.#givenUp];
+    const rows = asked.length > 0 ? await ask(STILL_RUNNING, textArray(asked)) : [];
+    for (const comment of asked) {
+      if (!rows.some(([running]) => running === comment)) this.#givenUp.delete(comment);
+    }
+    return rows;
   }
 
-  #forget(client: PostgresClient): void {
-    this.#open.delete(client);
-    this.#idle = this.#idle.filter((other) => other !== client);
+  /** @throws StoreError */
+  #admit(connection: Connection, running: readonly Row[]): void {
+    const { clock, max } = this.#options;
+    if (running.length === 0 || this.#open.size + running.length < max) {
+      this.#open.add(connection);
+      return;
+    }
+    const waits = running.map(([, pid, event]) => `process ${pid} waits for ${event ?? 'the CPU'}`);
+    const isStandby = running.some(([, , event]) => event === 'SyncRep');
+    const what = isStandby ? 'a synchronous standby does not confirm commits' : 'statements hang';
+    const error = failure('timeout', 'undone', `${what} (${waits.join(', ')})`);
+    this.#crowded = { error, until: clock.now() + DURABLE.crowdedMs };
+    throw error;
   }
 
-  async #end(client: PostgresClient): Promise<void> {
-    this.#forget(client);
+  #release(connection: Connection): void {
+    if (this.#open.has(connection)) this.#idle.push(connection);
+  }
+
+  #forget(connection: Connection): void {
+    this.#open.delete(connection);
+    this.#idle = this.#idle.filter((other) => other !== connection);
+  }
+
+  async #end(connection: Connection): Promise<void> {
+    this.#forget(connection);
+    const { client } = connection;
     try {
-      await this.#within(DURABLE.statementTimeoutMs, client.end());
+      await this.#within(DURABLE.statementTimeoutMs, client.end(), () => new Error('no goodbye'));
     } catch {
       // The server does not answer the goodbye.
       client.connection.stream.destroy();
     }
   }
 
-  async #within<Answer>(limitMs: number, work: Promise<Answer>): Promise<Answer> {
+  async #within<Answer>(
+    limitMs: number,
+    work: Promise<Answer>,
+    lateError: () => Error,
+  ): Promise<Answer> {
+    const { clock } = this.#options;
     let timer: unknown;
     const late = new Promise<never>((_, reject) => {
-      const giveUp = () => reject(failure('timeout', 'unknown'));
       // After a pause of this process the reply may be there, and only has to be read.
-      timer = this.#clock.setTimeout(() => this.#clock.afterPoll(giveUp), limitMs);
+      timer = clock.setTimeout(() => clock.afterPoll(() => reject(lateError())), limitMs);
     });
     try {
       return await Promise.race([work, late]);
     } finally {
-      this.#clock.clearTimeout(timer);
+      clock.clearTimeout(timer);
     }
   }
+}
+
+/** A name as an identifier of SQL. */
+export function quoted(name: string): string {
+  return `"${name.replaceAll('"', '""')}"`;
 }

@@ -1,4 +1,4 @@
-import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
+import { StoreError, type StoreErrorReason, type StoreOutcome } from '../../../errors/stores.ts';
 
 const NAME = 'postgres';
 
@@ -14,6 +14,7 @@ const REASONS: Readonly<Record<string, StoreErrorReason>> = {
   '42501': 'permission',
   '28': 'permission',
   '53': 'overloaded',
+  '53100': 'full',
   // Values, constraints, and limits of the server, for example on the size of an index entry.
   '22': 'refused',
   '23': 'refused',
@@ -47,13 +48,19 @@ export function dialFailureOf(error: unknown): StoreError {
   return new StoreError(NAME, 'unreachable', 'undone', { cause: error });
 }
 
-export function failure(reason: StoreErrorReason, outcome: 'undone' | 'unknown'): StoreError {
-  return new StoreError(NAME, reason, outcome);
+/** `detail`: the cause, where the server has given none. */
+export function failure(
+  reason: StoreErrorReason,
+  outcome: StoreOutcome,
+  detail?: string,
+): StoreError {
+  return new StoreError(NAME, reason, outcome, detail ? { cause: new Error(detail) } : undefined);
 }
 
 /** The connection ends with this error. The statement may have been committed before. */
 function isFatal(error: unknown): boolean {
-  return ['FATAL', 'PANIC'].includes(Object(error).severity);
+  if (!(error instanceof Error) || !('severity' in error)) return false;
+  return error.severity === 'FATAL' || error.severity === 'PANIC';
 }
 
 function reasonOf(state: string | null): StoreErrorReason {

@@ -2,69 +2,101 @@ import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import type {
+  DeadRow,
   DueEntity,
   EntityQuery,
   EntityRow,
+  InboxPlace,
   KindTotals,
   Life,
   ReadAnswer,
   ReadRequest,
+  RelayBatch,
   Renewal,
   Served,
   ShardClaim,
   ShardName,
   ShardRow,
   StoreSession,
+  WaitingKind,
+  WaitingPage,
+  WaitingQuery,
   WriteRequest,
 } from '../entity-store.ts';
-import { checkLife, checkQuery, checkRead, storableWrite } from '../storable.ts';
-import { int8Array, textArray } from './binary-array.ts';
+import {
+  bytesOfMessage,
+  bytesOfWrite,
+  checkBatch,
+  checkDue,
+  checkKind,
+  checkLife,
+  checkPlaces,
+  checkQuery,
+  checkRead,
+  checkWaiting,
+  rowsOfWrite,
+  storableWrite,
+  timeLimitMs,
+} from '../storable.ts';
+import { bytesArray, int8Array, textArray } from './binary-array.ts';
+import { bytesIn, numberIn, statusIn } from './columns.ts';
 import type { Connections } from './connections.ts';
-import { readRecords, writeRecords } from './records.ts';
+import { Reads } from './reads.ts';
 import * as sql from './sql.ts';
-import type { Row } from './statement.ts';
-import { Statistics } from './statistics.ts';
+import type { Parameter, Row } from './statement.ts';
+import type { Tables } from './tables.ts';
+import { inAscii, storableCargo } from './texts.ts';
+import { writeRecords } from './writes.ts';
 
 const NAME = 'postgres';
 
-export class PostgresSession implements StoreSession {
-  readonly #cluster: string;
+/** For messages whose size is not known beforehand. */
+const ANY_SIZE_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
+
+export interface SessionConnections {
   /** For lives alone: a renewal waits for nothing. */
+  readonly lives: Connections;
+  /** The search for messages and due entities, which an old snapshot makes slow. */
+  readonly polls: Connections;
+  readonly others: Connections;
+}
+
+export class PostgresSession implements StoreSession {
+  readonly id: string;
+  readonly #cluster: string;
+  readonly #holdsUnicode: boolean;
   readonly #lives: Connections;
+  readonly #polls: Connections;
   readonly #others: Connections;
-  readonly #reads: BatchQueue<ReadRequest, ReadAnswer>;
+  readonly #reads: Reads;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
-  /**
-   * The latest of `list`, `clean` and the like. These may be slow, and use one connection at most.
-   */
+  /** The latest of the statements that may be slow. They use one connection at most. */
   #slow: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(cluster: string, lives: Connections, others: Connections, clock: Clock) {
+  constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
+    const { lives, polls, others } = connections;
+    this.id = tables.id;
     this.#cluster = cluster;
+    this.#holdsUnicode = tables.holdsUnicode;
     this.#lives = lives;
+    this.#polls = polls;
     this.#others = others;
-    const options = { store: NAME, clock, maxBatch: DURABLE.maxBatch };
-    const statistics = new Statistics(cluster, (text, values) =>
-      this.#alone(() => others.run(text, values)),
+    this.#reads = new Reads(
+      cluster,
+      clock,
+      (...statement) => others.run(...statement),
+      (...statement) => this.#runSlow(...statement),
     );
-    this.#reads = new BatchQueue({
-      ...options,
-      width: 1,
-      run: (requests) => readRecords(others, cluster, requests),
-      bytesOf: () => 0,
-    });
     this.#writes = new BatchQueue({
-      ...options,
+      store: NAME,
+      clock,
       width: 2,
+      maxBatch: DURABLE.maxBatch,
       earlyBatch: DURABLE.earlyBatch,
-      run: async (requests) => {
-        const answers = await writeRecords(others, cluster, requests);
-        statistics.wrote(requests.length);
-        return answers;
-      },
-      bytesOf: ({ body, once }) =>
-        once.reduce((sum, { answer }) => sum + answer.length, body?.length ?? 0),
+      run: (requests) => writeRecords(others, cluster, requests),
+      bytesOf: bytesOfWrite,
+      rowsOf: rowsOfWrite,
     });
   }
 
@@ -97,11 +129,12 @@ export class PostgresSession implements StoreSession {
   async shards(): Promise<readonly ShardRow[]> {
     const rows = await this.#others.run(sql.SHARDS, [this.#cluster]);
     return rows.map((row) => {
-      const [, , , life = null, isFree] = row;
+      const [, , , life, isFree, isMarked] = row;
       return {
         ...claimIn(row),
-        life: life === null ? null : Number(life),
+        life: numberIn(life),
         isFree: isFree === 't',
+        isMarked: isMarked === 't',
       };
     });
   }
@@ -114,30 +147,124 @@ export class PostgresSession implements StoreSession {
     return this.#hand(sql.GIVE, to, shards);
   }
 
+  async mark(life: Life): Promise<void> {
+    await this.#others.run(sql.MARK, [this.#cluster, `${life}`]);
+  }
+
   async read(request: ReadRequest): Promise<ReadAnswer> {
     checkRead(request);
-    return this.#reads.add(request);
+    return this.#reads.read(request);
   }
 
   async write(request: WriteRequest): Promise<boolean> {
-    return this.#writes.add(storableWrite(request));
+    const storable = storableWrite(request, NAME);
+    return this.#writes.add(this.#holdsUnicode ? storable : inAscii(storable));
   }
 
   async due(
     shards: readonly ShardName[],
     before: number,
     limit: number,
+    after?: DueEntity,
   ): Promise<readonly DueEntity[]> {
-    const kinds = textArray(shards.map(({ kind }) => kind));
-    const numbers = int8Array(shards.map(({ shard }) => shard));
-    const until = `${Math.ceil(before)}`;
-    const values = [this.#cluster, kinds, numbers, until, `${limit}`];
-    const rows = await this.#others.run(sql.DUE, values);
-    return rows.map(([kind, key, shard = null, due = null]) => ({
+    checkDue(shards, after);
+    const rows = await this.#poll(sql.DUE, [
+      textArray(shards.map(({ kind }) => kind)),
+      int8Array(shards.map(({ shard }) => shard)),
+      `${Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1)}`,
+      `${limit}`,
+      ...(after ? [`${after.due}`, after.kind, after.key] : [null, null, null]),
+    ]);
+    return rows.map(([kind, key, shard, due, isUnreadable]) => ({
       kind: kind ?? '',
       key: key ?? '',
       shard: Number(shard),
       due: Number(due),
+      isUnreadable: isUnreadable === 't',
+    }));
+  }
+
+  async waitingKinds(): Promise<readonly WaitingKind[]> {
+    const rows = await this.#poll(sql.WAITING_KINDS, []);
+    return rows.map(([kind, isParked]) => ({ kind: kind ?? '', isParked: isParked === 't' }));
+  }
+
+  async waiting(query: WaitingQuery): Promise<WaitingPage> {
+    checkWaiting(query);
+    const { kind, isParked, shards, after, limit } = query;
+    const own = new Set([-1, ...shards]);
+    const from = after ?? { shard: -1, key: '' };
+    const rows = await this.#poll(sql.WAITING, [
+      kind,
+      `${isParked}`,
+      int8Array([...own]),
+      `${from.shard}`,
+      from.key,
+      `${limit}`,
+    ]);
+    const steps = rows.map(([shard, key, status]) => {
+      return { shard: Number(shard), key: key ?? '', status: statusIn(status) };
+    });
+    const { shard, key } = steps.at(-1) ?? from;
+    return {
+      keys: steps.filter((step) => own.has(step.shard)),
+      next: steps.length < limit ? null : { shard, key },
+    };
+  }
+
+  async park(kind: string, places: readonly InboxPlace[]): Promise<number> {
+    checkPlaces(kind, places);
+    const [row] = await this.#poll(sql.PARK, [
+      kind,
+      int8Array(places.map(({ shard }) => shard)),
+      textArray(places.map(({ key }) => key)),
+    ]);
+    return Number(row?.[0]);
+  }
+
+  async pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null> {
+    checkKind(kind);
+    const relay = [this.#cluster, kind];
+    const numbers = [arrived === null ? null : `${arrived}`, `${Math.ceil(now)}`];
+    await this.#runSlow(sql.OPEN_RELAY, relay);
+    await this.#runSlow(sql.PACK, [...relay, ...numbers], ANY_SIZE_MS);
+    const cargo = await this.#runSlow(sql.CARGO, relay, ANY_SIZE_MS);
+    const rows = cargo.map(([, shard, key, once = null, body, event = null]) => {
+      return { shard: Number(shard), key: key ?? '', once, body: bytesIn(body), event };
+    });
+    return rows.length === 0 ? null : { number: Number(cargo[0]?.[0]), rows };
+  }
+
+  async unpack(kind: string, source: string, batch: RelayBatch): Promise<void> {
+    checkBatch(kind, source, batch, NAME);
+    const rows = batch.rows.map(storableCargo);
+    const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
+    const values = [
+      this.#cluster,
+      kind,
+      source,
+      `${batch.number}`,
+      int8Array(rows.map(({ shard }) => shard)),
+      textArray(rows.map(({ key }) => key)),
+      textArray(rows.map(({ once }) => once)),
+      bytesArray(rows.map(({ body }) => body)),
+      textArray(rows.map(({ event }) => event)),
+    ];
+    await this.#runSlow(sql.UNPACK, values, timeLimitMs(bytes, rows.length));
+  }
+
+  async deadLetters(kind: string, limit: number): Promise<readonly DeadRow[]> {
+    checkQuery({ kind, limit });
+    const values = [this.#cluster, kind, `${limit}`];
+    const rows = await this.#runSlow(sql.DEAD_LETTERS, values, ANY_SIZE_MS);
+    return rows.map(([key, id, at, reason, error, body, event = null]) => ({
+      key: key ?? '',
+      id: Number(id),
+      at: Number(at),
+      reason: reason ?? '',
+      error: error ?? '',
+      body: bytesIn(body),
+      event,
     }));
   }
 
@@ -155,26 +282,26 @@ export class PostgresSession implements StoreSession {
       ...(states ? [textArray(states)] : []),
     ];
     const statement = states ? sql.LIST_STATES : sql.LIST;
-    const rows = await this.#alone(() => this.#others.run(statement, values));
+    const rows = await this.#runSlow(statement, values);
     return rows.map(([key, state, since = null, version = null, halted = null, due = null]) => ({
       key: key ?? '',
       state: state ?? '',
       since: Number(since),
       version: Number(version),
       halted,
-      due: due === null ? null : Number(due),
+      due: numberIn(due),
     }));
   }
 
   async states(kind: string): Promise<readonly string[]> {
     checkQuery({ kind, limit: 0 });
-    const rows = await this.#alone(() => this.#others.run(sql.STATES, [this.#cluster, kind]));
+    const rows = await this.#runSlow(sql.STATES, [this.#cluster, kind]);
     return rows.map(([state]) => state ?? '');
   }
 
   async count(kind: string): Promise<KindTotals> {
     checkQuery({ kind, limit: 0 });
-    const rows = await this.#alone(() => this.#others.run(sql.COUNT, [this.#cluster, kind]));
+    const rows = await this.#runSlow(sql.COUNT, [this.#cluster, kind]);
     const states = rows.flatMap(([state, count = null, since = null]) =>
       typeof state === 'string' ? [{ state, count: Number(count), since: Number(since) }] : [],
     );
@@ -183,10 +310,11 @@ export class PostgresSession implements StoreSession {
   }
 
   async clean(now: number): Promise<number> {
-    const before = `${Math.floor(now - DURABLE.keepForgottenMs)}`;
-    const values = [this.#cluster, before, `${DURABLE.maxCleaned}`];
-    const [row] = await this.#alone(() => this.#others.run(sql.CLEAN, values));
-    return Number(row?.[0] ?? 0);
+    const { keepForgottenMs, keepDeadMs, slowStatementMs } = DURABLE;
+    const times = [keepForgottenMs, keepDeadMs].map((keptMs) => `${Math.floor(now - keptMs)}`);
+    const [expired] = await this.#runSlow(sql.CLEAN, [this.#cluster, ...times], slowStatementMs);
+    const [erased] = await this.#runSlow(sql.ERASE, [this.#cluster], slowStatementMs);
+    return Number(expired?.[0]) + Number(erased?.[0]);
   }
 
   close(): Promise<void> {
@@ -196,7 +324,7 @@ export class PostgresSession implements StoreSession {
 
   async #close(): Promise<void> {
     await Promise.all([this.#reads.close(), this.#writes.close()]);
-    await Promise.all([this.#lives.close(), this.#others.close()]);
+    await Promise.all([this.#lives.close(), this.#polls.close(), this.#others.close()]);
   }
 
   async #hand(
@@ -214,8 +342,12 @@ export class PostgresSession implements StoreSession {
     return rows.map(claimIn);
   }
 
-  #alone<Answer>(run: () => Promise<Answer>): Promise<Answer> {
-    const next = this.#slow.then(run);
+  #poll(text: string, values: readonly Parameter[]): Promise<readonly Row[]> {
+    return this.#polls.run(text, [this.#cluster, ...values], DURABLE.slowStatementMs);
+  }
+
+  #runSlow(text: string, values: readonly Parameter[], limitMs?: number): Promise<readonly Row[]> {
+    const next = this.#slow.then(() => this.#others.run(text, values, limitMs));
     this.#slow = next.catch(() => {});
     return next;
   }

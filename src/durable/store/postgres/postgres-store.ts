@@ -1,45 +1,108 @@
-import type { EntityStore } from '../entity-store.ts';
+import { StoreSetupError } from '../../../errors/stores.ts';
+import { preview } from '../../../errors.ts';
+import type { Clock } from '../../../ports.ts';
+import type { EntityStore, StoreSession } from '../entity-store.ts';
 import { checkCluster } from '../storable.ts';
-import { dialerOf, type PostgresPool } from './client.ts';
-import { Connections } from './connections.ts';
+import { Dialer, type PostgresPool } from './client.ts';
+import { Connections, quoted } from './connections.ts';
 import { PostgresSession } from './postgres-session.ts';
-import { prepareTables } from './tables.ts';
+import { find, prepareTables, schemaOfFormat1 } from './tables.ts';
+
+export interface PostgresStoreOptions {
+  /**
+   * The schema of the tables, exactly as PostgreSQL spells it. It is created when it is missing.
+   * Default: the `search_path` of the connections decides.
+   */
+  readonly schema?: string;
+}
+
+/** One for reads and two for writes. Rare statements share these connections. */
+const RECORD_CONNECTIONS = 3;
+/** PostgreSQL cuts longer names, so two of them could name the same schema. */
+const MAX_NAME_BYTES = 63;
+
+const stores = new WeakMap<PostgresPool, Map<string | null, EntityStore>>();
 
 /**
- * One for reads and two for writes. The remaining statements are rare and share these connections.
- */
-const MAX_CONNECTIONS = 3;
-
-const stores = new WeakMap<PostgresPool, EntityStore>();
-
-/**
- * Entities in PostgreSQL. A node makes up to four connections with the options of the pool, and
- * uses none of the pool: one connection for renewals, and three for all other statements.
- * `onConnect` of the options runs on each of the four; the event `connect` of the pool does not.
+ * Entities in PostgreSQL. A node makes up to five connections as the pool would, and uses none of
+ * the pool: one for renewals, one to look for messages and due entities, and three for the rest.
  *
- * The same pool gives the same store.
+ * The same pool and schema give the same store.
  *
  * @throws StoreSetupError
  */
-export function postgresStore(pool: PostgresPool): EntityStore {
-  const known = typeof pool === 'object' ? stores.get(pool) : undefined;
-  if (known !== undefined) return known;
-  const dialer = dialerOf(pool);
-  const store: EntityStore = {
+export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions = {}): EntityStore {
+  const dialer = new Dialer(pool);
+  const schema = schemaIn(options);
+  const ofPool = stores.get(pool) ?? new Map<string | null, EntityStore>();
+  const store = ofPool.get(schema) ?? {
     name: 'postgres',
-    open: async (cluster, clock) => {
-      checkCluster(cluster);
-      const lives = new Connections(dialer, 1, clock);
-      try {
-        await prepareTables(lives);
-      } catch (error) {
-        await lives.close();
-        throw error;
-      }
-      const others = new Connections(dialer, MAX_CONNECTIONS, clock);
-      return new PostgresSession(cluster, lives, others, clock);
-    },
+    open: (cluster, clock) => open(dialer, schema, cluster, clock),
   };
-  stores.set(pool, store);
+  stores.set(pool, ofPool.set(schema, store));
   return store;
+}
+
+async function open(
+  dialer: Dialer,
+  given: string | null,
+  cluster: string,
+  clock: Clock,
+): Promise<StoreSession> {
+  checkCluster(cluster);
+  const schema = given ?? (await schemaBeforeListeners(dialer, clock));
+  const lives = connectionsOf(dialer, schema, 1, clock);
+  try {
+    const tables = await prepareTables(lives, schema, clock);
+    const polls = connectionsOf(dialer, schema, 1, clock);
+    const others = connectionsOf(dialer, schema, RECORD_CONNECTIONS, clock);
+    return new PostgresSession(cluster, tables, { lives, polls, others }, clock);
+  } catch (error) {
+    await lives.close();
+    throw error;
+  }
+}
+
+/**
+ * Releases of format 1 did not call the `connect` listeners of the pool. If a listener leads to
+ * another schema, the entities of such a release stay where they are, and are not begun anew.
+ */
+async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
+  if (!dialer.hasListeners) return null;
+  const ask = async <Answer>(by: Dialer, question: (on: Connections) => Promise<Answer>) => {
+    const connections = connectionsOf(by, null, 1, clock);
+    return question(connections).finally(() => connections.close());
+  };
+  const schema = await ask(dialer.withoutListeners(), schemaOfFormat1);
+  if (schema === null || (await ask(dialer, find))?.schema === schema) return null;
+  process.emitWarning(
+    `A \`connect\` listener of the pool leads away from the schema ${quoted(schema)}, where an ` +
+      'earlier release has stored entities. The store goes on with these. Name the schema that ' +
+      'you want: postgresStore(pool, { schema }).',
+    { code: 'CHARTMESH_STORE_SCHEMA' },
+  );
+  return schema;
+}
+
+function connectionsOf(dialer: Dialer, schema: string | null, max: number, clock: Clock) {
+  return new Connections({ dialer, clock, max, schema });
+}
+
+/** @throws StoreSetupError */
+function schemaIn(options: unknown): string | null {
+  const invalid = (problem: string) =>
+    new StoreSetupError('postgres', 'invalid', problem, 'Write postgresStore(pool, { schema }).');
+  if (typeof options !== 'object' || options === null) {
+    throw invalid(`its options must be an object, got ${preview(options)}`);
+  }
+  const unknown = Object.keys(options).find((name) => name !== 'schema');
+  if (unknown !== undefined) throw invalid(`it has no option ${preview(unknown)}`);
+  const schema = 'schema' in options ? options.schema : undefined;
+  if (schema === undefined) return null;
+  const isText = typeof schema === 'string' && schema.isWellFormed() && !schema.includes('\0');
+  // In a `search_path`, `$user` stands for the name of the role even within quotes.
+  const isName = isText && schema !== '' && schema !== '$user' && !schema.startsWith('pg_');
+  if (isName && Buffer.byteLength(schema) <= MAX_NAME_BYTES) return schema;
+  const rule = `a name of 1 to ${MAX_NAME_BYTES} bytes that PostgreSQL does not reserve`;
+  throw invalid(`\`schema\` must be ${rule}, got ${preview(schema)}`);
 }

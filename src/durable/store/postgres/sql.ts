@@ -2,9 +2,19 @@
  * The statements on PostgreSQL, each autocommitted. `$1` is always the cluster. Arrays come in the
  * binary format, one for each column.
  *
- * Each statement locks only the rows that are written. The owner of a shard is read without a lock
- * and may be out of date; the tag of the record decides.
+ * A statement chooses its index by `order by` (see `statement.ts`). It says `between k and k` for
+ * the last column that is known, since `=` would make the order by that column trivial. Rows are
+ * looked up in subqueries with a limit, which the planner cannot turn into other joins.
  */
+import { DURABLE } from '../../../limits.ts';
+
+const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
+
+/** The row of the entity with this kind and key, by the primary key. */
+export const entityOf = (columns: string, kind: string, key: string) => `
+  select ${columns} from chartmesh_entity e
+  where e.cluster = $1 and e.kind = ${kind} and e.key between ${key} and ${key}
+  order by e.key limit 1`;
 
 export const JOIN = `
 with shards as (
@@ -36,7 +46,7 @@ select exists (select from ended)
   or not exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)`;
 
 export const SHARDS = `
-select s.kind, s.shard, s.epoch, s.life, l.life is null
+select s.kind, s.shard, s.epoch, s.life, l.life is null, s.marked is not null
 from chartmesh_shard s
 left join chartmesh_life l on l.cluster = $1 and l.life = s.life and not l.gone
 where s.cluster = $1`;
@@ -49,7 +59,8 @@ with taken as (
   where s.cluster = $1 ${condition}
   order by s.kind, s.shard for no key update of s
 )
-update chartmesh_shard s set life = $2::bigint, epoch = s.epoch + 1 from taken t
+update chartmesh_shard s set life = $2::bigint, epoch = s.epoch + 1, marked = s.epoch + 1
+from taken t
 where s.cluster = $1 and s.kind = t.kind and s.shard = t.shard
   and exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)
 returning s.kind, s.shard, s.epoch`;
@@ -61,76 +72,130 @@ export const CLAIM = hand(`and not exists (
 /** The epoch is the fence: only the present owner uses the present epoch. */
 export const GIVE = hand('');
 
-/**
- * False on a replica and on a former primary in read-only mode, where records may be out of date.
- * `READ` then has no rows.
- */
-export const IS_PRIMARY = `current_setting('transaction_read_only') = 'off'`;
-
-export const READ = `
-select k.n, s.life = k.life, r.tag,
-  case when r.tag is distinct from k.was then encode(r.body, 'base64') end
-from unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::bigint[])
-  with ordinality k (kind, key, shard, life, was, n)
-left join chartmesh_shard s on s.cluster = $1 and s.kind = k.kind and s.shard = k.shard
-left join chartmesh_entity r on r.cluster = $1 and r.kind = k.kind and r.key = k.key
-where ${IS_PRIMARY}`;
+export const MARK = `
+with unmarked as (
+  select kind, shard from chartmesh_shard
+  where cluster = $1 and life = $2::bigint and marked is null
+  order by kind, shard for no key update
+)
+update chartmesh_shard s set marked = s.epoch from unmarked u
+where s.cluster = $1 and s.kind = u.kind and s.shard = u.shard`;
 
 /**
- * The rows of `READ`, and a row for each stored answer. One statement reads both from one snapshot.
+ * Shard by shard along the index: after a long absence of all nodes millions may be due. $6 to $8
+ * are the last entity of the page before, or null.
  */
-export const READ_WITH_ONCE = `
-select n, mine, tag, body, null, null, null, null from (${READ}) found (n, mine, tag, body)
-union all
-select w.n, null, null, null, o.id, o.print, o.until, encode(o.answer, 'base64')
-from unnest($7::bigint[], $8::text[], $9::text[], $10::text[]) w (n, kind, key, id)
-join chartmesh_once o on o.cluster = $1 and o.kind = w.kind and o.key = w.key and o.id = w.id
-where ${IS_PRIMARY}`;
-
-const write = (once: string) => `
-with w as (
-  select w.* from unnest($2::text[], $3::text[], $4::bigint[], $5::bigint[], $6::bigint[],
-    $7::bigint[], $8::bigint[], $9::text[], $10::bigint[], $11::bigint[], $12::text[], $13::bytea[])
-    w (kind, key, shard, life, was, tag, due, state, since, version, halted, body)
-  join chartmesh_shard s
-    on s.cluster = $1 and s.kind = w.kind and s.shard = w.shard and s.life = w.life
-), updated as (
-  update chartmesh_entity r set shard = w.shard, tag = w.tag, due = w.due, state = w.state,
-    since = w.since, version = w.version, halted = w.halted, body = w.body
-  from w where r.cluster = $1 and r.kind = w.kind and r.key = w.key and r.tag = w.was
-  returning r.kind, r.key, r.tag
-), inserted as (
-  insert into chartmesh_entity
-    (cluster, kind, key, shard, tag, due, state, since, version, halted, body)
-  select $1, kind, key, shard, tag, due, state, since, version, halted, body
-  from w where was is null
-  on conflict do nothing returning kind, key, tag
-), stored as (
-  select kind, key, tag from updated union all select kind, key, tag from inserted
-)${once}
-select tag from stored`;
-
-/** Returns the tags of the stored records. */
-export const WRITE = write('');
-
-export const WRITE_WITH_ONCE = write(`, answers as (
-  insert into chartmesh_once (cluster, kind, key, id, print, until, answer)
-  select $1, s.kind, s.key, a.id, a.print, a.until, a.answer
-  from unnest($14::bigint[], $15::text[], $16::text[], $17::bigint[], $18::bytea[])
-    a (tag, id, print, until, answer) join stored s on s.tag = a.tag
-  on conflict (cluster, kind, key, id)
-  do update set print = excluded.print, until = excluded.until, answer = excluded.answer
-)`);
-
-/** Shard by shard along the index: after a long absence of all nodes millions may be due. */
 export const DUE = `
-select d.kind, d.key, d.shard, d.due from unnest($2::text[], $3::bigint[]) s (kind, shard)
+select d.* from unnest($2::text[], $3::bigint[]) s (kind, shard)
 cross join lateral (
-  select kind, key, shard, due from chartmesh_entity
+  select kind, key, shard, due, status = 'unreadable' from chartmesh_entity
   where cluster = $1 and kind = s.kind and shard = s.shard and due < $4::bigint
-  order by due limit $5::integer
+    and ($6::bigint is null or (due >= $6 and (due, kind, key) > ($6, $7::text, $8::text)))
+  order by due, key limit $5::integer
 ) d
-order by d.due limit $5::integer`;
+order by d.due, d.kind, d.key limit $5::integer`;
+
+const firstKind = (condition: string) => `
+  select kind, parked from chartmesh_inbox where shard >= -1 and cluster = $1 ${condition}
+  order by kind, parked limit 1`;
+
+export const WAITING_KINDS = `
+with recursive found as (
+  (${firstKind('')})
+  union all
+  select next.* from found
+  cross join lateral (${firstKind('and (kind, parked) > (found.kind, found.parked)')}) next
+)
+select kind, parked from found
+union
+select kind, false from chartmesh_relay where cluster = $1 and source = '' and cargo is not null`;
+
+/**
+ * One row for each step along the index: to the next key, or past a shard of another node. $4 has
+ * the own shards, and ($5, $6) is the place to go on from.
+ */
+export const WAITING = `
+with recursive walk (shard, key, step) as (
+  select $5::integer, $6::text collate "C", 0
+  union all
+  select i.shard, i.key, w.step + 1 from walk w cross join lateral (
+    select shard, key from chartmesh_inbox
+    where shard >= -1 and cluster = $1 and kind = $2 and parked = $3::boolean and (shard, key) > (
+      case when w.shard = any ($4::bigint[]) then w.shard else w.shard + 1::bigint end,
+      case when w.shard = any ($4::bigint[]) then w.key else '' end)
+    order by shard, key limit 1
+  ) i where w.step < $7::integer
+)
+select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
+  `case when body is not null
+    then coalesce(status, case when halted is not null then 'halted' end) end`,
+  '$2',
+  'walk.key',
+)}) end
+from walk where step > 0 order by step`;
+
+/** Never waits for a write that takes one of the rows. */
+export const PARK = `
+with parked as (
+  update chartmesh_inbox set parked = true where id = any (array(
+    select i.id from unnest($3::bigint[], $4::text[]) k (shard, key) cross join lateral (
+      select id from chartmesh_inbox
+      where shard >= -1 and cluster = $1 and kind = $2 and parked = false and shard = k.shard
+        and key = k.key
+      limit ${maxCleaned} for no key update skip locked
+    ) i limit ${maxCleaned}
+  )) returning 1
+)
+select count(*) from parked`;
+
+/** The row by whose lock the nodes take turns in `PACK`. */
+export const OPEN_RELAY = `
+insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
+
+/** $3 is the batch that has arrived, and $4 the least number for the next one. */
+export const PACK = `
+with relay as (
+  select from chartmesh_relay
+  where cluster = $1 and kind = $2 and source = '' and (cargo is null or batch = $3::bigint)
+  for no key update
+), packed as (
+  delete from chartmesh_inbox where exists (select from relay) and id = any (array(
+    select id from (
+      select id, row_number() over running place, sum(bytes) over running through
+      from chartmesh_inbox where key <> '' and cluster = $1 and kind = $2
+      window running as (order by key, id rows unbounded preceding)
+      order by key, id limit ${maxBatch}
+    ) i where place = 1 or through <= ${maxInboxBytes}
+  )) returning id, shard, key, once, body, event
+)
+update chartmesh_relay set
+  batch = case when exists (select from packed) then greatest(batch + 1, $4::bigint) else batch end,
+  cargo = (
+    select jsonb_agg(jsonb_build_array(shard, key, once, encode(body, 'base64'), event::text)
+      order by key, id)
+    from packed)
+where cluster = $1 and kind = $2 and source = '' and exists (select from relay)`;
+
+export const CARGO = `
+select batch, c.item ->> 0, c.item ->> 1, c.item ->> 2, c.item ->> 3, c.item ->> 4
+from chartmesh_relay, jsonb_array_elements(cargo) with ordinality c (item, n)
+where cluster = $1 and kind = $2 and source = '' order by c.n`;
+
+export const UNPACK = `
+with relay as (
+  insert into chartmesh_relay as r (cluster, kind, source, batch) values ($1, $2, $3, $4::bigint)
+  on conflict (cluster, kind, source) do update set batch = excluded.batch
+  where r.batch < excluded.batch returning 1
+)
+insert into chartmesh_inbox (cluster, kind, shard, key, once, body, event)
+select $1, $2, shard, key, once, body, event::jsonb
+from unnest($5::bigint[], $6::text[], $7::text[], $8::bytea[], $9::text[])
+  with ordinality i (shard, key, once, body, event, n)
+where exists (select from relay) order by n`;
+
+export const DEAD_LETTERS = `
+select key, id, at, reason, error, encode(body, 'base64'), event from chartmesh_dead
+where cluster = $1 and kind = $2 order by at desc, id desc limit $3::integer`;
 
 /** The server plans each call anew, and leaves out the conditions that are null. */
 const list = (condition: string) => `
@@ -152,11 +217,11 @@ order by r.since, r.key limit $8::integer`;
 /** From each state to the next one along the index. */
 export const STATES = `
 with recursive found (state) as (
-  select min(state) from chartmesh_entity where cluster = $1 and kind = $2
+  (select state from chartmesh_entity where cluster = $1 and kind = $2 order by state limit 1)
   union all
   select (
-    select min(e.state) from chartmesh_entity e
-    where e.cluster = $1 and e.kind = $2 and e.state > found.state
+    select e.state from chartmesh_entity e
+    where e.cluster = $1 and e.kind = $2 and e.state > found.state order by e.state limit 1
   ) from found where found.state is not null
 )
 select state from found where state is not null`;
@@ -172,16 +237,83 @@ union all
 select null, count(*), null from chartmesh_entity
 where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 
+/** $2 is the time for entities and answers, and $3 that for dead letters. */
 export const CLEAN = `
-with forgotten as (
+with recursive forgotten as (
   delete from chartmesh_entity where ctid = any (array(
     select ctid from chartmesh_entity
     where cluster = $1 and state = 'forgotten' and body is null and since < $2::bigint
-    limit $3::integer
+    order by since limit ${maxCleaned}
   )) and body is null returning 1
 ), answers as (
   delete from chartmesh_once where ctid = any (array(
-    select ctid from chartmesh_once where cluster = $1 and until < $2::bigint limit $3::integer
+    select ctid from chartmesh_once where cluster = $1 and until < $2::bigint
+    order by until limit ${maxCleaned}
   )) and until < $2::bigint returning 1
+), kinds (kind) as (
+  (select kind from chartmesh_dead where cluster = $1 order by kind limit 1)
+  union all
+  select (
+    select d.kind from chartmesh_dead d where d.cluster = $1 and d.kind > kinds.kind
+    order by d.kind limit 1
+  ) from kinds where kinds.kind is not null
+), dead as (
+  delete from chartmesh_dead where ctid = any (array(
+    select d.ctid from kinds cross join lateral (
+      select ctid from chartmesh_dead where cluster = $1 and kind = kinds.kind and at < $3::bigint
+      order by at limit ${maxCleaned}
+    ) d limit ${maxCleaned}
+  )) returning 1
 )
-select (select count(*) from forgotten) + (select count(*) from answers)`;
+select (select count(*) from forgotten) + (select count(*) from answers)
+  + (select count(*) from dead)`;
+
+/**
+ * Parts of a statement that erase rows of the entities in its part `job`, at most `maxCleaned` of
+ * each table and entity. `limit` bounds the rows of all entities together, and `spared` is a
+ * further condition for answers. The part `erased` has the entity of each row that was found.
+ */
+export function erasing(limit: string, spared = ''): string {
+  const found = (table: string, order: string, condition: string) => `
+  ${table}_found as (
+    select j.kind, j.key, j.born, x.* from job j cross join lateral (
+      select ctid place, ${order} from chartmesh_${table}
+      where cluster = $1 and kind = j.kind and key = j.key and ${condition}
+      order by ${order} limit ${maxCleaned}
+    ) x limit ${limit}
+  )`;
+  const isOwn = "id >= j.emptied and coalesce(born, j.born) = j.born and answer <> ''";
+  return `
+  ${found('once', 'id', `${isOwn} ${spared}`)},
+  ${found('dead', 'id', 'born = j.born')},
+  ${found('history', 'revision', 'born = j.born')},
+  once_erased as (
+    update chartmesh_once set answer = '' where ctid = any (array(select place from once_found))
+  ), dead_erased as (
+    delete from chartmesh_dead where ctid = any (array(select place from dead_found))
+  ), history_erased as (
+    delete from chartmesh_history where ctid = any (array(select place from history_found))
+  ), erased as (
+    select 'once' source, kind, key, born from once_found
+    union all select 'dead', kind, key, born from dead_found
+    union all select 'history', kind, key, born from history_found
+  )`;
+}
+
+/** Goes on with what writes have left. The jobs are done when no table had more than its share. */
+export const ERASE = `
+with job as (
+  select ctid place, * from chartmesh_erase where cluster = $1
+  limit ${maxCleaned} for update skip locked
+), ${erasing(`${maxCleaned}`)}, unfinished as (
+  select from erased group by source having count(*) = ${maxCleaned}
+), done as (
+  delete from chartmesh_erase
+  where ctid = any (array(select place from job)) and not exists (select from unfinished)
+), advanced as (
+  update chartmesh_erase e set emptied = o.id
+  from (select kind, key, born, max(id) id from once_found group by kind, key, born) o
+  where e.cluster = $1 and e.kind = o.kind and e.key = o.key and e.born = o.born
+    and exists (select from unfinished)
+)
+select count(*) from erased`;

@@ -1,5 +1,3 @@
-import { DURABLE } from '../../../limits.ts';
-
 /** Text, or the binary format of the parameter's type. */
 export type Parameter = string | Buffer | null;
 
@@ -15,15 +13,39 @@ export interface WireConnection {
   sync(): void;
 }
 
+export interface Statement {
+  readonly text: string;
+  readonly values: readonly Parameter[];
+  /** The server ends the statement undone after this time. */
+  readonly serverLimitMs: number;
+  /** Null keeps the `search_path` of the connection. */
+  readonly searchPath: string | null;
+}
+
+export interface Result {
+  readonly rows: readonly Row[];
+  /** On a standby, and on a former primary in read-only mode, the rows may be out of date. */
+  readonly isReadOnly: boolean;
+}
+
 /**
- * Limits the time of each later statement in the same transaction, and makes its commit wait for
- * the disk even if the program has turned this off. A setting of the connection fails behind
+ * These settings end with their transaction. A setting of the connection would fail behind
  * PgBouncer, where each transaction may run on another connection.
+ *
+ * The commit waits for the disk even if the program has turned this off.
+ *
+ * The planner is left no choice. Its statistics are always wrong for a queue, for a new table and
+ * for a new cluster in a large table, and it then reads a whole kind to find one key. Without these
+ * three methods it takes the index that has the order which a statement asks for. It counts a sort
+ * that cannot be avoided as very expensive, and would compile such a statement first.
  */
-const SETTINGS = `
-select set_config('statement_timeout', '${DURABLE.serverTimeoutMs}', true),
+export const SETTINGS = `
+select current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),
+  set_config('search_path', coalesce($2, current_setting('search_path')), true),
   set_config('synchronous_commit', case current_setting('synchronous_commit')
-    when 'off' then 'on' else current_setting('synchronous_commit') end, true)`;
+    when 'off' then 'on' else current_setting('synchronous_commit') end, true),
+  set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+  set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 
 /**
  * An autocommitted statement with a time limit in the server, for `client.query` of `pg`. The
@@ -35,43 +57,40 @@ select set_config('statement_timeout', '${DURABLE.serverTimeoutMs}', true),
  * was made while the table was empty, and read the whole table for each record later.
  */
 export class LimitedStatement {
-  readonly #text: string;
-  readonly #values: readonly Parameter[];
+  readonly #statement: Statement;
   readonly #rows: Row[] = [];
-  #areSet = false;
+  #settings: Row | null = null;
   /** `pg` wraps it when the connection has a `query_timeout`. */
-  callback: (error: Error | null, rows?: readonly Row[]) => void;
+  callback: (error: Error | null, result?: Result) => void;
 
-  constructor(text: string, values: readonly Parameter[], callback: LimitedStatement['callback']) {
-    this.#text = text;
-    this.#values = values;
+  constructor(statement: Statement, callback: LimitedStatement['callback']) {
+    this.#statement = statement;
     this.callback = callback;
   }
 
   submit(connection: WireConnection): void {
+    const { text, values, serverLimitMs, searchPath } = this.#statement;
     connection.stream.cork?.();
     connection.parse({ text: SETTINGS });
-    connection.bind({ values: [] });
+    connection.bind({ values: [`${Math.ceil(serverLimitMs)}`, searchPath] });
     connection.execute({});
-    connection.parse({ text: this.#text });
-    connection.bind({ values: this.#values });
+    connection.parse({ text });
+    connection.bind({ values });
     connection.execute({});
     connection.sync();
     connection.stream.uncork?.();
   }
 
   handleDataRow({ fields }: { readonly fields: Row }): void {
-    // The first row belongs to the settings.
-    if (this.#areSet) this.#rows.push(fields);
+    if (this.#settings === null) this.#settings = fields;
+    else this.#rows.push(fields);
   }
 
-  handleCommandComplete(): void {
-    this.#areSet = true;
-  }
+  handleCommandComplete(): void {}
 
   /** Called after the transaction was committed. */
   handleReadyForQuery(): void {
-    this.callback(null, this.#rows);
+    this.callback(null, { rows: this.#rows, isReadOnly: this.#settings?.[0] === 'on' });
   }
 
   handleError(error: Error): void {

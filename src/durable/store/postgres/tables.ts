@@ -1,43 +1,101 @@
+/** Finds the tables of a store, and creates or upgrades them. */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
-import type { Connections } from './connections.ts';
-import { failure, stateOf } from './failure.ts';
+import { DURABLE } from '../../../limits.ts';
+import type { Clock } from '../../../ports.ts';
+import { type Connections, quoted } from './connections.ts';
+import { stateOf } from './failure.ts';
 import { POSTGRES_FORMAT, POSTGRES_SCHEMA } from './schema.ts';
-import { IS_PRIMARY } from './sql.ts';
+import type { Row } from './statement.ts';
 
 const FILE = 'node_modules/chartmesh/sql/postgres.sql';
 
-const FORMAT = `select format, ${IS_PRIMARY} from chartmesh_format order by format desc limit 1`;
+export interface Tables {
+  readonly id: string;
+  /** Other encodings lack characters. */
+  readonly holdsUnicode: boolean;
+}
 
-const UNDEFINED_TABLE = '42P01';
-/** No right to create in the schema, and no schema to create in. */
-const NOT_CREATABLE = ['42501', '3F000'];
+interface Found {
+  readonly schema: string;
+  readonly isUpToDate: boolean;
+}
 
-/** Creates the tables when they are missing. @throws StoreError, StoreSetupError */
-export async function prepareTables(connections: Connections): Promise<void> {
-  if (await isReady(connections)) return;
+const FIND = `
+select nspname, exists (select from pg_attribute where attrelid = c.oid and attname = 'attempts')
+from pg_class c join pg_namespace n on n.oid = relnamespace
+where relname = 'chartmesh_entity' and pg_table_is_visible(c.oid)`;
+
+/** The tables that look empty to this role, as row level security has no policy for the role. */
+const HIDDEN = `
+select relname from pg_class c
+where relname ~ '^chartmesh_(life|shard|entity|once|format|store|inbox|dead|history|erase|relay)$'
+  and relrowsecurity and pg_table_is_visible(c.oid) and row_security_active(c.oid)
+  and not exists (
+    select from pg_policy, unnest(polroles) role
+    where polrelid = c.oid and case role when 0 then true else pg_has_role(role, 'usage') end)
+limit 1`;
+
+const FORMAT = 'select max(format) from chartmesh_format';
+const STORE = `select id, current_setting('server_encoding'), upgraded from chartmesh_store`;
+const RESTORE_ID = 'insert into chartmesh_store default values on conflict do nothing';
+
+/** No right to create or to alter, and no schema to create in. */
+const NOT_PERMITTED = ['42501', '3F000'];
+const LOCK_TIMEOUT = '55P03';
+
+/** @throws StoreError, StoreSetupError */
+export async function prepareTables(
+  connections: Connections,
+  schema: string | null,
+  clock: Clock,
+): Promise<Tables> {
+  const until = clock.now() + DURABLE.openTimeoutMs;
+  const found = await find(connections);
+  if (found !== null) await checkUsable(connections);
+  for (let isDone = found?.isUpToDate; !isDone; ) {
+    try {
+      await connections.script(await scriptFor(connections, schema));
+      isDone = true;
+    } catch (error) {
+      // Another node may have done it meanwhile.
+      isDone = (await find(connections))?.isUpToDate;
+      if (isDone) break;
+      const state = StoreError.is(error) ? stateOf(error.cause) : null;
+      if (state !== null && NOT_PERMITTED.includes(state)) throw notPermitted(found, schema, error);
+      if (state !== LOCK_TIMEOUT || clock.now() >= until) throw error;
+      await new Promise<void>((resolve) => void clock.setTimeout(resolve, DURABLE.upgradePauseMs));
+    }
+  }
+  const [id, encoding] = await storeRow(connections);
+  return { id: id ?? '', holdsUnicode: encoding === 'UTF8' || encoding === 'SQL_ASCII' };
+}
+
+/** The schema of the visible tables, if a release of format 1 has begun them. @throws StoreError */
+export async function schemaOfFormat1(connections: Connections): Promise<string | null> {
+  const found = await find(connections);
+  if (found === null || !found.isUpToDate) return found?.schema ?? null;
   try {
-    await connections.script(POSTGRES_SCHEMA);
+    const [, , isUpgraded] = await storeRow(connections);
+    return isUpgraded === 't' ? found.schema : null;
   } catch (error) {
-    // Another node has created them at the same moment: PostgreSQL then refuses the second.
-    if (await isReady(connections)) return;
-    const state = StoreError.is(error) ? stateOf(error.cause) : null;
-    if (state === null || !NOT_CREATABLE.includes(state)) throw error;
-    throw new StoreSetupError(
-      'postgres',
-      'tables',
-      'its tables are missing, and its user may not create them',
-      `Run \`psql -f ${FILE}\` once, as a user who may create tables.`,
-      { cause: error },
-    );
+    // These are the tables of another application.
+    if (StoreError.is(error) && error.reason === 'permission') return null;
+    throw error;
   }
 }
 
-async function isReady(connections: Connections): Promise<boolean> {
-  const row = await formatRow(connections);
-  if (row === null) return false;
-  const [format, isPrimary] = row;
-  if (isPrimary === 'f') throw failure('read_only', 'undone');
-  if (Number(format) <= POSTGRES_FORMAT) return true;
+/** The visible tables; null without any. @throws StoreError */
+export async function find(connections: Connections): Promise<Found | null> {
+  const [row] = await ask(connections, FIND);
+  return row === undefined ? null : { schema: row[0] ?? '', isUpToDate: row[1] === 't' };
+}
+
+async function checkUsable(connections: Connections): Promise<void> {
+  const [[hidden] = []] = await ask(connections, HIDDEN);
+  // With this setting the server refuses the statement, and says why.
+  if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);
+  const [[format] = []] = await ask(connections, FORMAT);
+  if (Number(format ?? 0) <= POSTGRES_FORMAT) return;
   throw new StoreSetupError(
     'postgres',
     'format',
@@ -46,12 +104,33 @@ async function isReady(connections: Connections): Promise<boolean> {
   );
 }
 
-async function formatRow(connections: Connections): Promise<readonly (string | null)[] | null> {
-  try {
-    const [row] = await connections.run(FORMAT, []);
-    return row ?? null;
-  } catch (error) {
-    if (StoreError.is(error) && stateOf(error.cause) === UNDEFINED_TABLE) return null;
-    throw error;
-  }
+async function scriptFor(connections: Connections, schema: string | null): Promise<string> {
+  if (schema === null) return POSTGRES_SCHEMA;
+  // `if not exists` needs the right to create schemas even when the schema exists.
+  const known = await ask(connections, 'select from pg_namespace where nspname = $1', schema);
+  if (known.length > 0) return POSTGRES_SCHEMA;
+  return `create schema if not exists ${quoted(schema)};${POSTGRES_SCHEMA}`;
+}
+
+async function storeRow(connections: Connections): Promise<Row> {
+  const [row] = await ask(connections, STORE);
+  if (row !== undefined) return row;
+  await ask(connections, RESTORE_ID);
+  return (await ask(connections, STORE))[0] ?? [];
+}
+
+/** These statements may have to wait for the upgrade by another node. */
+function ask(connections: Connections, text: string, ...values: readonly string[]) {
+  return connections.run(text, values, DURABLE.slowStatementMs);
+}
+
+function notPermitted(found: Found | null, schema: string | null, cause: unknown): StoreSetupError {
+  const home = found?.schema ?? schema;
+  const where = home === null ? '' : ` with the schema ${quoted(home)} as its search_path,`;
+  const [problem, who] =
+    found === null
+      ? ['its tables are missing, and its user may not create them', 'a user who may create tables']
+      : ['its tables have format 1, and its user may not upgrade them', 'the owner of the tables'];
+  const hint = `Run \`psql -f ${FILE}\` once,${where} as ${who}.`;
+  return new StoreSetupError('postgres', 'tables', `${problem} with ${FILE}`, hint, { cause });
 }

@@ -3,6 +3,7 @@ import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { POSTGRES_SCHEMA } from '../../../../src/durable/store/postgres/schema.ts';
 import { COUNT, LIST, LIST_STATES, STATES } from '../../../../src/durable/store/postgres/sql.ts';
+import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
 
 const ENTITIES = 100_000;
@@ -42,6 +43,8 @@ describePostgres('of 100,000 entities', () => {
     await client.query(FILL);
     // As the server does by itself within a minute.
     await client.query('vacuum analyze chartmesh_entity');
+    await client.query('begin');
+    await client.query(SETTINGS, ['60000', null]);
     // Several workers would tell a rounded mean of their rows.
     await client.query('set max_parallel_workers_per_gather = 0');
   });

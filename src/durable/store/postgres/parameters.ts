@@ -1,0 +1,40 @@
+import { bytesArray, int8Array, textArray } from './binary-array.ts';
+import type { Parameter } from './statement.ts';
+
+/** The parameters of a statement that is put together from parts. Each method returns SQL. */
+export class Parameters {
+  readonly values: Parameter[];
+
+  /** The cluster is `$1`. */
+  constructor(cluster: string) {
+    this.values = [cluster];
+  }
+
+  number(value: number): string {
+    return this.#add(`${value}`, 'bigint');
+  }
+
+  numbers<Row>(rows: readonly Row[], of: (row: Row) => number | null): string {
+    return this.#add(int8Array(rows.map(of)), 'bigint[]');
+  }
+
+  texts<Row>(rows: readonly Row[], of: (row: Row) => string | null): string {
+    return this.#add(textArray(rows.map(of)), 'text[]');
+  }
+
+  bytes<Row>(rows: readonly Row[], of: (row: Row) => Uint8Array | null): string {
+    return this.#add(bytesArray(rows.map(of)), 'bytea[]');
+  }
+
+  #add(value: Parameter, type: string): string {
+    return `$${this.values.push(value)}::${type}`;
+  }
+}
+
+/**
+ * Rows with the name `alias`, from one array for each column. The column `n` counts them from 1.
+ */
+export function rowsOf(alias: string, columns: Readonly<Record<string, string>>): string {
+  const arrays = Object.values(columns).join(', ');
+  return `unnest(${arrays}) with ordinality ${alias} (${Object.keys(columns).join(', ')}, n)`;
+}

@@ -1,0 +1,192 @@
+/**
+ * One statement for a batch of writes. It locks only the rows that it changes. The owner of a shard
+ * is read without a lock and may be out of date; the tag of the record decides. All further parts
+ * of a write depend on its tag being among the `stored` ones, and that is the whole fence.
+ */
+import { DURABLE } from '../../../limits.ts';
+import type { WriteRequest } from '../entity-store.ts';
+import { timeLimitOfWritesMs } from '../storable.ts';
+import type { Connections } from './connections.ts';
+import { Parameters, rowsOf } from './parameters.ts';
+import { entityOf, erasing } from './sql.ts';
+
+/** Returns named parts of the statement, or null when no write has rows for them. */
+type Part = (writes: readonly WriteRequest[], to: Parameters) => string | null;
+
+/** `is true` makes this a look into a hash table. As a join it may compare all pairs of rows. */
+const IS_STORED = '(p.tag in (select tag from stored)) is true';
+
+const COLUMNS = 'shard tag due state since version halted body status born revision attempts'.split(
+  ' ',
+);
+
+const RECORDS = `
+updated as (
+  update chartmesh_entity r set ${COLUMNS.map((name) => `${name} = w.${name}`).join(', ')}
+  from w cross join lateral (${entityOf('ctid place', 'w.kind', 'w.key')}) found
+  where w.was is not null and r.ctid = found.place and r.tag = w.was
+  returning r.tag
+), inserted as (
+  insert into chartmesh_entity (cluster, kind, key, ${COLUMNS.join(', ')})
+  select $1, kind, key, ${COLUMNS.join(', ')} from w where was is null
+  on conflict do nothing returning tag
+), stored as (select tag from updated union all select tag from inserted)`;
+
+const records: Part = (writes, to) => `
+w as (
+  select * from ${rowsOf('w', {
+    kind: to.texts(writes, ({ kind }) => kind),
+    key: to.texts(writes, ({ key }) => key),
+    shard: to.numbers(writes, ({ shard }) => shard),
+    life: to.numbers(writes, ({ life }) => life),
+    was: to.numbers(writes, ({ was }) => was),
+    tag: to.numbers(writes, ({ tag }) => tag),
+    due: to.numbers(writes, ({ due }) => due),
+    state: to.texts(writes, ({ columns }) => columns.state),
+    since: to.numbers(writes, ({ columns }) => columns.since),
+    version: to.numbers(writes, ({ columns }) => columns.version),
+    halted: to.texts(writes, ({ columns }) => columns.halted),
+    status: to.texts(writes, ({ columns }) => columns.status),
+    born: to.numbers(writes, ({ columns }) => columns.born),
+    revision: to.numbers(writes, ({ columns }) => columns.revision),
+    attempts: to.numbers(writes, ({ columns }) => columns.attempts),
+    body: to.bytes(writes, ({ body }) => body),
+  })}
+  where life = (
+    select s.life from chartmesh_shard s where s.cluster = $1 and s.kind = w.kind and s.shard = w.shard)
+), ${RECORDS}`;
+
+const answers: Part = (writes, to) => {
+  const rows = writes.flatMap((write) => write.once.map((row) => ({ write, row })));
+  if (rows.length === 0) return null;
+  return `
+answers as (
+  select * from ${rowsOf('p', {
+    ...entityColumns(rows, to),
+    born: to.numbers(rows, ({ write }) => write.erases ?? write.columns.born),
+    id: to.texts(rows, ({ row }) => row.id),
+    print: to.texts(rows, ({ row }) => row.print),
+    until: to.numbers(rows, ({ row }) => row.until),
+    answer: to.bytes(rows, ({ row }) => row.answer),
+  })} where ${IS_STORED}
+), answered as (
+  insert into chartmesh_once (cluster, kind, key, born, id, print, until, answer)
+  select $1, kind, key, born, id, print, until, answer from answers
+  on conflict (cluster, kind, key, id) do update
+  set born = excluded.born, print = excluded.print, until = excluded.until, answer = excluded.answer
+)`;
+};
+
+const sent: Part = (writes, to) => {
+  const rows = writes.flatMap(({ tag, sent = [] }) => sent.map((row) => ({ tag, row })));
+  if (rows.length === 0) return null;
+  return `
+sent as (
+  insert into chartmesh_inbox (cluster, kind, key, shard, once, body)
+  select $1, kind, key, shard, once, body from ${rowsOf('p', {
+    tag: to.numbers(rows, ({ tag }) => tag),
+    kind: to.texts(rows, ({ row }) => row.kind),
+    key: to.texts(rows, ({ row }) => row.key),
+    shard: to.numbers(rows, ({ row }) => row.shard),
+    once: to.texts(rows, ({ row }) => row.once),
+    body: to.bytes(rows, ({ row }) => row.body),
+  })} where ${IS_STORED} order by n
+)`;
+};
+
+/**
+ * Rows are removed by id, since parking changes their `ctid`. A row of another entity stays: after
+ * a restore the same ids are given out again.
+ */
+const taken: Part = (writes, to) => {
+  const rows = writes.flatMap((write) => {
+    const { ran = [], refused = [] } = write;
+    return [...ran.map((id) => ({ write, id })), ...refused.map(({ id }) => ({ write, id }))];
+  });
+  if (rows.length === 0) return null;
+  const ids = { ...entityColumns(rows, to), id: to.numbers(rows, ({ id }) => id) };
+  return `
+taken as (
+  delete from chartmesh_inbox where id = any (array(
+    select id from ${rowsOf('p', ids)} where ${IS_STORED} and (
+      select (i.cluster, i.kind, i.key) = ($1, p.kind, p.key) from chartmesh_inbox i where i.id = p.id)
+  ))
+)`;
+};
+
+/** This part sees the rows that `taken` removes, as all parts have the same snapshot. */
+const refused: Part = (writes, to) => {
+  const rows = writes.flatMap((write) => (write.refused ?? []).map((row) => ({ write, row })));
+  if (rows.length === 0) return null;
+  return `
+refused as (
+  insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, body, event)
+  select $1, p.kind, p.key, p.born, p.id, p.at, p.reason, p.error, i.body, i.event
+  from ${rowsOf('p', {
+    ...entityColumns(rows, to),
+    born: to.numbers(rows, ({ write }) => write.columns.born ?? 0),
+    id: to.numbers(rows, ({ row }) => row.id),
+    at: to.numbers(rows, ({ row }) => row.at),
+    reason: to.texts(rows, ({ row }) => row.reason),
+    error: to.texts(rows, ({ row }) => row.error),
+  })} cross join lateral (
+    select cluster, kind, key, body, event from chartmesh_inbox where id = p.id limit 1
+  ) i
+  where ${IS_STORED} and (i.cluster, i.kind, i.key) = ($1, p.kind, p.key)
+  on conflict do nothing
+)`;
+};
+
+const erased: Part = (writes, to) => {
+  const rows = writes.flatMap((write) => (write.erases === undefined ? [] : [{ write }]));
+  if (rows.length === 0) return null;
+  const jobs = {
+    ...entityColumns(rows, to),
+    born: to.numbers(rows, ({ write }) => write.erases ?? null),
+  };
+  // A statement may change a row only once, and the part `answered` replaces these.
+  const spared = rows.some(({ write }) => write.once.length > 0)
+    ? 'and ((kind, key, id) in (select kind, key, id from answers)) is false'
+    : '';
+  return `
+job as (
+  select kind, key, born, '' emptied from ${rowsOf('p', jobs)} where ${IS_STORED}
+), ${erasing('all', spared)}, unfinished as (
+  insert into chartmesh_erase (cluster, kind, key, born)
+  select $1, kind, key, born from erased
+  group by source, kind, key, born having count(*) = ${DURABLE.maxCleaned}
+  on conflict do nothing
+)`;
+};
+
+function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Parameters) {
+  return {
+    tag: to.numbers(rows, ({ write }) => write.tag),
+    kind: to.texts(rows, ({ write }) => write.kind),
+    key: to.texts(rows, ({ write }) => write.key),
+  };
+}
+
+/** The server plans each statement anew, so parts without rows are left out. */
+const PARTS = [records, answers, sent, taken, refused, erased];
+
+/** The statement returns the tags of the stored records. */
+export function writeStatement(cluster: string, requests: readonly WriteRequest[]) {
+  // All processes lock rows in the same order, so two writers do not block each other.
+  const sorted = [...requests].sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
+  const parameters = new Parameters(cluster);
+  const parts = PARTS.flatMap((part) => part(sorted, parameters) ?? []);
+  return { text: `with ${parts.join(',')} select tag from stored`, values: parameters.values };
+}
+
+/** Resolves to whether each write was stored. @throws StoreError */
+export async function writeRecords(
+  connections: Connections,
+  cluster: string,
+  requests: readonly WriteRequest[],
+): Promise<readonly boolean[]> {
+  const { text, values } = writeStatement(cluster, requests);
+  const rows = await connections.run(text, values, timeLimitOfWritesMs(requests));
+  const stored = new Set(rows.map(([tag]) => Number(tag)));
+  return requests.map(({ tag }) => stored.has(tag));
+}

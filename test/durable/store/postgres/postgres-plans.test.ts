@@ -1,0 +1,97 @@
+/** How many rows the frequent statements read, whatever the server believes about the tables. */
+import { expect, test } from 'vitest';
+import { describePostgres } from '../../../support/postgres-server.ts';
+import { newRecord } from '../contract.ts';
+import { LIFE, read, SHARD, usePostgres } from './lab.ts';
+
+const ROWS = 10_000;
+const NOW = 2_000_000_000_000;
+const TABLES = ['entity', 'once', 'inbox', 'dead', 'history'];
+
+/** Half of the answers, messages, dead letters and steps belong to the entity `busy`. */
+const fill = (cluster: string) => `
+create temporary view rows as
+  select '${cluster}' c, 'orders' kind, n, case when n % 2 = 0 then 'busy' else 'o' || n end as key
+  from generate_series(1, ${ROWS}) n;
+insert into chartmesh_entity (cluster, kind, key, shard, state, since, due, version, tag, body, born)
+  select c, kind, 'o' || n, 3, 'open', n, n, 1, n, 'x', 1 from rows;
+insert into chartmesh_once select c, kind, key, 'i' || n, '', ${NOW} + n, 'x', 1 from rows;
+insert into chartmesh_inbox (cluster, kind, key, shard, body) select c, kind, key, 3, 'x' from rows;
+insert into chartmesh_dead select c, kind, key, 1, n, ${NOW} + n, '', '', 'x' from rows;
+insert into chartmesh_history select c, kind, key, 1, n, ${NOW} + n, 'x' from rows`;
+
+const each = (statement: (table: string) => string) =>
+  TABLES.map((table) => statement(`chartmesh_${table}`)).join(';');
+
+const READ_ROWS = `
+select relname, seq_tup_read + (
+  select sum(idx_tup_read) from pg_stat_user_indexes i where i.relid = t.relid)
+from pg_stat_user_tables t`;
+
+describePostgres('the frequent statements read few rows', () => {
+  const lab = usePostgres();
+
+  test.each([
+    ['without statistics', [fill('shop')]],
+    ['with statistics of empty tables', ['vacuum analyze', fill('shop')]],
+    [
+      'with statistics of tables that were emptied',
+      [
+        fill('shop'),
+        each((table) => `delete from ${table}`),
+        'vacuum (analyze, truncate false)',
+        fill('shop'),
+      ],
+    ],
+    ['with statistics of another cluster', [fill('other'), 'vacuum analyze', fill('shop')]],
+    ['with true statistics', [fill('shop'), 'vacuum analyze']],
+  ])('%s', async (_, steps) => {
+    const database = await lab.database();
+    await (await lab.owned(database)).close();
+    await lab.sql(
+      database,
+      each((table) => `alter table ${table} set (autovacuum_enabled = off)`),
+    );
+    for (const step of steps) await lab.sql(database, step);
+    // A process has told its counts when it has ended.
+    const others = `select count(*) from pg_stat_activity where datname = '${database.database}'`;
+    const ended = () => expect.poll(() => lab.sql({}, others)).toEqual([['0']]);
+    await ended();
+    await lab.sql(database, 'select pg_stat_reset()');
+
+    const session = await lab.open(database);
+    const busy = await read(session, 'busy', { inbox: 10, once: ['i5000', 'none'] });
+    expect([busy.inbox.length, busy.once.length]).toEqual([10, 1]);
+    const keys = ['o4001', 'o5001', 'o6001', 'o7001', 'o8001', 'new'];
+    const found = await Promise.all(keys.map((key) => read(session, key, { inbox: 10 })));
+    const written = found.map(({ tag, inbox }, index) => {
+      const ids = inbox.map(({ id }) => id);
+      const refused = ids.map((id) => ({ id, at: NOW, reason: 'invalid', error: '' }));
+      const changes = {
+        was: tag,
+        once: [{ id: 'next', print: '', answer: Buffer.of(1), until: NOW }],
+        sent: [{ ...SHARD, key: 'busy', once: null, body: Buffer.of(1) }],
+        ...[{ ran: ids }, { refused }, { erases: 1 }][index % 3],
+      };
+      return session.write(newRecord(LIFE, keys[index] ?? '', changes));
+    });
+    expect(await Promise.all(written)).toEqual(keys.map(() => true));
+    const due = await session.due([SHARD], NOW, 10);
+    const late = { ...SHARD, key: 'o9000', due: 9_000, isUnreadable: false };
+    expect([...due, ...(await session.due([SHARD], NOW, 10, late))]).toHaveLength(20);
+    expect(await session.waitingKinds()).toEqual([{ kind: 'orders', isParked: false }]);
+    const query = { kind: 'orders', isParked: false, shards: [3], after: null, limit: 10 };
+    expect((await session.waiting(query)).keys).toHaveLength(10);
+    expect(await session.park('orders', [{ shard: 3, key: 'o9001' }])).toBe(1);
+    expect(await session.deadLetters('orders', 10)).toHaveLength(10);
+    expect(await session.states('orders')).toEqual(['open']);
+    expect(await session.list({ kind: 'orders', states: ['open'], limit: 10 })).toHaveLength(10);
+    expect(await session.clean(NOW)).toBe(0);
+    await session.close();
+
+    await ended();
+    const counts = await lab.sql(database, READ_ROWS);
+    expect(counts.filter(([, rows]) => Number(rows) > 200)).toEqual([]);
+    expect(counts).toContainEqual(['chartmesh_entity', expect.toSatisfy((rows) => rows > 40)]);
+  });
+});

@@ -271,6 +271,16 @@ export const DURABLE = {
   connectTimeoutMs: 3_000,
   /** To connect, read the format and create the tables, while another node may do the same. */
   openTimeoutMs: 10_000,
+  /** For statements that no caller waits for. A dump makes a search of the inbox take a second. */
+  slowStatementMs: 5_000,
+  /** Between attempts to upgrade the tables, each of which may hold up other nodes for a moment. */
+  upgradePauseMs: 1_000,
+  /** While the server still runs the statements that a node gave up, the node asks so often. */
+  crowdedMs: 500,
+  /** The bytes for all reads of a statement while their sizes are unknown: some 50 ms of work. */
+  firstReadBytes: 2_097_152,
+  /** A read with more bytes travels alone, so that small reads need not wait for it. */
+  largeReadBytes: 262_144,
   /** Records in one statement: larger statements take longer and are hardly cheaper per record. */
   maxBatch: 500,
   /**
@@ -282,6 +292,20 @@ export const DURABLE = {
   maxBlockingBatch: 100,
   /** The bytes of all bodies in a statement. A slow line carries this within the time limit. */
   maxBatchBytes: 8_388_608,
+  /** The answers, messages and other rows beside the records of one statement. */
+  maxBatchRows: 10_000,
+  /** A write with more bytes travels alone, so that small writes need not wait for it. */
+  largeWriteBytes: 1_048_576,
+  /** The same for a write with more rows. */
+  largeWriteRows: 2_000,
+  /** A statement gets this further time for each `largeWriteBytes` and each `largeWriteRows`. */
+  largeWriteMs: 250,
+  /** One record, message or answer in a store: `maxRecordBytes`, and room for what surrounds it. */
+  maxBodyBytes: 67_108_864,
+  /** All parts of one write. PostgreSQL takes 1 GB in a statement, and copies it on the way. */
+  maxWriteBytes: 268_435_456,
+  /** The characters of the error of a dead letter: enough for a message and its stack. */
+  maxErrorLength: 10_000,
   /** Requests of a session without a statement yet. Further requests are refused at once. */
   maxWaiting: 10_000,
   /** Their bodies together: as many of the largest would be 10 GB. */

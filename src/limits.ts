@@ -253,8 +253,8 @@ export const DURABLE = {
   /** The answer of an event with `once` is known for a day. */
   onceForMs: 86_400_000,
   /**
-   * For 90 days an entity recognises repeated messages of another entity, or until the sender
-   * reports their end. An entity halted for longer may repeat its last messages.
+   * For 90 days an entity recognises a message that a record of format 1 may still hold. A sender
+   * of that format which stays halted for longer may repeat its last messages.
    */
   messageForMs: 7_776_000_000,
   /** Longer times, such as `Infinity`, count as a hundred years. */
@@ -315,6 +315,10 @@ export const DURABLE = {
    * second. Further events are refused at once.
    */
   maxWaitingEvents: 100_000,
+  /** Asks and sends of a node without an answer, some 1 kB each. Further ones are refused. */
+  maxOpenRequests: 100_000,
+  /** Events, messages or delays of one entity in a write. More would hardly be cheaper. */
+  maxEventsInWrite: 256,
   /** A forgotten entity, and an expired answer of `once`, stay in the store for this time. */
   keepForgottenMs: 3_600_000,
   /** Rows of each table removed by a call of `clean`, which keeps the call short. */

@@ -21,7 +21,10 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     SnapshotFrom<TMachine>,
     Extract<keyof SnapshotFrom<TMachine>, 'status' | 'value' | 'context' | 'output' | 'error'>
   >
->;
+> & {
+  /** Why the entity is halted or unreadable. Missing while it works. */
+  readonly halted?: string;
+};
 
 export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic> {
   /** Resolves when this node knows which nodes serve which entities. */
@@ -56,13 +59,16 @@ export function entities<TMachine extends AnyActorLogic>(
       ? service.started()
       : service.serve(
           {
-            ...{ name, machine: prepareMachine(machine, name), version: options.version ?? 1 },
+            name,
+            machine: prepareMachine(machine, name),
+            version: options.version ?? 1,
             migrations: options.migrate ?? {},
             input: options.input ?? ((key) => ({ key })),
             idleMs: options.idleMs ?? DURABLE.idleMs,
             forgetAfterMs: options.forgetAfterMs === undefined ? null : kept(options.forgetAfterMs),
             onceForMs: kept(options.onceForMs ?? DURABLE.onceForMs),
             handOverMs: Math.min(options.handOverMs ?? DURABLE.handOverMs, FIXED.maxTimerMs),
+            maxAwake: options.maxAwake ?? Number.POSITIVE_INFINITY,
             keepAwake: new Set(options.keepAwake),
           },
           store,
@@ -72,8 +78,8 @@ export function entities<TMachine extends AnyActorLogic>(
   return {
     started,
     get: (key) => service.refTo(name, checkKey(key)) as ReturnType<Entities<TMachine>['get']>,
-    retry: async (key) => service.order(name, checkKey(key), 'retry'),
-    forget: async (key) => service.order(name, checkKey(key), 'forget'),
+    retry: async (key) => service.router.order(name, checkKey(key), 'retry'),
+    forget: async (key) => service.router.order(name, checkKey(key), 'forget'),
     stop: () => service.stop(name),
   };
 }

@@ -5,8 +5,10 @@ export {
   type EntityErrorReason,
   EntityHaltedError,
   InvalidEntityOptionError,
+  MessagesWaitError,
   NotStorableError,
   OnceConflictError,
+  PoisonError,
   UnreadableRecordError,
   UnstorableMachineError,
 } from '../errors/durable.ts';

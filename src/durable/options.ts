@@ -28,6 +28,11 @@ export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> {
   readonly onceForMs?: number | undefined;
   /** How long a stop may take to hand the entities over. Default: 5 s, half of it for promises. */
   readonly handOverMs?: number | undefined;
+  /**
+   * At most so many entities of the kind are awake on a node, and others wait for a place. Entities
+   * that wait for each other can then wait for ever. Default: no limit.
+   */
+  readonly maxAwake?: number | undefined;
   /** The keys of entities to keep running, each on a single node. */
   readonly keepAwake?: readonly string[] | undefined;
 }
@@ -45,6 +50,10 @@ const hasFunctions = (value: unknown, ...names: readonly string[]) =>
 type Rule = readonly [isRight: (value: unknown) => boolean, rule: string];
 
 const DURATION: Rule = [isDuration, 'a positive number of milliseconds'];
+const COUNT: Rule = [
+  (value) => Number.isSafeInteger(value) && Number(value) >= 1,
+  'a whole number from 1',
+];
 
 const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
   name: [isName, `a text of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
@@ -57,7 +66,7 @@ const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
     'postgresStore(pool), sqliteStore(file) or memoryStore()',
   ],
   input: [isFunction, 'a function of the key'],
-  version: [(value) => Number.isSafeInteger(value) && Number(value) >= 1, 'a whole number from 1'],
+  version: COUNT,
   migrate: [
     (value) => typeof value === 'object' && Object.values(Object(value)).every(isFunction),
     'an object with a function for each other version',
@@ -66,6 +75,7 @@ const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
   forgetAfterMs: DURATION,
   onceForMs: DURATION,
   handOverMs: DURATION,
+  maxAwake: COUNT,
   keepAwake: [Array.isArray, 'a list of keys'],
 };
 

@@ -66,6 +66,30 @@ export class EntityHaltedError extends ClusterError {
   }
 }
 
+/** The work of an entity has ended its process again and again. */
+export class PoisonError extends ClusterError {
+  readonly code = 'POISON_WORK';
+  readonly hint =
+    'Look for an action, invocation or guard that exits, hangs or runs out of memory; then call retry(key), or send the message again.';
+
+  constructor(attempts: number) {
+    super(`The work was begun ${attempts} times in a row, and each time its process ended`);
+  }
+}
+
+/** Messages of entities lie in the store, and no node takes them. */
+export class MessagesWaitError extends ClusterError {
+  readonly code = 'MESSAGES_WAIT';
+  readonly hint =
+    'Start a node of this release that serves the kind, or correct the name. No message is lost.';
+  readonly kind: string;
+
+  constructor(kind: string, why: string, options?: Cause) {
+    super(`Messages for the kind ${preview(kind)} wait in the store: ${why}`, options);
+    this.kind = kind;
+  }
+}
+
 /** An event came with the `once` of another event. */
 export class OnceConflictError extends ClusterError {
   readonly code = 'ONCE_CONFLICT';
@@ -85,7 +109,10 @@ const ENTITY_ADVICE = {
     halted: 'See `cause`; correct the machine, then call retry(key).',
     unreadable: 'See `cause`: give a migration, or run the newer release.',
     not_storable: 'See `cause`, which names the value.',
-    not_an_event: 'Send objects with a `type`.',
+    not_an_event: 'See `cause`: send objects with a `type` of your own.',
+    finished: 'Use another key, or call forget(key) to begin anew.',
+    too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
+    overloaded: 'Send less at once, or wait for the answers of asks.',
     no_transition: 'See `cause`; ask again when the entity is in another state.',
     once_conflict: 'Give each event an id of its own.',
     store: 'See `cause`.',
@@ -93,12 +120,11 @@ const ENTITY_ADVICE = {
     forgotten: 'Ask again to start it anew.',
     not_served: 'Start a node that gives entities() the machine and a store.',
     not_used: 'Call entities(cluster, { name }) of chartmesh/durable.',
-    timeout:
-      'See whether the machine answers the `replyTo` that it keeps, and nodes reach the store.',
+    timeout: 'See `cause` and `delivered`. Only an event with `once` is safe to repeat.',
     cancelled: 'See `cause`.',
     stopped: 'Start the cluster, or ask from a node that runs.',
   },
-  retryable: ['timeout', 'not_served', 'stopped', 'no_transition'],
+  retryable: ['timeout', 'not_served', 'stopped', 'no_transition', 'overloaded'],
 } as const;
 
 export type EntityErrorReason = keyof typeof ENTITY_ADVICE.hints;
@@ -109,6 +135,9 @@ const TEXTS: Record<EntityErrorReason, string> = {
   unreadable: 'its record does not fit',
   not_storable: 'the new state cannot be stored',
   not_an_event: 'it is no event',
+  finished: 'the entity has reached a final state',
+  too_large: 'the state is too large for a message',
+  overloaded: 'too many events of this node wait',
   no_transition: 'the machine drops the event in its present state',
   once_conflict: 'another event ran with this `once`',
   store: 'the store refuses it',
@@ -130,9 +159,17 @@ export class EntityError extends ReasonError<EntityErrorReason> {
   readonly entity: string;
   readonly delivered: Delivered;
 
-  constructor(entity: string, reason: EntityErrorReason, delivered: Delivered, options?: Cause) {
+  /** `isRepeatable`: the call changes nothing, or has a `once`. */
+  constructor(
+    entity: string,
+    reason: EntityErrorReason,
+    delivered: Delivered,
+    options?: Cause & { readonly isRepeatable?: boolean },
+  ) {
     const message = `The event for ${entity} failed: ${TEXTS[reason]}`;
-    super(message, reason, ENTITY_ADVICE, options);
+    // A repetition would run the event twice, or would get the same stored refusal.
+    const isSafe = delivered === 'no' || (options?.isRepeatable && reason !== 'no_transition');
+    super(message, reason, isSafe ? ENTITY_ADVICE : { ...ENTITY_ADVICE, retryable: [] }, options);
     this.entity = entity;
     this.delivered = delivered;
   }

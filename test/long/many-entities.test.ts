@@ -1,7 +1,7 @@
 /** What the store reads for the program `chartmesh`. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { shardOf } from '../../src/durable/mesh/entity-service.ts';
+import { shardOf } from '../../src/durable/entity/shard-of.ts';
 import { callProgram } from '../support/call-program.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Shop } from './shop.ts';

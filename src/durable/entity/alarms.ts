@@ -4,69 +4,72 @@
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
-import type { ShardName, StoreSession } from '../store/entity-store.ts';
+import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
 import { ByShard, idOf } from './by-shard.ts';
+import type { Waking } from './waking.ts';
 
 /** Between two looks at what is due. A look covers the time until the one after the next. */
 const LOOK_MS = 60_000;
-/** Sleeping entities of one look. When there are more, the next look follows soon. */
-const MAX_DUE = 1_000;
-/** After a failed look, and between two parts of a long one. */
+/** Entities in one statement of a look. */
+const PAGE = 5_000;
+/** Timers, some 300 bytes each. With more, the next look comes when the last of them rings. */
+const MAX_TIMERS = 10_000;
+/** After a failed look, and after one that has left entities out. */
 const RETRY_MS = 200;
 
-export interface AlarmHost {
-  readonly store: StoreSession;
-  readonly clock: Clock;
-  /** How many entities run, whose work a look finds, too. */
-  readonly awake: number;
-  isAwake(kind: string, shard: number, key: string): boolean;
-  wake(kind: string, key: string): void;
-}
-
 export class Alarms {
-  readonly #host: AlarmHost;
+  readonly #store: Pick<StoreSession, 'due'>;
+  readonly #clock: Clock;
+  readonly #waking: Pick<Waking, 'add' | 'room'>;
   readonly #timers = new ByShard<Timer>();
   readonly #shards = new Map<string, ShardName>();
   /** Those whose due work has to be read. */
   readonly #unread = new Map<string, ShardName>();
+  /** Never read since this node got them. Its machine may read records that the last one could not. */
+  readonly #fresh = new Set<string>();
   readonly #nextLook: Alarm;
   #isReading = false;
   #isStopped = false;
 
-  constructor(host: AlarmHost) {
-    this.#host = host;
-    this.#nextLook = new Alarm(host.clock, () => this.look());
+  constructor(
+    store: Pick<StoreSession, 'due'>,
+    clock: Clock,
+    waking: Pick<Waking, 'add' | 'room'>,
+  ) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#waking = waking;
+    this.#nextLook = new Alarm(clock, () => this.look());
   }
 
   /** This node serves the shard from here on, or goes on serving it. */
   add(kind: string, shard: number): void {
-    this.#shards.set(idOf(kind, shard), { kind, shard });
-    this.#unread.set(idOf(kind, shard), { kind, shard });
+    const id = idOf(kind, shard);
+    this.#shards.set(id, { kind, shard });
+    this.#unread.set(id, { kind, shard });
+    this.#fresh.add(id);
     this.#readSoon();
   }
 
   remove(kind: string, shard: number): void {
-    this.#shards.delete(idOf(kind, shard));
-    this.#unread.delete(idOf(kind, shard));
-    for (const timer of this.#timers.take(kind, shard)) this.#host.clock.clearTimeout(timer);
+    const id = idOf(kind, shard);
+    this.#shards.delete(id);
+    this.#unread.delete(id);
+    this.#fresh.delete(id);
+    for (const timer of this.#timers.take(kind, shard)) this.#clock.clearTimeout(timer);
   }
 
   /** `due`: in milliseconds since 1970. */
   set(kind: string, shard: number, key: string, due: number): void {
-    const { clock } = this.#host;
-    const waitMs = Math.max(0, due - clock.wallNow());
+    const waitMs = Math.max(0, due - this.#clock.wallNow());
     // A later look finds what is further away.
     if (waitMs > 2 * LOOK_MS || !this.#shards.has(idOf(kind, shard))) return;
-    this.clear(kind, shard, key);
+    this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const ring = () => {
       this.#timers.delete(kind, shard, key);
-      this.#host.wake(kind, key);
+      this.#wake(kind, key);
     };
-    this.#timers.set(kind, shard, key, clock.setTimeout(ring, waitMs));
-  }
-
-  clear(kind: string, shard: number, key: string): void {
-    this.#host.clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
+    this.#timers.set(kind, shard, key, this.#clock.setTimeout(ring, Math.ceil(waitMs)));
   }
 
   /** Reads what is due in all shards. */
@@ -78,20 +81,25 @@ export class Alarms {
   stop(): void {
     this.#isStopped = true;
     this.#nextLook.stop();
-    for (const timer of this.#timers.all()) this.#host.clock.clearTimeout(timer);
+    this.#shards.clear();
+    for (const timer of this.#timers.all()) this.#clock.clearTimeout(timer);
     this.#timers.clear();
+  }
+
+  #wake(kind: string, key: string): void {
+    if (!this.#waking.add(kind, key, false)) this.#nextLook.setWithin(RETRY_MS);
   }
 
   /** Several shards come in a turn, and share a statement. */
   #readSoon(): void {
     if (this.#isReading || this.#isStopped) return;
     this.#isReading = true;
-    this.#host.clock.endOfTurn(() => void this.#readAll());
+    this.#clock.endOfTurn(() => void this.#readAll());
   }
 
   async #readAll(): Promise<void> {
     while (this.#unread.size > 0 && !this.#isStopped) {
-      const shards = [...this.#unread.values()];
+      const shards = new Map(this.#unread);
       this.#unread.clear();
       const nextMs = await this.#read(shards).catch(() => RETRY_MS);
       if (!this.#isStopped) this.#nextLook.setWithin(nextMs);
@@ -100,16 +108,26 @@ export class Alarms {
   }
 
   /** Returns the time until the next look. */
-  async #read(shards: readonly ShardName[]): Promise<number> {
-    const { store, clock, awake, isAwake } = this.#host;
-    const now = clock.wallNow();
-    const limit = MAX_DUE + awake;
-    const found = await store.due(shards, now + 2 * LOOK_MS, limit);
-    for (const { kind, key, shard, due } of found) {
-      if (!isAwake(kind, shard, key)) this.set(kind, shard, key, due);
+  async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
+    const before = this.#clock.wallNow() + 2 * LOOK_MS;
+    let last: DueEntity | undefined;
+    let timers = 0;
+    for (let isWhole = false; !isWhole && !this.#isStopped; ) {
+      await this.#waking.room();
+      const found = await this.#store.due([...shards.values()], before, PAGE, last);
+      const now = this.#clock.wallNow();
+      for (const { kind, key, shard, due, isUnreadable } of this.#isStopped ? [] : found) {
+        if (isUnreadable && !this.#fresh.has(idOf(kind, shard))) continue;
+        if (due <= now) this.#wake(kind, key);
+        else this.set(kind, shard, key, due);
+        if (due > now) timers += 1;
+      }
+      last = found.at(-1);
+      isWhole = found.length < PAGE;
+      if (!isWhole && last && timers >= MAX_TIMERS)
+        return Math.min(LOOK_MS, Math.max(RETRY_MS, last.due - now));
     }
-    if (found.length < limit) return LOOK_MS;
-    const lastMs = (found.at(-1)?.due ?? now) - clock.wallNow();
-    return Math.min(LOOK_MS, Math.max(RETRY_MS, lastMs));
+    for (const id of shards.keys()) if (!this.#unread.has(id)) this.#fresh.delete(id);
+    return LOOK_MS;
   }
 }

@@ -1,81 +1,80 @@
 /** The entities of this node's shards: finds the one that a request is for, and lets shards go. */
 import type { AnyActorRef } from 'xstate';
+import { StoreError } from '../../errors/stores.ts';
+import { DURABLE } from '../../limits.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import type { ShardHost, StoreReach } from '../ownership/shard-host.ts';
-import { pause } from '../ownership/waits.ts';
+import { Alarm, pause } from '../ownership/waits.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 import { Alarms } from './alarms.ts';
+import { AwakePlaces } from './awake-places.ts';
 import { ByShard, idOf } from './by-shard.ts';
-import { Entity } from './entity.ts';
-import type { EntityHost, EntityPlace, StoredState } from './entity-host.ts';
-import { judge } from './failures.ts';
+import { Entity, type EntityOwner } from './entity.ts';
+import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { InboxPoll } from './inbox-poll.ts';
 import type { Kind } from './kind.ts';
-import type { Outcome } from './outcome.ts';
-import type { AskRequest } from './request-list.ts';
-import { StoredEntity } from './stored-entity.ts';
+import { failed, MOVED, type Outcome } from './outcome.ts';
+import { shardOf } from './shard-of.ts';
+import { type ShownState, shownState } from './shown-state.ts';
+import { MovedError, StoredEntity } from './stored-entity.ts';
+import { Waking } from './waking.ts';
 import { Watchers } from './watchers.ts';
 
-const MOVED: Outcome = { type: 'moved' };
 /** Between two looks whether promises of a kind that stops still run. */
 const QUIET_MS = 50;
 /** Between two removals of rows that the store needs no longer. */
 const CLEAN_MS = 60_000;
 
-export interface TableHost extends Omit<EntityHost, 'refused' | 'asleep' | 'changed'> {
-  shardOf(key: string): number;
+export interface TableHost extends EntityHost {
   /** Another node serves the shard from now on, or this one. */
   moved(kind: string, shard: number): void;
-  /** The store has not answered for so long that other nodes may take over. */
-  storeFailed(error: unknown): void;
-  /** The store answers again. */
-  storeRecovered(): void;
+  reached(reach: StoreReach): void;
+  /** See `PollHost.found`. */
+  waiting(kinds: readonly string[]): void;
 }
 
-export class EntityTable implements ShardHost {
+export class EntityTable implements ShardHost, EntityOwner {
+  readonly poll: InboxPoll;
   readonly #host: TableHost;
-  readonly #entityHost: EntityHost;
+  readonly #ownership: () => Ownership;
   readonly #kinds = new Map<string, Kind>();
   readonly #entities = new ByShard<Entity>();
+  /** Of the kinds with `maxAwake`. */
+  readonly #places = new Map<Kind, AwakePlaces>();
   readonly #watchers: Watchers;
+  readonly #waking: Waking;
   readonly #alarms: Alarms;
-  readonly #owned = new Map<string, ShardClaim>();
-  #ownership: Ownership | null = null;
-  #cleaning: ReturnType<EntityHost['clock']['setTimeout']> = null;
-  #hasStoreFailed = false;
+  /** `since`: see `EntityPlace`. */
+  readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
+  readonly #cleaning: Alarm;
   #isStopped = false;
 
-  constructor(host: TableHost) {
+  /** `ownership` is made after the table, which is its host. */
+  constructor(host: TableHost, ownership: () => Ownership) {
+    const { store, clock } = host;
     this.#host = host;
-    this.#watchers = new Watchers(host.clock);
-    this.#entityHost = {
-      ...host,
-      refused: ({ kind, shard, epoch }) => this.#ownership?.refused(kind.name, shard, epoch),
-      asleep: (place, due) => this.#asleep(place, due),
-      changed: (place, state) => this.#watchers.changed(place, state),
-    };
-    const size = () => this.#entities.size;
-    this.#alarms = new Alarms({
-      ...{ store: host.store, clock: host.clock },
-      get awake() {
-        return size();
-      },
-      isAwake: (kind, shard, key) => this.#entities.get(kind, shard, key) !== undefined,
-      wake: (kind, key) => void this.#wake(kind, key),
-    });
-  }
-
-  /** Before the first request. */
-  attach(ownership: Ownership): void {
     this.#ownership = ownership;
-    this.#cleanLater();
+    this.#watchers = new Watchers(clock);
+    this.#waking = new Waking(clock, (kind, key, hasRows) => this.#wake(kind, key, hasRows));
+    this.#alarms = new Alarms(store, clock, this.#waking);
+    this.poll = new InboxPoll({
+      store,
+      clock,
+      waking: this.#waking,
+      shardsOf: (kind) => (this.#kinds.has(kind) ? this.shardsOf(kind) : []),
+      found: host.waiting,
+    });
+    this.#cleaning = new Alarm(clock, () => void this.#clean());
+    this.#cleaning.set(CLEAN_MS);
   }
 
   serve(kind: Kind): void {
     this.#kinds.set(kind.name, kind);
-    this.#ownership?.serve(kind.name, kind.version, kind.handOverMs);
+    if (Number.isFinite(kind.maxAwake)) this.#places.set(kind, new AwakePlaces(kind.maxAwake));
+    this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
     // No other node has taken these since `withdraw`.
-    for (const shard of this.#shardsOf(kind.name)) this.#serve(kind.name, shard);
+    for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
   /** The time that a stop of the kind may take; null: of all kinds together. */
@@ -88,10 +87,6 @@ export class EntityTable implements ShardHost {
     return [...this.#kinds.keys()];
   }
 
-  owns(kind: string): boolean {
-    return this.#shardsOf(kind).length > 0;
-  }
-
   /**
    * Ends the entities of a kind that no other node takes. `patienceMs`: for running promises. The
    * shards stay with this node until another one serves the kind.
@@ -99,15 +94,18 @@ export class EntityTable implements ShardHost {
   async withdraw(kind: string, patienceMs: number): Promise<void> {
     const { clock } = this.#host;
     const until = clock.now() + patienceMs;
-    const isQuiet = () => this.#shardsOf(kind).every((shard) => this.isQuiet(kind, shard));
+    const isQuiet = () => this.shardsOf(kind).every((shard) => this.isQuiet(kind, shard));
     while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_MS);
-    const shards = this.#shardsOf(kind);
+    const shards = this.shardsOf(kind);
     this.#kinds.delete(kind);
     await this.finish(kind, shards);
     for (const shard of shards) this.#watchers.lost(kind, shard);
+    for (const each of this.#places.keys()) {
+      if (this.#kinds.get(each.name) !== each) this.#places.delete(each);
+    }
   }
 
-  #shardsOf(name: string): readonly number[] {
+  shardsOf(name: string): readonly number[] {
     return this.shards.flatMap(({ kind, shard }) => (kind === name ? [shard] : []));
   }
 
@@ -118,120 +116,142 @@ export class EntityTable implements ShardHost {
 
   // ---- requests ---------------------------------------------------------------------------------
 
-  ask(kind: string, key: string, request: AskRequest): Promise<Outcome> {
-    return this.#tell(kind, key, (entity) => entity.ask(request));
+  /**
+   * The entity, which is made if it sleeps; null unless this node serves it now. The caller has to
+   * use it in the same turn, after which it may be gone.
+   */
+  entity(name: string, key: string): Entity | null {
+    const shard = shardOf(key);
+    const present = this.#entities.get(name, shard, key);
+    if (present && this.#ownership().isMine(name, shard)) return present;
+    const place = this.#placeOf(name, key);
+    if (place === null) return null;
+    const entity = new Entity(place, this.#host, this);
+    this.#entities.set(name, shard, key, entity);
+    return entity;
   }
 
-  retry(kind: string, key: string): Promise<Outcome> {
-    return this.#tell(kind, key, (entity) => entity.retry());
+  /** Waits while the shard of the entity is being claimed or handed over. */
+  async settled(kind: string, key: string): Promise<void> {
+    if (this.#kinds.has(kind)) await this.#ownership().settled(kind, shardOf(key));
   }
 
-  forget(kind: string, key: string): Promise<Outcome> {
-    return this.#tell(kind, key, (entity) => entity.forget());
+  /** The inbox has rows for the entity. */
+  nudge(kind: string, key: string): void {
+    const present = this.#entities.get(kind, shardOf(key), key);
+    if (present) present.look(true);
+    // A node that gets the shard later looks into the inbox by itself.
+    else if (this.#placeOf(kind, key) && !this.#waking.add(kind, key, true)) this.poll.soon();
   }
 
-  #tell(kind: string, key: string, tell: (entity: Entity) => Promise<Outcome>): Promise<Outcome> {
-    const shard = this.#host.shardOf(key);
-    const present = this.#entities.get(kind, shard, key);
-    if (present && this.#ownership?.isMine(kind, shard)) return tell(present);
-    return this.#find(kind, key, (place) => tell(this.#entity(place))).then(
-      (told) => told ?? MOVED,
-    );
+  /** See `Entity.sweep`. */
+  sweep(): void {
+    const now = this.#host.clock.now();
+    for (const entity of this.#entities.all()) entity.sweep(now);
   }
 
   /** The stored state, read after the call. */
-  async read(kind: string, key: string): Promise<StoredState | Outcome> {
-    const place = await this.#find(kind, key, (found) => found);
-    if (!place) return { type: 'moved' };
+  async read(kind: string, key: string): Promise<ShownState | Outcome> {
     try {
-      return await new StoredEntity(place, this.#entityHost).state();
+      const found = await this.#load(kind, key);
+      return found ? shownState(found.record, found.place.kind, this.#host) : MOVED;
     } catch (error) {
-      const outcome = judge(error, { question: null, isAlone: true, exists: true });
-      return typeof outcome === 'string' ? { type: 'moved' } : outcome;
+      if (!(error instanceof StoreError)) return failed('unreadable', 'no', error);
+      return error.retryable || error.reason === 'closed' ? MOVED : failed('store', 'no', error);
     }
+  }
+
+  /** The state after the one with that tag; null when there is none within the limit. */
+  async next(kind: string, key: string, tag: number | null, limitMs: number) {
+    const watch = this.#watchers.watch(kind, shardOf(key), key, limitMs);
+    const present = await this.read(kind, key);
+    if (present.type === 'state' && present.tag === tag) return watch.next;
+    watch.cancel();
+    return present;
   }
 
   /** For people. Null when another node serves the entity, or when there is none. */
-  async look(
-    kind: string,
-    key: string,
-  ): Promise<{ readonly envelope: Envelope; readonly root: AnyActorRef | null } | null> {
+  async look(kind: string, key: string): Promise<LookedAt | null> {
+    const { record } = (await this.#load(kind, key)) ?? {};
+    if (!record?.envelope) return null;
+    const root = this.#entities.get(kind, shardOf(key), key)?.root ?? null;
+    const { due = null, columns } = record.row ?? {};
+    return { envelope: { ...record.envelope, due }, halted: columns?.halted ?? null, root };
+  }
+
+  /** Reads the row beside the entity, which may sleep or write meanwhile. */
+  async #load(kind: string, key: string) {
+    if (!this.#placeOf(kind, key)) await this.settled(kind, key);
     const place = this.#placeOf(kind, key);
-    const envelope = place && (await new StoredEntity(place, this.#entityHost).load());
-    const root = place && this.#entities.get(kind, place.shard, key)?.root;
-    return envelope && { envelope, root: root ?? null };
-  }
-
-  /**
-   * Resolves with the next state after the one with that tag; null when there is none within the
-   * limit.
-   */
-  async next(
-    kind: string,
-    key: string,
-    tag: number | null,
-    limitMs: number,
-  ): Promise<StoredState | Outcome | null> {
-    const next = this.#watchers.next(kind, this.#host.shardOf(key), key, limitMs);
-    const present = await this.read(kind, key);
-    return 'type' in present || present.tag !== tag ? present : next;
-  }
-
-  /**
-   * Waits while the shard is being claimed or handed over. `use` is called at the moment at which
-   * this node serves the entity: a turn later the shard may be lost, and an entity made then would
-   * have a former owner for ever. Null when this node does not serve the entity.
-   */
-  async #find<Result>(
-    name: string,
-    key: string,
-    use: (place: EntityPlace) => Result,
-  ): Promise<Awaited<Result> | null> {
-    if (!this.#placeOf(name, key) && this.#kinds.has(name)) {
-      await this.#ownership?.settled(name, this.#host.shardOf(key));
+    if (place === null) return null;
+    const record = new StoredEntity(place, this.#host, () => {});
+    try {
+      await record.read();
+      return { place, record };
+    } catch (error) {
+      if (error instanceof MovedError) return null;
+      throw error;
     }
-    const place = this.#placeOf(name, key);
-    return place && (await use(place));
   }
 
   /** Null unless this node serves the entity now. */
   #placeOf(name: string, key: string): EntityPlace | null {
     const kind = this.#kinds.get(name);
-    const ownership = this.#ownership;
-    const shard = this.#host.shardOf(key);
-    if (kind === undefined || !ownership?.isMine(name, shard)) return null;
+    const ownership = this.#ownership();
+    const shard = shardOf(key);
+    if (kind === undefined || !ownership.isMine(name, shard)) return null;
     const { life } = ownership;
-    const epoch = this.#owned.get(idOf(name, shard))?.epoch;
-    if (life === null || epoch === undefined || this.#isStopped) return null;
-    return { kind, key, shard, life, epoch };
+    const owned = this.#owned.get(idOf(name, shard));
+    if (life === null || owned === undefined || this.#isStopped) return null;
+    return { kind, key, shard, life, epoch: owned.epoch, since: owned.since };
   }
 
-  /** The same turn must use the entity, which may go to sleep in the next. */
-  #entity(place: EntityPlace): Entity {
-    const { kind, shard, key } = place;
-    const present = this.#entities.get(kind.name, shard, key);
-    if (present) return present;
-    const entity = new Entity(place, this.#entityHost);
-    this.#entities.set(kind.name, shard, key, entity);
-    this.#alarms.clear(kind.name, shard, key);
+  #wake(kind: string, key: string, hasRows: boolean): Entity | null {
+    const entity = this.entity(kind, key);
+    entity?.look(hasRows);
     return entity;
   }
 
-  #asleep({ kind, shard, key }: EntityPlace, due: number | null): void {
-    this.#entities.delete(kind.name, shard, key);
-    if (due !== null) this.#alarms.set(kind.name, shard, key, due);
+  // ---- what entities tell -----------------------------------------------------------------------
+
+  admit(entity: Entity): Promise<void> | null {
+    return this.#places.get(entity.place.kind)?.enter(entity) ?? null;
   }
 
-  async #wake(kind: string, key: string): Promise<void> {
-    await this.#find(kind, key, (place) => this.#entity(place).wake());
+  rested(entity: Entity): boolean {
+    const places = this.#places.get(entity.place.kind);
+    const isCrowded = this.#waking.hasBacklog && !entity.wasAsked;
+    places?.rested(entity);
+    if (entity.isQuiet) this.#waking.done(entity);
+    return isCrowded || places?.areWanted === true;
+  }
+
+  gone(entity: Entity, due: number | null): void {
+    const { kind, shard, key } = entity.place;
+    if (this.#entities.get(kind.name, shard, key) === entity) {
+      this.#entities.delete(kind.name, shard, key);
+    }
+    if (due !== null) this.#alarms.set(kind.name, shard, key, due);
+    this.#places.get(kind)?.leave(entity);
+    this.#waking.done(entity);
+  }
+
+  changed(place: EntityPlace, record: StoredEntity): void {
+    this.#watchers.changed(place, () => {
+      try {
+        return shownState(record, place.kind, this.#host);
+      } catch (error) {
+        return failed('unreadable', 'no', error);
+      }
+    });
   }
 
   // ---- shards -----------------------------------------------------------------------------------
 
   gained(kind: string, shard: number, epoch: number): void {
-    this.#owned.set(idOf(kind, shard), { kind, shard, epoch });
+    this.#owned.set(idOf(kind, shard), { kind, shard, epoch, since: this.#host.clock.wallNow() });
     this.#host.moved(kind, shard);
-    this.#serve(kind, shard);
+    this.kept(kind, shard);
   }
 
   lost(kind: string, shard: number): void {
@@ -252,53 +272,62 @@ export class EntityTable implements ShardHost {
 
   async finish(kind: string, shards: readonly number[]): Promise<void> {
     for (const shard of shards) this.#alarms.remove(kind, shard);
-    const entities = shards.flatMap((shard) => this.#entities.take(kind, shard));
+    const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
     await Promise.all(entities.map((entity) => entity.leave()));
   }
 
   kept(kind: string, shard: number): void {
-    this.#serve(kind, shard);
+    // Those whose last write has outlasted a hand-over that has failed.
+    for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
+    this.#alarms.add(kind, shard);
+    this.poll.gained();
+    for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
+      if (shardOf(key) === shard) this.#wake(kind, key, false);
+    }
   }
 
   moved(kind: string, shard: number): void {
     this.#host.moved(kind, shard);
+    // The last owner may have died between a write and its nudges.
+    this.poll.soon();
   }
 
   reached(reach: StoreReach): void {
+    this.#host.reached(reach);
     if (reach.state === 'reachable') {
-      if (this.#hasStoreFailed) this.#host.storeRecovered();
-      this.#hasStoreFailed = false;
-      return this.#alarms.look();
-    }
-    if (!reach.isReplaceable) return;
-    for (const entity of this.#entities.all()) entity.suspend();
-    if (reach.cause === null) return;
-    this.#hasStoreFailed = true;
-    this.#host.storeFailed(reach.cause);
+      this.#alarms.look();
+      this.poll.soon();
+    } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#host.clock.clearTimeout(this.#cleaning);
+    this.#cleaning.stop();
     this.#alarms.stop();
+    this.poll.stop();
+    this.#waking.stop();
     for (const entity of this.#entities.all()) entity.drop();
-    this.#entities.clear();
     this.#watchers.stop();
   }
 
-  #serve(kind: string, shard: number): void {
-    this.#alarms.add(kind, shard);
-    for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
-      if (this.#host.shardOf(key) === shard) void this.#wake(kind, key);
-    }
-  }
-
-  #cleanLater(): void {
+  async #clean(): Promise<void> {
     const { clock, store } = this.#host;
-    this.#cleaning = clock.setTimeout(() => {
-      this.#cleanLater();
-      // What is left over now goes with the next call.
-      if (this.#owned.size > 0) store.clean(clock.wallNow()).catch(() => {});
-    }, CLEAN_MS);
+    try {
+      let isFull = this.#owned.size > 0;
+      while (isFull && !this.#isStopped) {
+        isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;
+      }
+    } catch {
+      // What is left over goes with the next call. The watch of the store tells of lasting failures.
+    }
+    if (!this.#isStopped) this.#cleaning.set(CLEAN_MS);
   }
+}
+
+interface LookedAt {
+  readonly envelope: Envelope;
+  /** Why the entity is halted or unreadable. */
+  readonly halted: string | null;
+  /** Null while the entity sleeps. */
+  readonly root: AnyActorRef | null;
 }

@@ -1,332 +1,676 @@
 /**
- * One entity at the node that owns its shard. Its machine comes and goes, with sleep, failures of
- * the store and errors; the requests stay until each has its outcome.
+ * One entity at the node that owns its shard. It does one thing at a time: `life.ts` has the states,
+ * and this class a step for each. The machine comes and goes; the queue stays until the entity does.
  */
 import type { AnyActorRef } from 'xstate';
-import type { Timer } from '../../ports.ts';
-import type { Execution } from '../executor/execution.ts';
-import { MachineThrewError } from '../executor/failures.ts';
-import type { Answer } from '../record/entity-record.ts';
-import { Activation } from './activation.ts';
+import { PoisonError } from '../../errors/durable.ts';
+import { thrownText } from '../../errors/short-text.ts';
+import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
+import { DURABLE, FIXED } from '../../limits.ts';
+import { Deferred } from '../containers/deferred.ts';
+import { isLasting } from '../executor/asks.ts';
+import type { Execution, Refusal, Written } from '../executor/execution.ts';
+import { Alarm, backoffMs, pause } from '../ownership/waits.ts';
+import { Batch, onceOf } from './batch.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
-import { AsleepError, ForgottenError, judge, MovedError, OutdatedError } from './failures.ts';
-import { answered, failed, type Outcome } from './outcome.ts';
-import { type AskRequest, type OpenRequest, RequestList } from './request-list.ts';
+import { launch } from './launch.ts';
+import { LentQuestions } from './lent-questions.ts';
+import { after, type Result, type State } from './life.ts';
+import { DONE, failed, MOVED } from './outcome.ts';
+import { MAX_ATTEMPTS, Suspect } from './probation.ts';
+import { type Caller, type Entry, isGivenUp, Queue, type Request } from './queue.ts';
+import { removalOf } from './removal.ts';
+import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-entity.ts';
 
-const DONE: Outcome = { type: 'answer', value: undefined };
-const MOVED: Outcome = { type: 'moved' };
+/** How long the store may not know that effects have run, so that the next record can say it. */
+const SETTLE_MS = 50;
+/** After a longer write, another node may have run its effects. The entity asks the store first. */
+const SURE_FOR_MS = 1_500;
+/** So long after its removal, copies of the last requests to an entity may still arrive. */
+const COPIES_MS = 60_000;
+/** Between two looks whether an entity that waits for an answer may sleep. */
+const AWAITING_MS = 1_000;
 
-/** An earlier answer may be stored. */
-function isOnce({ question }: OpenRequest): boolean {
-  return question.print !== null;
+/** The table of a node's entities. */
+export interface EntityOwner {
+  /** Resolves when the entity may be awake; null: at once. */
+  admit(entity: Entity): Promise<void> | null;
+  /** The entity has done what it can for now. True when it should sleep at once, if it may. */
+  rested(entity: Entity): boolean;
+  /** `due`: when a sleeping entity has work again, in milliseconds since 1970. */
+  gone(entity: Entity, due: number | null): void;
+  changed(place: EntityPlace, record: StoredEntity): void;
+}
+
+/** Why an entity stands still. */
+interface Trouble {
+  readonly reason: 'halted' | 'unreadable';
+  readonly cause: unknown;
 }
 
 export class Entity {
   readonly place: EntityPlace;
+  /** A program has asked the entity since it woke, and may do so again. */
+  wasAsked = false;
   readonly #host: EntityHost;
-  readonly #machine: Activation;
-  readonly #requests: RequestList;
-  #isPumping = false;
-  /** Nothing runs here any more: the entity sleeps, or another node serves it. */
-  #isOver = false;
-  #restsSince = 0;
-  #sleepsAt = Number.POSITIVE_INFINITY;
-  #timer: Timer = null;
+  readonly #owner: EntityOwner;
+  readonly #queue = new Queue();
+  readonly #record: StoredEntity;
+  readonly #lent = new LentQuestions();
+  readonly #suspect: Suspect;
+  /** For the record that says that effects have run, and for sleep. */
+  readonly #alarm: Alarm;
+  #state: State = 'asleep';
+  /** Null until the entity needs its machine, and after each failure. */
+  #execution: Execution | null = null;
+  /** From `running` to `storing`. */
+  #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
+  /** From its discovery until the store has it, or the entity works again. */
+  #trouble: Trouble | null = null;
+  /** The entries up to this `order` were here before the last read began. */
+  #readUpTo = -1;
+  /** In a row. */
+  #failures = 0;
+  /** The store may have work that only a read can show. */
+  #mustRead = false;
+  /** A singleton has thrown at its start, and waits for an event or a `retry`. */
+  #cannotBegin: { readonly cause: unknown } | null = null;
+  #usedAt: number;
+  #sleepsAt = 0;
+  #leaving: Deferred<void> | null = null;
 
-  constructor(place: EntityPlace, host: EntityHost) {
+  constructor(place: EntityPlace, host: EntityHost, owner: EntityOwner) {
     this.place = place;
     this.#host = host;
-    this.#requests = new RequestList(host.waiting);
-    this.#machine = new Activation(place, host, {
-      isOver: () => this.#isOver,
-      isUnasked: () => this.#requests.areStored,
-      wake: () => void this.wake(),
-      // It may have to be forgotten before it would sleep.
-      finished: () => this.#planSleep(),
-    });
+    this.#owner = owner;
+    this.#record = new StoredEntity(place, host, (record) => owner.changed(place, record));
+    this.#alarm = new Alarm(host.clock, () => this.#rang());
+    this.#suspect = new Suspect(host.probation, host.clock, this.#wake);
+    this.#usedAt = host.clock.now();
   }
 
-  /** Null while the machine is not loaded. */
+  /** The entity waits for a place, or for a store that fails. */
+  get isHeldUp(): boolean {
+    return this.#state === 'waiting' || this.#failures > 0 || this.#record.isInDoubt;
+  }
+
+  get isLeaving(): boolean {
+    return this.#leaving !== null;
+  }
+
+  /** Null while the machine is not in memory. */
   get root(): AnyActorRef | null {
-    return this.#machine.execution?.root ?? null;
+    return this.#execution?.root ?? null;
   }
 
-  /** No promise runs, and no event is about to start one. */
+  /** No promise runs, and none is about to start. */
   get isQuiet(): boolean {
-    return !this.#isPumping && !this.#machine.isLoading && !this.#machine.hasRunningPromise;
+    const isLoading = this.#state === 'reading' && this.#execution === null;
+    return !isLoading && !this.#execution?.hasRunningPromise;
   }
 
-  /** Resolves once the new state is stored, or when it is sure that nothing came of the event. */
-  ask(request: AskRequest): Promise<Outcome> {
-    if (this.#isOver) return Promise.resolve(MOVED);
-    const outcome = this.#requests.add(request);
-    this.#pump();
-    return outcome;
+  get #id(): string {
+    return `${this.place.kind.name}/${this.place.key}`;
   }
 
-  /** Runs what is due, and what a crash has left over. */
-  async wake(): Promise<void> {
-    if (this.#isOver) return;
-    try {
-      await this.#machine.awake(() => this.#machine.isKeptAwake);
-    } catch (error) {
-      const attempt = { question: null, isAlone: true, exists: this.#machine.exists };
-      if (judge(error, attempt) === 'again') return this.wake();
+  get #isKeptAwake(): boolean {
+    return this.place.kind.keepAwake.has(this.place.key);
+  }
+
+  get #isAtRest(): boolean {
+    return this.#state === 'resting' || this.#state === 'standing';
+  }
+
+  // ---- called by the table ----------------------------------------------------------------------
+
+  /** The caller hears once the new state is stored, or when it is sure that nothing came of it. */
+  add(request: Request, caller: Caller): void {
+    this.wasAsked = true;
+    this.#usedAt = this.#host.clock.now();
+    this.#queue.add(request, caller);
+    this.#wake();
+  }
+
+  /** The store has work for the entity: rows in its inbox, or a record that is due. */
+  look(hasRows: boolean): void {
+    this.#mustRead = true;
+    if (hasRows) {
+      this.#usedAt = this.#host.clock.now();
+      this.#queue.expectRows();
     }
-    this.#rest();
+    this.#wake();
   }
 
-  /** After a fix of the machine: the entity goes on from its last good record. */
-  async retry(): Promise<Outcome> {
-    if (this.#machine.execution) return DONE;
-    this.#machine.isRetrying = true;
-    try {
-      const execution = await this.#machine.awake(() => this.#machine.isKeptAwake);
-      // Without an envelope, a singleton begins.
-      if (execution && this.#machine.record.envelope?.halted !== null) {
-        execution.touch();
-        await execution.read();
-        // What is left to do has run by now, and may have thrown again.
-        await execution.read();
-      }
-      this.#host.resumed(this.place);
-      return DONE;
-    } catch (error) {
-      return this.#outcomeOf(error);
-    } finally {
-      this.#machine.isRetrying = false;
-      this.#rest();
-    }
+  /** Ends the requests whose callers have given up, and tells the others what they wait for. */
+  sweep(now: number): void {
+    if (this.#queue.hasCallers) this.#queue.expire(now, this.#obstacle());
   }
 
-  /** Removes the entity, whatever its state. */
-  async forget(): Promise<Outcome> {
-    const removed = this.#machine.end(new ForgottenError(), () => this.#machine.record.remove());
-    try {
-      await removed;
-      this.#host.resumed(this.place);
-      return DONE;
-    } catch (error) {
-      return this.#outcomeOf(error);
-    } finally {
-      this.#pump();
-      if (this.#machine.isKeptAwake) void this.wake();
-    }
+  #obstacle(): unknown {
+    if (this.#state === 'waiting') return 'all places of `maxAwake` are taken';
+    if (this.#state !== 'probation') return this.#record.failure;
+    return 'processes have died during its work, so the entity waits to run on probation';
   }
 
-  /**
-   * Stops running code, which may run elsewhere by now. The entity goes on when the store is back.
-   */
+  /** Stops running code, which may run elsewhere by now. It runs again when the store is back. */
   suspend(): void {
-    if (this.#machine.hasRunningCode) this.#machine.execution?.halt(new OutdatedError());
+    if (!this.#execution?.hasRunningCode) return;
+    this.#discard();
+    this.#wake();
   }
 
-  /** Before another node takes over: ends the running write. What waits is asked there. */
-  async leave(): Promise<void> {
-    this.#isOver = true;
-    await this.#machine.end(new MovedError());
-    this.drop();
+  /** Before another node takes over: stores what has happened. What waits is asked there. */
+  leave(): Promise<void> {
+    this.#leaving ??= new Deferred();
+    const isWriting = ['storing', 'halting', 'forgetting'].includes(this.#state);
+    if (isWriting || this.#execution) this.#wake();
+    else this.drop();
+    return this.#leaving.promise;
   }
 
   /** At once: the shard has another owner. */
   drop(): void {
-    this.#isOver = true;
-    this.#host.clock.clearTimeout(this.#timer);
-    this.#machine.execution?.halt(new MovedError());
-    this.#requests.settleAll(MOVED);
+    this.#end(null);
   }
 
-  // ---- requests ---------------------------------------------------------------------------------
+  // ---- from state to state ----------------------------------------------------------------------
 
-  #pump(): void {
-    if (this.#isPumping) return;
-    const { execution } = this.#machine;
-    const requests = this.#requests.next();
-    const isReady = execution !== null && !this.#isOver && !requests.some(isOnce);
-    if (!isReady || this.#deferred(execution, requests)) return void this.#pumpAll();
-    // The machine is awake, so the events need no other turn.
-    this.#runAll(execution, requests);
-    this.#rest();
-  }
+  readonly #wake = (): void => {
+    if (!this.#isAtRest && this.#state !== 'asleep') return;
+    this.#state = after(this.#state, 'woken');
+    // Further events of this turn share the write.
+    this.#host.clock.endOfTurn(() => void this.#work());
+  };
 
-  async #pumpAll(): Promise<void> {
-    this.#isPumping = true;
-    for (let next = this.#requests.next(); next.length > 0; next = this.#requests.next()) {
-      // `drop` sends the rest back.
-      if (this.#isOver) break;
-      await this.#start(next);
-    }
-    this.#isPumping = false;
-    this.#rest();
-  }
-
-  async #start(requests: readonly OpenRequest[]): Promise<void> {
-    const asked = requests.filter(isOnce);
-    const ids = asked.map(({ question }) => question.id);
-    let execution: Execution | null;
-    try {
-      execution = await this.#machine.awake(() => this.#isNeeded(requests), ids);
-    } catch (error) {
-      // Also what has come meanwhile: it must not overtake the others, which may be repeated.
-      return this.#fail(error, (outcome) => this.#requests.settleAll(outcome));
-    }
-    try {
-      for (const [request, outcome] of await this.#knownAnswers(asked)) {
-        this.#requests.settle(request, outcome);
+  async #work(): Promise<void> {
+    while (!this.#isAtRest && !this.#record.isClosed) {
+      let result: string;
+      try {
+        const step = this.#step();
+        // A step that decides to rest is never awaited: a request could come in between.
+        result = typeof step === 'string' ? step : await step;
+      } catch (error) {
+        result = this.#fail(error);
       }
-      this.#requests.expire(this.#host.clock.now());
-      if (!execution || this.#isOver) return;
-      // Another event may have ended the execution meanwhile. Then the requests wait for the next.
-      if (execution !== this.#machine.execution) return;
-      const deferred = this.#deferred(execution, requests);
-      if (deferred === null) return this.#runAll(execution, requests);
-      this.#requests.defer(deferred);
-      await execution.afterStatement();
+      if (this.#record.isClosed) return;
+      this.#state = after(this.#state, result);
+    }
+    if (this.#record.isClosed) return;
+    this.#failures = 0;
+    this.#planAlarm();
+    if (this.#owner.rested(this)) this.trySleep();
+  }
+
+  #step(): string | Promise<string> {
+    switch (this.#state) {
+      case 'waiting':
+        return this.#owner.admit(this)?.then(() => 'admitted') ?? 'admitted';
+      case 'reading':
+        return this.#read();
+      case 'probation':
+        return this.#beginTrial();
+      case 'running':
+        return this.#run();
+      case 'storing':
+        return this.#store();
+      case 'forgetting':
+        return this.#forget();
+      case 'halting':
+        return this.#halt();
+      case 'halted':
+        return this.#refuse();
+      default:
+        return this.#pause();
+    }
+  }
+
+  /** The one way to fail. */
+  #fail(error: unknown): 'failed' {
+    const queue = this.#queue;
+    const isClosed = error instanceof StoreError && error.reason === 'closed';
+    if (error instanceof MovedError || isClosed || this.#leaving) this.drop();
+    if (this.#record.isClosed) return 'failed';
+    queue.abort(this.#record.isInDoubt);
+    this.#discard();
+    if (error instanceof StoreError) {
+      this.#record.failure = error;
+      if (!error.retryable) queue.refuse(failed('store', 'no', error));
+    } else if (!(error instanceof OutdatedError) && this.#failures === 0) {
+      this.#record.failure = error;
+      this.#host.troubled(this.#id, error);
+    }
+    return 'failed';
+  }
+
+  async #pause(): Promise<Result<'pausing'>> {
+    const { clock } = this.#host;
+    this.#failures += 1;
+    await pause(clock, backoffMs(this.#failures - 1));
+    this.#queue.expire(clock.now(), this.#record.failure);
+    // The alarms know of the work of an entity that has never been read.
+    const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
+    if (isNeedless) this.drop();
+    return 'paused';
+  }
+
+  // ---- reading ----------------------------------------------------------------------------------
+
+  async #read(): Promise<Result<'reading'>> {
+    const [queue, record] = [this.#queue, this.#record];
+    const isInbox = queue.beginsWithInbox();
+    const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
+    const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
+    this.#readUpTo = upTo;
+    if (record.tag !== was && !isFirst) {
+      this.#discard();
+      this.#trouble = null;
+      queue.outdate();
+    } else if (isInbox) queue.putRows(found.inbox, found.hasMore);
+    if (this.#trouble) return 'broken';
+    if (record.halted !== null && !queue.isRetrying) return 'stopped';
+    if (this.#suspect.isUntried && this.#hasInherited()) return 'inherited';
+    this.#suspect.isUntried = false;
+    return 'read';
+  }
+
+  #idsToRead(): readonly string[] {
+    const ids: string[] = [];
+    for (let place = 0; place <= DURABLE.maxEventsInWrite; place += 1) {
+      const entry = this.#queue.at(place);
+      if (entry === undefined) break;
+      const id = this.#doubtedId(entry);
+      if (id !== null) ids.push(id);
+    }
+    return ids;
+  }
+
+  /** The id of a request whose receipt may be in the table of answers. */
+  #doubtedId({ request, caller, delivered }: Entry): string | null {
+    const id = onceOf(request);
+    if (id === null || request.type !== 'event' || isLasting(id)) return id;
+    if (caller?.isRepeated || delivered !== 'no') return id;
+    const { removedAt } = this.#record;
+    const spilledUntil = this.#execution?.asks.spilledUntil ?? 0;
+    const until = Math.max(spilledUntil, removedAt === null ? 0 : removedAt + COPIES_MS);
+    return until > 0 && this.#host.clock.wallNow() < until ? id : null;
+  }
+
+  #needsRead(entry: Entry): boolean {
+    if (entry.request.type === 'inbox') return true;
+    const id = this.#doubtedId(entry);
+    return id !== null && this.#record.answerTo(id) === undefined;
+  }
+
+  // ---- probation --------------------------------------------------------------------------------
+
+  /** Whether the entity had work before this node got its shard. */
+  #hasInherited(): boolean {
+    const { row, attempts, isStopped } = this.#record;
+    const { since } = this.place;
+    const first = this.#queue.at(0)?.request;
+    const hasOldRow = first?.type === 'row' && first.row.at < since;
+    return !isStopped && (hasOldRow || (row?.due ?? since) < since || attempts > 0);
+  }
+
+  async #beginTrial(): Promise<Result<'probation'>> {
+    const record = this.#record;
+    if (record.attempts >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(record.attempts));
+    await this.#suspect.begin(record.attempts, (attempts) => record.mark({ attempts }));
+    return 'admitted';
+  }
+
+  /** The entity's own work halts it. Without such work, the first message is to blame. */
+  #setAside(cause: PoisonError): Result<'probation'> {
+    const first = this.#queue.at(0);
+    const { due = null } = this.#record.row ?? {};
+    this.#suspect.isUntried = false;
+    if (due !== null && due <= this.#host.clock.wallNow()) return this.#break('halted', cause);
+    if (first?.request.type === 'row') first.refusal = { reason: 'halted', cause };
+    return 'admitted';
+  }
+
+  /** For the next write: getting on with all inherited work clears the count. */
+  #attempts(): number {
+    const { attempts } = this.#suspect;
+    if (attempts === 0 || this.#leaving) return 0;
+    return this.#execution?.hasInheritedWork || this.#queue.hasRows ? attempts : 0;
+  }
+
+  // ---- running ----------------------------------------------------------------------------------
+
+  #run(): Result<'running'> {
+    const queue = this.#queue;
+    const now = this.#host.clock.now();
+    if (this.#leaving) return this.#runLast();
+    let first = queue.at(0);
+    for (; first && isGivenUp(first, now); first = queue.at(0)) {
+      queue.take(1);
+      first.settle(failed('timeout', 'no', this.#record.failure));
+    }
+    try {
+      if (this.#isExpired()) return 'forget';
+      if (this.#record.exists) this.#execution ??= this.#launch();
     } catch (error) {
-      this.#fail(error, (outcome) => {
-        for (const request of asked) this.#requests.settle(request, outcome);
-      });
+      return this.#break('unreadable', error);
+    }
+    if (this.#execution === null && this.#isKeptAwake && !this.#cannotBegin) {
+      const begun = this.#begin();
+      if ('reason' in begun) return this.#failOwnWork(begun.cause);
+    }
+    const execution = this.#execution;
+    // The next record clears the mark.
+    if (this.#record.isStopped) execution?.touch();
+    if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
+    if (first && this.#needsRead(first)) return 'unknown';
+    execution?.endDelays(DURABLE.maxEventsInWrite);
+    if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
+    if (first === undefined || execution?.hasDueDelays) return this.#compute(0);
+    const { type } = first.request;
+    const isAlone = type === 'forget' || type === 'retry' || first.isSuspect;
+    if (isAlone && !first.hasWaited && execution && (execution.isDirty || execution.isUnsettled)) {
+      first.hasWaited = true;
+      execution.touch();
+      return this.#compute(0);
+    }
+    if (type === 'forget') return 'forget';
+    if (type === 'retry') return this.#endRetry(first);
+    return this.#compute(isAlone || this.#suspect.isAlone ? 1 : DURABLE.maxEventsInWrite);
+  }
+
+  /** A last record says that the effects have run. */
+  #runLast(): Result<'running'> {
+    const execution = this.#execution;
+    if (execution?.spoiled && this.#record.exists)
+      return this.#break('halted', execution.spoiled.cause);
+    execution?.deafen();
+    if (execution?.isUnsettled) execution.touch();
+    const result = this.#compute(0);
+    if (result !== 'computed') this.drop();
+    return result;
+  }
+
+  /** The work of a finished entity is done by its due time: what is left is to forget it. */
+  #isExpired(): boolean {
+    const { envelope } = this.#record;
+    if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
+    return envelope.due >= envelope.since && envelope.due <= this.#host.clock.wallNow();
+  }
+
+  /** Computes at most so many entries, and the record that holds them and the own work. */
+  #compute(most: number): Result<'running'> {
+    const [queue, record] = [this.#queue, this.#record];
+    const batch = new Batch(this.place, this.#host, record, this.#execution, this.#begin);
+    const now = this.#host.clock.now();
+    for (let place = 0; place < most; place += 1) {
+      const entry = queue.at(place);
+      if (entry === undefined || (place > 0 && !this.#mayFollow(entry))) break;
+      const wasRefused = entry.refusal !== null;
+      if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
+      else batch.add(entry);
+      if (this.#execution?.spoiled) return this.#again();
+      // The entries before a refused one are computed twice, and must not be again and again.
+      if (wasRefused) break;
+    }
+    // A new entity begins with an event that it takes.
+    const isWanted = record.exists || batch.taken.length > 0 || batch.hasOwnWork;
+    if (!isWanted) this.#discard();
+    const execution = this.#execution;
+    queue.inFlight = batch.verdicts.length;
+    const isMarked = this.#attempts() === record.attempts;
+    if (queue.inFlight === 0 && !execution?.isDirty && isMarked) return 'idle';
+    try {
+      this.#computed = { batch, written: execution?.isDirty ? execution.record() : null };
+      return 'computed';
+    } catch (error) {
+      return this.#blame(batch, error);
     }
   }
 
-  /**
-   * A new entity begins with an event that will run. Some askers have given up meanwhile, and some
-   * events ran before the entity was forgotten.
-   */
-  #isNeeded(requests: readonly OpenRequest[]): boolean {
-    this.#requests.expire(this.#host.clock.now());
-    const { record } = this.#machine;
-    return requests.some(
-      (request) =>
-        this.#requests.has(request) &&
-        (!isOnce(request) || record.isUnanswered(request.question.id)),
-    );
+  #mayFollow(entry: Entry): boolean {
+    const { type } = entry.request;
+    if (type === 'forget' || type === 'retry' || entry.isSuspect) return false;
+    return !this.#execution?.isFull && !this.#needsRead(entry);
   }
 
-  /**
-   * A suspect that has to wait: the own work of the entity is stored first, so that the store can
-   * refuse it without the event.
-   */
-  #deferred(execution: Execution, [first]: readonly OpenRequest[]): OpenRequest | null {
-    if (first === undefined || !execution.isBusy || !this.#machine.exists) return null;
-    return this.#requests.mayDefer(first) ? first : null;
+  /** No store can hold the record of the batch. Finds out whose fault that is. */
+  #blame({ taken, hasOwnWork }: Batch, cause: unknown): 'again' | 'broken' {
+    const [only] = taken;
+    if (only === undefined) return this.#failOwnWork(cause);
+    const isSure = taken.length === 1 && (only.isSuspect || !hasOwnWork);
+    if (isSure) only.refusal = { reason: 'not_storable', cause };
+    else for (const entry of taken) entry.isSuspect = true;
+    return this.#again();
   }
 
-  #runAll(execution: Execution, requests: readonly OpenRequest[]): void {
-    for (const request of requests) this.#run(execution, request);
+  #again(): 'again' {
+    this.#queue.abort(false);
+    this.#discard();
+    return 'again';
   }
 
-  #fail(error: unknown, settle: (outcome: Outcome) => void): void {
-    const outcome = judge(error, { question: null, isAlone: true, exists: this.#machine.exists });
-    if (outcome !== 'again' && outcome !== 'alone') return settle(outcome);
-    this.#requests.expire(this.#host.clock.now(), error);
-    // The machine loads again, which waits longer after each failure.
-    this.#machine.execution?.halt(error);
+  /** What has failed would fail again. A singleton without a record has none to halt at. */
+  #failOwnWork(cause: unknown): 'again' | 'broken' {
+    if (this.#record.exists) return this.#break('halted', cause);
+    this.#cannotBegin = { cause };
+    if (!this.#queue.isRetrying) this.#host.halted(this.#id, cause);
+    return this.#again();
   }
 
-  #run(execution: Execution, request: OpenRequest): void {
-    const { event, question, acknowledged, work } = request;
-    if (!this.#requests.run(request)) return;
-    execution.acknowledge(acknowledged);
-    const { isAlone } = request;
-    // A new entity has no record at which it could halt.
-    const isOnTrial = isAlone && this.#machine.exists;
-    if (isOnTrial && execution.hasRecorded(question.id)) this.#requests.stored(request);
-    execution.ask(event, question, work, isOnTrial).then(
-      (value) => {
-        this.#requests.settle(request, { type: 'answer', value });
-        if (request.isAlone) this.#goOn();
+  #break(reason: Trouble['reason'], cause: unknown): 'broken' {
+    this.#trouble = { reason, cause };
+    this.#again();
+    return 'broken';
+  }
+
+  /** The entity is not halted, or no longer: its work has run since, and has not thrown again. */
+  #endRetry(entry: Entry): 'again' {
+    const failure = this.#cannotBegin;
+    if (failure && !entry.hasBegun) {
+      entry.hasBegun = true;
+      this.#cannotBegin = null;
+      return 'again';
+    }
+    this.#queue.take(1);
+    entry.settle(failure ? failed('threw', 'no', failure.cause) : DONE);
+    return 'again';
+  }
+
+  /** The machine of a new entity, or why it cannot begin. */
+  readonly #begin = (): Execution | Refusal => {
+    try {
+      this.#execution = this.#launch();
+    } catch (cause) {
+      return { reason: 'threw', cause };
+    }
+    const { spoiled } = this.#execution;
+    if (spoiled) this.#discard();
+    return spoiled ?? this.#execution;
+  };
+
+  #launch(): Execution {
+    return launch(this.place, this.#host, this.#record.envelope, {
+      wake: this.#wake,
+      lent: (replyTo, until) => this.#lent.add(replyTo, until, this.#host.clock.wallNow()),
+      answered: (id, reply) => {
+        this.#queue.add({ type: 'answer', id, reply }, null);
+        this.#wake();
       },
-      (error) => this.#failed(request, error),
-    );
-    if (!isAlone) return;
-    // The others wait until the event is stored, and not for its answer.
-    const stored = () => {
-      this.#requests.stored(request);
-      this.#goOn();
-    };
-    execution.read().then(stored, () => {});
-    if (isOnTrial) execution.writeNow();
+    });
   }
 
-  #failed(request: OpenRequest, error: unknown): void {
-    const { question, isAlone } = request;
-    const attempt = { question: question.id, isAlone, exists: this.#machine.exists };
-    const outcome = judge(error, attempt);
-    if (outcome === 'alone') this.#requests.suspect();
-    if (outcome === 'alone' || outcome === 'again') this.#requests.repeat(request);
-    else this.#requests.settle(request, outcome);
-    this.#goOn();
+  /** What has happened since the last record is lost. */
+  #discard(): void {
+    const execution = this.#execution;
+    this.#execution = null;
+    execution?.stop();
   }
 
-  /** Others have waited for the end of an attempt, some for longer than their askers. */
-  #goOn(): void {
-    if (this.#isPumping) return;
-    this.#requests.expire(this.#host.clock.now());
-    this.#pump();
-  }
+  // ---- storing ----------------------------------------------------------------------------------
 
-  /** Of events with `once` that have run before. */
-  async #knownAnswers(asked: readonly OpenRequest[]): Promise<ReadonlyMap<OpenRequest, Outcome>> {
-    const known = new Map<OpenRequest, Outcome>();
-    if (asked.length === 0) return known;
-    const answers = await this.#machine.record.answersTo(asked.map(({ question }) => question.id));
-    for (const request of asked) {
-      const { id, print } = request.question;
-      const stored = answers.get(id);
-      if (stored === undefined) continue;
-      const isSame = stored.print === print;
-      const answer = isSame ? (this.#host.answers.read(stored.answer) as Answer) : null;
-      known.set(request, answer ? answered(answer) : failed('once_conflict', 'no', undefined));
+  async #store(): Promise<Result<'storing'>> {
+    const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
+    const { batch, written } = this.#computed ?? unreachable();
+    const [sentAt, dateSent] = [clock.now(), clock.wallNow()];
+    const wasStopped = record.isStopped;
+    const attempts = this.#attempts();
+    this.#computed = null;
+    try {
+      await this.#write(batch, written, attempts);
+    } catch (error) {
+      const isRefused =
+        error instanceof UnstorableTextError ||
+        (error instanceof StoreError && error.reason === 'refused');
+      if (!isRefused || written === null) throw error;
+      return this.#blame(batch, error);
     }
-    return known;
+    this.#failures = 0;
+    if (attempts === 0) this.#suspect.clear();
+    const opened = batch.commit(queue, written);
+    if (written === null) return 'stored';
+    this.#cannotBegin = null;
+    if (wasStopped) queue.dropRows(true);
+    // This process may have stood still, while another node took the entity over. `now` does not
+    // count the time of a suspended machine; the date does.
+    const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - dateSent);
+    if (tookMs > SURE_FOR_MS) await record.confirm();
+    if (batch.execution === this.#execution) batch.act(queue, opened);
+    if (this.#execution?.isUnsettled) this.#alarm.setWithin(SETTLE_MS);
+    return 'stored';
   }
 
-  /** Of a call that the asker repeats when nothing has come of it. */
-  #outcomeOf(error: unknown): Outcome {
-    const isOwnWork = error instanceof MachineThrewError && this.#machine.exists;
-    if (isOwnWork) return failed('halted', 'no', error.cause);
-    const outcome = judge(error, { question: null, isAlone: true, exists: this.#machine.exists });
-    return outcome === 'again' || outcome === 'alone' ? MOVED : outcome;
+  #write(batch: Batch, written: Written | null, attempts: number): Promise<void> | null {
+    const record = this.#record;
+    if (written && batch.execution) {
+      return record.save(written, batch.execution.life, attempts, batch.partsWith(written));
+    }
+    if (batch.hasParts || attempts !== record.attempts) return record.mark({ attempts }, batch);
+    // Another node may have taken over: the answers must come from the present state.
+    const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
+    return newest > this.#readUpTo ? record.confirm() : null;
+  }
+
+  // ---- forgetting -------------------------------------------------------------------------------
+
+  async #forget(): Promise<Result<'forgetting'>> {
+    const [queue, record] = [this.#queue, this.#record];
+    const first = queue.at(0);
+    const isAsked = first?.request.type === 'forget' && !this.#needsRead(first);
+    const id = isAsked ? onceOf(first.request) : null;
+    if (id === null || !record.answerTo(id)) {
+      this.#discard();
+      const { form, clock } = this.#host;
+      const parts = removalOf(this.#id, record, form, isAsked);
+      const receipt = {
+        print: null,
+        until: clock.wallNow() + COPIES_MS,
+        answer: form.nothing.bytes,
+      };
+      const receipts = id === null ? parts.receipts : [...parts.receipts, { id, ...receipt }];
+      queue.inFlight = isAsked ? 1 : 0;
+      await record.remove({ ...parts, receipts });
+      this.#trouble = null;
+      this.#cannotBegin = null;
+      this.#suspect.clear();
+      queue.settleOpen(failed('forgotten', 'yes', undefined));
+    }
+    if (isAsked) queue.take(1)[0]?.settle(DONE);
+    // Messages that have waited begin the next life.
+    queue.dropRows(true);
+    return 'forgotten';
+  }
+
+  // ---- halted -----------------------------------------------------------------------------------
+
+  async #halt(): Promise<Result<'halting'>> {
+    const record = this.#record;
+    const { reason: status, cause } = this.#trouble ?? unreachable();
+    const halted = thrownText(cause).replaceAll('\0', '\uFFFD');
+    const { columns } = record.row ?? unreachable();
+    const isMarked = columns.status === status && columns.halted === halted;
+    // An entity that has halted stays so, also when a new machine cannot read it.
+    if (!isMarked && (status === 'halted' || record.halted === null)) {
+      // An unreadable record stays due: the next release may be able to read it.
+      await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
+      if (!this.#queue.isRetrying) this.#host.halted(this.#id, cause);
+    }
+    this.#suspect.clear();
+    return 'marked';
+  }
+
+  #refuse(): Result<'halted'> {
+    const queue = this.#queue;
+    const { reason, cause } = this.#trouble ?? {
+      reason: 'halted',
+      cause: new Error(this.#record.halted ?? ''),
+    };
+    const outcome = failed(reason, 'no', cause);
+    queue.settleOpen(outcome);
+    queue.dropRows(false);
+    if (this.#leaving) this.drop();
+    for (let first = queue.at(0); first && !this.#leaving; first = queue.at(0)) {
+      const { type } = first.request;
+      const isWanted = !isGivenUp(first, this.#host.clock.now());
+      if (isWanted && type === 'forget') return this.#needsRead(first) ? 'unknown' : 'forget';
+      if (isWanted && type === 'retry' && !first.hasBegun) {
+        first.hasBegun = true;
+        this.#trouble = null;
+        return 'retry';
+      }
+      queue.take(1);
+      first.settle(outcome);
+    }
+    return 'idle';
   }
 
   // ---- sleep ------------------------------------------------------------------------------------
 
-  /** Sleeps after a while without work. */
-  #rest(): void {
-    this.#restsSince = this.#host.clock.now();
-    this.#planSleep();
-  }
-
-  /** A later rest does not move the timer, which looks again when it fires. */
-  #planSleep(): void {
-    const { clock } = this.#host;
-    const at = this.#restsSince + this.#idleMs;
-    if (this.#isOver || at >= this.#sleepsAt) return;
-    clock.clearTimeout(this.#timer);
-    this.#sleepsAt = at;
-    const look = () => {
-      this.#sleepsAt = Number.POSITIVE_INFINITY;
-      if (this.#restsSince + this.#idleMs > clock.now()) this.#planSleep();
-      else void this.#sleep();
-    };
-    this.#timer = clock.setTimeout(look, Math.ceil(at - clock.now()));
-  }
-
-  get #idleMs(): number {
+  #planAlarm(): void {
+    if (this.#isKeptAwake || this.#execution?.hasRunningCode) return;
     const { idleMs, forgetAfterMs } = this.place.kind;
-    if (this.#machine.isKeptAwake && this.#machine.execution) return Number.POSITIVE_INFINITY;
-    const isDone = this.#machine.record.envelope?.isOver === true && forgetAfterMs !== null;
-    return isDone ? Math.min(idleMs, forgetAfterMs) : idleMs;
+    // A finished entity may have to be forgotten before it would sleep.
+    const isOver = this.#execution?.isFinished === true && forgetAfterMs !== null;
+    const restMs = isOver ? Math.min(idleMs, forgetAfterMs) : idleMs;
+    this.#sleepsAt = this.#usedAt + restMs;
+    const waitMs = Math.max(0, this.#sleepsAt - this.#host.clock.now());
+    this.#alarm.setWithin(Math.min(waitMs, FIXED.maxTimerMs));
   }
 
-  async #sleep(): Promise<void> {
-    const isBusy = () => !this.#requests.isEmpty || this.#machine.isLoading;
-    if (isBusy() || this.#machine.execution?.isIdle === false) return this.#rest();
-    this.#machine.execution?.tidy();
-    await this.#machine.end(new AsleepError()).catch(() => {});
-    if (this.#isOver || isBusy() || this.#machine.execution) return;
-    this.#isOver = true;
-    this.#host.asleep(this.place, this.#machine.record.envelope?.due ?? null);
+  #rang(): void {
+    if (this.#execution?.isUnsettled) return this.#execution.touch();
+    if (!this.#isAtRest) return;
+    if (this.#host.clock.now() < this.#sleepsAt) return this.#planAlarm();
+    if (!this.trySleep() && !this.#execution?.hasRunningCode) this.#alarm.setWithin(AWAITING_MS);
   }
+
+  /** Sleeps now, if it has nothing to do. False when it stays awake, or has to write first. */
+  trySleep(): boolean {
+    const execution = this.#execution;
+    const now = this.#host.clock.wallNow();
+    if (!this.#isAtRest || this.#isKeptAwake || this.#queue.hasCallers) return false;
+    if (execution?.hasRunningCode || this.#lent.areOpen(now)) return false;
+    // A sleep may last for years: the last record leaves old receipts out.
+    if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
+      execution.touch();
+      return false;
+    }
+    this.#end(this.#state === 'standing' ? null : (this.#record.row?.due ?? null));
+    return true;
+  }
+
+  #end(due: number | null): void {
+    if (this.#record.isClosed) return;
+    this.#state = 'gone';
+    this.#record.isClosed = true;
+    this.#alarm.stop();
+    this.#suspect.clear();
+    this.#discard();
+    this.#lent.cancelAll();
+    this.#queue.close(MOVED);
+    this.#owner.gone(this, due);
+    this.#leaving?.resolve();
+  }
+}
+
+function unreachable(): never {
+  throw new Error('an entity is in a state for which it has nothing');
 }

@@ -16,6 +16,8 @@ export interface Kind {
   readonly onceForMs: number;
   /** How long a stop may take to hand the entities over. */
   readonly handOverMs: number;
+  /** At most so many entities are awake on this node; others wait for a place. */
+  readonly maxAwake: number;
   /** These never sleep. */
   readonly keepAwake: ReadonlySet<string>;
 }

@@ -1,220 +1,310 @@
-/** The record of an entity, as known to this node, with all its statements. */
+/**
+ * The step "store": the row of one entity as this node knows it, with all its statements. Each
+ * write names the tag that it replaces, so a node that is wrong about the row changes nothing.
+ */
+import { StoreError } from '../../errors/stores.ts';
+import { DURABLE } from '../../limits.ts';
+import { isLasting, type Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
-import { migrate } from '../executor/migrations.ts';
-import { readState } from '../executor/record-form.ts';
+import { backoffMs, pause } from '../ownership/waits.ts';
 import type { Envelope } from '../record/envelope.ts';
-import { randomId, type StoredAnswer, type Tag } from '../store/entity-store.ts';
-import type { EntityHost, EntityPlace, StoredState } from './entity-host.ts';
-import { MovedError, OutdatedError } from './failures.ts';
-import type { Kind } from './kind.ts';
+import type { Outgoing } from '../record/message.ts';
+import {
+  type ReadAnswer,
+  type RecordColumns,
+  type RefusedRow,
+  randomId,
+  type StoredAnswer,
+  type Tag,
+} from '../store/entity-store.ts';
+import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { shardOf } from './shard-of.ts';
 
-/** The state is read when somebody looks at it: most changes have no watcher. */
-class ShownState implements StoredState {
-  readonly tag: Tag | null;
-  readonly #envelope: Envelope | null;
-  readonly #kind: Kind;
-  readonly #host: EntityHost;
+/** The store has another record than this node. */
+export class OutdatedError extends Error {}
+/** Another node serves the entity, or is about to. */
+export class MovedError extends Error {}
 
-  constructor(tag: Tag | null, envelope: Envelope | null, kind: Kind, host: EntityHost) {
-    this.tag = tag;
-    this.#envelope = envelope;
-    this.#kind = kind;
-    this.#host = host;
-  }
-
-  get state(): StoredState['state'] {
-    if (this.#envelope === null) return undefined;
-    const { record, version } = this.#envelope;
-    const kind = this.#kind;
-    try {
-      // A record keeps its version until the next write, and callers know the present one.
-      return readState(record, this.#host, (root) =>
-        migrate(root, kind.migrations, version, kind.version),
-      );
-    } catch {
-      // Events fail with the reason. Monitors outlast that, and people see what has to be migrated.
-      return readState(record, this.#host);
-    }
-  }
+/** Null as `body`: the entity was forgotten, or has never begun. */
+export interface Row {
+  readonly body: Uint8Array | null;
+  readonly due: number | null;
+  readonly columns: RecordColumns;
 }
 
+/** What a write carries beside the row. */
+export interface Parts {
+  readonly receipts: readonly Receipt[];
+  readonly messages: readonly Outgoing[];
+  readonly ran?: readonly number[];
+  readonly refused?: readonly RefusedRow[];
+  readonly erases?: number | undefined;
+}
+
+export const NO_PARTS: Parts = { receipts: [], messages: [] };
+
 export class StoredEntity {
+  /** Null while the store has no row, or has not been read. */
+  tag: Tag | null = null;
+  row: Row | null = null;
+  /** When this node last saw the row without a record, by its date. */
+  removedAt: number | null = null;
+  /** Nobody knows whether the store has the last write. */
+  isInDoubt = false;
+  /** The last failure of the store since the last write. */
+  failure: unknown;
+  /** Every further statement, and each one under way, throws `MovedError`. */
+  isClosed = false;
   readonly #place: EntityPlace;
   readonly #host: EntityHost;
-  #tag: Tag | null = null;
+  readonly #changed: (record: StoredEntity) => void;
   /** Of the last write from here, stored or not. Only the first is drawn: that takes long. */
   #sentTag: Tag | null = null;
   #envelope: Envelope | null = null;
-  /** The last write. Its execution may be over before the store replies. */
-  #writing: Promise<unknown> | null = null;
-  /** The answers that the last load has found, until `answersTo` takes them. */
-  #loaded: { readonly ids: readonly string[]; readonly once: readonly StoredAnswer[] } | null =
-    null;
-  /** Answers that were stored while a look-up of earlier answers was under way. */
-  readonly #lookUps = new Set<StoredAnswer[]>();
+  /** By id, as the last read has found them and later writes have stored them. */
+  #answers: Map<string, StoredAnswer | null> | null = null;
 
-  constructor(place: EntityPlace, host: EntityHost) {
+  /** `changed` hears of each write. */
+  constructor(place: EntityPlace, host: EntityHost, changed: (record: StoredEntity) => void) {
     this.#place = place;
     this.#host = host;
+    this.#changed = changed;
   }
 
-  /** Of the last record that this node has read or written; null: the entity does not exist. */
+  get exists(): boolean {
+    return (this.row?.body ?? null) !== null;
+  }
+
+  /** Null for an entity that does not exist. @throws UnreadableRecordError */
   get envelope(): Envelope | null {
+    const body = this.row?.body;
+    this.#envelope ??= body ? this.#host.envelopes.read(body) : null;
     return this.#envelope;
   }
 
+  /** The record is marked as halted or unreadable. */
+  get isStopped(): boolean {
+    return (this.row?.columns.halted ?? null) !== null;
+  }
+
+  /** See `RecordColumns`. */
+  get attempts(): number {
+    return this.row?.columns.attempts ?? 0;
+  }
+
+  /** Why the entity waits for `retry`; null while it works, or is only unreadable. */
+  get halted(): string | null {
+    const { halted = null, status } = this.row?.columns ?? {};
+    return status === 'unreadable' ? null : halted;
+  }
+
+  /** The stored answer to a request. Null without one, and undefined before a read of the id. */
+  answerTo(id: string): StoredAnswer | null | undefined {
+    const answer = this.#answers?.get(storedId(id));
+    const isOver = answer && id.startsWith('=') && answer.until <= this.#host.clock.wallNow();
+    return isOver ? null : answer;
+  }
+
   /**
-   * `ids`: for the next call of `answersTo`, which then needs no statement of its own.
+   * Reads the row, the answers to these ids, and so many rows of the inbox.
    *
-   * @throws MovedError, StoreError, UnreadableRecordError
+   * @throws MovedError, StoreError
    */
-  async load(ids: readonly string[] = []): Promise<Envelope | null> {
-    const { tag, body, once } = await this.#readNewest(ids);
-    this.#tag = tag;
-    this.#loaded = ids.length === 0 ? null : { ids, once };
-    this.#envelope = null;
-    this.#envelope = body && this.#host.envelopes.read(body);
-    return this.#envelope;
+  async read(ids: readonly string[] = [], inbox = 0): Promise<ReadAnswer> {
+    const once = ids.map(storedId);
+    const found = await this.#read(once, inbox);
+    this.#answers = once.length === 0 ? null : new Map(once.map((id) => [id, null]));
+    for (const answer of found.once) this.#answers?.set(answer.id, answer);
+    const { tag, body, columns } = found;
+    if (tag !== this.tag) this.#adopt(tag, columns && { body, due: columns.due, columns });
+    return found;
   }
 
-  /** Rejects unless the record is still the one that this node knows. */
+  /** @throws OutdatedError unless the row is still the one that this node knows */
   async confirm(): Promise<void> {
-    const { tag } = await this.#read(this.#tag);
-    if (tag !== this.#tag) throw new OutdatedError();
+    const { tag } = await this.#read();
+    if (tag !== this.tag) throw new OutdatedError();
   }
 
-  /** The present state, whatever this node has under way. */
-  async state(): Promise<StoredState> {
-    const known = { tag: this.#tag, envelope: this.#envelope };
-    const { tag, body } = await this.#read(known.tag);
-    if (tag !== null && tag === known.tag) return this.#stateOf(tag, known.envelope);
-    return this.#stateOf(tag, body && this.#host.envelopes.read(body));
-  }
-
-  /** The last load has looked for an answer to the event, and there is none. */
-  isUnanswered(id: string): boolean {
-    if (!this.#loaded?.ids.includes(id)) return false;
-    return !this.#valid(this.#loaded.once).has(id);
-  }
-
-  /** The stored answers to events with `once`, by their ids. */
-  async answersTo(ids: readonly string[]): Promise<ReadonlyMap<string, StoredAnswer>> {
-    const loaded = this.#loaded;
-    this.#loaded = null;
-    if (loaded && ids.every((id) => loaded.ids.includes(id))) return this.#valid(loaded.once);
-    const written: StoredAnswer[] = [];
-    this.#lookUps.add(written);
-    try {
-      const { once } = await this.#read(this.#tag, ids);
-      return this.#valid([...once, ...written]);
-    } finally {
-      this.#lookUps.delete(written);
-    }
-  }
-
-  #valid(answers: readonly StoredAnswer[]): ReadonlyMap<string, StoredAnswer> {
-    const now = this.#host.clock.wallNow();
-    const valid = answers.filter(({ until }) => until > now);
-    return new Map(valid.map((answer) => [answer.id, answer]));
-  }
-
-  /** Calls `stored` before the promise resolves. */
-  save({ body, due, snapshot, answers }: Written, stored: () => void): Promise<void> {
-    const { clock } = this.#host;
-    const { version, onceForMs, forgetAfterMs } = this.#place.kind;
-    const now = clock.wallNow();
+  /** Stores the record of an execution. */
+  async save({ body, due, snapshot }: Written, life: string, attempts: number, parts: Parts) {
+    const { version, forgetAfterMs } = this.#place.kind;
+    const before = this.envelope;
     const state = textOf(snapshot);
-    const since = state === this.#envelope?.state ? this.#envelope.since : now;
-    const isOver = Reflect.get(snapshot, 'status') === 'done';
+    const since = state === before?.state ? before.since : this.#host.clock.wallNow();
+    const isOver = snapshot.status === 'done';
     const forgetAt = isOver && forgetAfterMs !== null ? since + forgetAfterMs : null;
-    const until = now + onceForMs;
-    const once = answers.map(({ id, print, answer }) => {
-      return { id, print, answer: this.#host.answers.write(answer), until };
-    });
-    return this.#write(
-      { version, halted: null, isOver, state, since, due: due ?? forgetAt, record: body },
-      once,
-      stored,
-    );
+    const envelope = { version, isOver, state, since, due: due ?? forgetAt, record: body };
+    const bytes = this.#host.envelopes.write(envelope);
+    const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
+    const status = isOver ? 'done' : 'active';
+    const born = bornOf(life);
+    const columns = {
+      state,
+      since,
+      version,
+      halted: null,
+      status,
+      born,
+      revision,
+      attempts,
+    } as const;
+    // The record ends the body. Its own bytes share their memory with the records of others.
+    envelope.record = bytes.subarray(bytes.length - body.length);
+    await this.#write({ body: bytes, due: envelope.due, columns }, parts, envelope);
   }
 
-  /** The last good record stays, and says why the entity stands still. */
-  async halt(reason: string): Promise<void> {
-    if (this.#envelope) await this.#write({ ...this.#envelope, halted: reason, due: null }, []);
+  /** Stores the same record with other columns, or with parts. */
+  async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
+    const row = this.#sameRow();
+    const marked = { ...row, columns: { ...row.columns, ...columns } };
+    await this.#write(isNeverDue ? { ...marked, due: null } : marked, parts, this.#envelope);
   }
 
-  /** Removes the entity, whatever its record holds. */
-  async remove(): Promise<void> {
-    const { tag, body } = await this.#readNewest();
-    this.#tag = tag;
-    if (body !== null) await this.#write(null, []);
+  /** The row stays for a while without its record, so that no late write revives the entity. */
+  async remove(parts: Parts): Promise<void> {
+    await this.#write(this.#emptyRow(), parts, null);
+  }
+
+  #sameRow(): Row {
+    return this.row?.body ? this.row : this.#emptyRow(this.attempts);
+  }
+
+  #emptyRow(attempts = 0): Row {
+    const { version } = this.#place.kind;
+    const since = this.#host.clock.wallNow();
+    const none = { halted: null, status: null, born: null, revision: null };
+    return {
+      body: null,
+      due: null,
+      columns: { state: 'forgotten', since, version, attempts, ...none },
+    };
   }
 
   /**
-   * A write under way ends first. Its late reply would name a newer record than the one read here,
-   * and the next write would replace that newer record.
+   * Resolves when the store has the write. After any error it has not, and never will, unless
+   * `isInDoubt`.
+   *
+   * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
-  async #readNewest(once: readonly string[] = []) {
-    if (this.#writing) await this.#writing.catch(() => {});
-    return this.#read(null, once);
+  async #write(row: Row, parts: Parts, envelope: Envelope | null): Promise<void> {
+    const { messages } = parts;
+    const once = parts.receipts.map((receipt) => this.#storedAnswer(receipt));
+    const sent = messages.map(({ kind, key, once: id, body }) => {
+      return { kind, key, shard: shardOf(key), once: id && storedId(id), body };
+    });
+    const tag = this.#nextTag();
+    this.isInDoubt = false;
+    try {
+      if (!(await this.#send(tag, row, { ...parts, once, sent }))) throw new OutdatedError();
+    } catch (error) {
+      if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
+      this.isInDoubt = true;
+      this.failure = error;
+      const isStored = await this.#findOut(tag).finally(() => this.#host.posted(sent));
+      this.isInDoubt = false;
+      if (!isStored) throw error;
+    }
+    this.failure = undefined;
+    if (sent.length > 0) this.#host.posted(sent);
+    this.#adopt(tag, row, envelope);
+    for (const answer of once) {
+      if (this.#answers?.has(answer.id)) this.#answers.set(answer.id, answer);
+    }
+    this.#changed(this);
+    if (this.isClosed) throw new MovedError();
   }
 
-  async #read(was: Tag | null, once: readonly string[] = []) {
-    const { kind, key, shard, life } = this.#place;
-    const answer = await this.#host.store.read({ kind: kind.name, key, shard, life, was, once });
-    if (answer.isMine) return answer;
-    this.#host.refused(this.#place);
-    throw new MovedError();
+  /**
+   * Whether the store has the write that got no reply. That write may still be on its way, so
+   * another one with the old record takes its place.
+   */
+  async #findOut(tag: Tag): Promise<boolean> {
+    const fence = this.#nextTag();
+    const row = this.#sameRow();
+    for (let failures = 0; ; failures += 1) {
+      try {
+        const { tag: found } = await this.#read();
+        if (found === tag) return true;
+        if (found !== this.tag && found !== fence) throw new OutdatedError();
+        if (found === fence || (await this.#send(fence, row, { once: [] }))) break;
+      } catch (error) {
+        if (!(error instanceof StoreError && error.retryable)) throw error;
+        this.failure = error;
+      }
+      await pause(this.#host.clock, backoffMs(failures));
+    }
+    this.#adopt(fence, row, this.#envelope);
+    return false;
   }
 
-  #write(
-    envelope: Envelope | null,
-    once: readonly StoredAnswer[],
-    stored?: () => void,
-  ): Promise<void> {
-    const { store, random, clock, envelopes } = this.#host;
+  #adopt(tag: Tag | null, row: Row | null, envelope: Envelope | null = null): void {
+    this.tag = tag;
+    this.row = row;
+    this.#envelope = envelope;
+    if (row?.body === null) this.removedAt = row.columns.since;
+  }
+
+  #nextTag(): Tag {
+    this.#sentTag = ((this.#sentTag ?? randomId(this.#host.random)) % Number.MAX_SAFE_INTEGER) + 1;
+    return this.#sentTag;
+  }
+
+  #send(tag: Tag, { body, due, columns }: Row, parts: WriteParts): Promise<boolean> {
+    if (this.isClosed) throw new MovedError();
     const { kind, key, shard, life } = this.#place;
-    const tag = ((this.#sentTag ?? randomId(random)) % Number.MAX_SAFE_INTEGER) + 1;
-    this.#sentTag = tag;
-    const body = envelope && envelopes.write(envelope);
-    const writing = store.write({
+    const { once, sent, ran, refused, erases } = parts;
+    const was = this.tag;
+    const request = { kind: kind.name, key, shard, life, was, tag, body, due, columns, once };
+    const hasMore = sent?.length || ran?.length || refused?.length || erases !== undefined;
+    if (!hasMore) return this.#host.store.write(request);
+    const erased = erases === undefined ? {} : { erases };
+    const rows = { sent: sent ?? [], ran: ran ?? [], refused: refused ?? [] };
+    return this.#host.store.write({ ...request, ...rows, ...erased });
+  }
+
+  async #read(once: readonly string[] = [], inbox = 0): Promise<ReadAnswer> {
+    const { store } = this.#host;
+    const { kind, key, shard, life } = this.#place;
+    if (this.isClosed) throw new MovedError();
+    const found = await store.read({
       kind: kind.name,
       key,
       shard,
       life,
-      was: this.#tag,
-      tag,
-      due: envelope?.due ?? null,
+      was: this.tag,
       once,
-      body,
-      columns: {
-        state: envelope?.state ?? 'forgotten',
-        since: envelope?.since ?? clock.wallNow(),
-        version: envelope?.version ?? kind.version,
-        halted: envelope?.halted ?? null,
-      },
+      inbox,
     });
-    this.#writing = writing;
-    return writing.then((isStored) => {
-      if (!isStored) throw new OutdatedError();
-      this.#tag = tag;
-      // The record ends the body. Its own bytes share their memory with the records of others.
-      this.#envelope = envelope &&
-        body && { ...envelope, record: body.subarray(-envelope.record.length) };
-      for (const written of this.#lookUps) written.push(...once);
-      this.#host.changed(this.#place, this.#stateOf(tag, this.#envelope));
-      stored?.();
-    });
+    if (!found.isMine) this.#host.refused(this.#place);
+    // From the first record of format 2 on, no node of format 1 may get the shard back.
+    else if (!found.isMarked) await store.mark(life);
+    if (!found.isMine || this.isClosed) throw new MovedError();
+    return found;
   }
 
-  #stateOf(tag: Tag | null, envelope: Envelope | null): StoredState {
-    return new ShownState(tag, envelope, this.#place.kind, this.#host);
+  #storedAnswer({ id, print, until, answer }: Receipt): StoredAnswer {
+    const keptMs = id.startsWith('=') ? this.#place.kind.onceForMs : DURABLE.messageForMs;
+    const kept = isLasting(id) ? this.#host.clock.wallNow() + keptMs : until;
+    return { id: storedId(id), print: print ?? '', answer, until: kept };
   }
 }
 
+type WriteParts = Pick<Parts, 'ran' | 'refused' | 'erases'> &
+  Pick<Parameters<EntityHost['store']['write']>[0], 'once' | 'sent'>;
+
+/** The key of a message of format 1 begins with its sender, which may be too long for an index. */
+function storedId(id: string): string {
+  return isLasting(id) && !id.startsWith('=') ? id.slice(id.lastIndexOf('/') + 1) : id;
+}
+
+/** The life of an entity has 48 random bits. */
+export function bornOf(life: string): number {
+  return Buffer.from(life.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
+}
+
 /** The state as a text, for lists. */
-function textOf(snapshot: object): string {
-  const value: unknown = Reflect.get(snapshot, 'value');
-  if (value === undefined) return String(Reflect.get(snapshot, 'status'));
+function textOf({ value, status }: Written['snapshot']): string {
+  if (value === undefined) return status;
   return typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -1,256 +1,202 @@
-/** Questions to an entity: each is run once, however often it is repeated. */
-
+/**
+ * The questions to an entity: those that are open, and receipts of those that a program may repeat.
+ * An asker repeats a question when a link breaks or the entity moves, and it must not run twice.
+ */
 import { BriefMap } from '../containers/brief-map.ts';
-import type { Answer, StoredAsk, StoredQuestion } from '../record/entity-record.ts';
-import { Ask } from './ask.ts';
-import { AskFailedError, MachineThrewError } from './failures.ts';
-import type { AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
+import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
 
-export interface Question extends StoredQuestion {
-  /** A hash of the event, for a question with `once`: another event with its id is refused. */
-  readonly print: string | null;
-  /** Milliseconds since 1970. The asker does not repeat the question after this time. */
-  readonly until: number;
-  /** The sender only waits until the event is stored: the event has no `replyTo`. */
-  readonly isSent?: boolean;
-}
+/**
+ * Receipts in a record. Askers acknowledge theirs with the next event, so only a burst goes beyond.
+ * The oldest then move to the table of answers, which costs a read before each write for a while.
+ */
+const MAX_RECEIPTS = 1_024;
+const MAX_RECEIPT_BYTES = 1_048_576;
+/** Before a sleep, receipts of this size are worth a write that leaves them out. */
+const UNTIDY_BYTES = 200;
+/** What a receipt takes beside its answer. */
+const RECEIPT_BYTES = 4;
 
-export interface FinalAnswer {
-  readonly id: string;
-  readonly print: string;
-  readonly answer: Answer;
-}
-
-/** The parts of a record that may hold a `replyTo`, as bits: several parts may hold the same. */
-export const HOLDER = { state: 1, effects: 2, messages: 4 } as const;
+/** The parts of a record that may hold a `replyTo`, as bits: both may hold the same. */
+export const HOLDER = { state: 1, effects: 2 } as const;
 
 /** The holders by the ids of questions: these may still be answered. */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
-export interface AsksHost {
-  /** An answer waits to be stored. */
-  touch(): void;
-  /** The value as the asker gets it. */
-  answerOf(value: unknown): Answer;
+/** An answer with its stored form. */
+export interface Reply {
+  readonly answer: Answer;
+  readonly bytes: Uint8Array;
 }
 
-const NONE: readonly never[] = [];
-const NOTHING: Answer = { value: undefined };
+export interface Ask extends StoredAsk {
+  answer: Uint8Array | null;
+  until: number;
+  isLent: boolean;
+  back: ReturnAddress | null;
+}
 
-/** Ids without a large answer: more of them are worth a write. */
-const MAX_OLD = 50;
-/** A text of this length is a large answer, and so is every object. */
-const LARGE_TEXT = 200;
+export interface Answered {
+  readonly ask: Ask;
+  readonly reply: Reply;
+}
 
-export class Asks implements AnswerHost {
-  readonly #host: AsksHost;
+/** An ask that leaves the record for the table of answers. */
+export type Receipt = Pick<StoredAsk, 'id' | 'print' | 'until'> & { readonly answer: Uint8Array };
+
+export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> {
+  /** Since the last record. */
+  readonly answered: readonly Answered[];
+  readonly receipts: readonly Receipt[];
+}
+
+/**
+ * Whether the answer belongs into the table of answers: the id is a `once`, or the key of a message
+ * from a record of format 1. The ids of other questions have neither sign.
+ */
+export function isLasting(id: string): boolean {
+  return id.startsWith('=') || id.includes('#');
+}
+
+export class Asks {
   readonly #asks = new BriefMap<string, Ask>();
-  /** Questions whose answers are new in the last record, or still open. */
-  #leaving: readonly Ask[] = NONE;
-
-  constructor(host: AsksHost) {
-    this.#host = host;
-  }
+  readonly #nothing: Reply;
+  #spilledUntil: number;
+  #answered: Answered[] = [];
+  #answeredBytes = 0;
+  /** Only the effects of the last record hold their `replyTo`. */
+  #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time since the record was written. The node of the asker may have stood still
-   * for as long, and repeats the question after its restart.
+   * `pausedMs` is the time since the record was written. The node of an asker may have stood still
+   * for as long, and repeats its question afterwards. `nothing` is the answer `undefined`.
    */
-  restore(stored: readonly StoredAsk[], pausedMs: number): void {
-    for (const each of stored) this.#asks.set(each.id, Ask.restored(each, pausedMs));
+  constructor(
+    stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
+    pausedMs: number,
+    nothing: Reply,
+  ) {
+    this.#nothing = nothing;
+    this.#spilledUntil = stored.spilledUntil;
+    for (const ask of stored.asks) this.#asks.set(ask.id, { ...ask, until: ask.until + pausedMs });
   }
 
-  /** Whether an outside actor holds a `replyTo` that only this process can take back. */
-  get areLent(): boolean {
-    return this.#asks.values().some(({ lent }) => lent !== null);
+  /** See `EntityRecord`. */
+  get spilledUntil(): number {
+    return this.#spilledUntil;
   }
 
-  /** Whether the question runs or has run. A repetition extends the time until it is forgotten. */
-  isKnown({ id, until }: Question): boolean {
-    const ask = this.#asks.get(id);
-    if (ask) ask.until = Math.max(ask.until, until);
-    return ask !== undefined;
+  /** Of the answers since the last record. */
+  get answeredBytes(): number {
+    return this.#answeredBytes;
   }
 
-  isRecorded(id: string): boolean {
-    return this.#asks.get(id)?.isRecorded ?? false;
+  get(id: string): Ask | undefined {
+    return this.#asks.get(id);
   }
 
-  begin({ id, print, until }: Question): void {
-    this.#asks.set(id, new Ask(id, print, until));
+  begin({ id, print, until, back }: Pick<StoredAsk, 'id' | 'print' | 'until' | 'back'>): Ask {
+    const ask = { id, print, answer: null, until, isLent: false, back };
+    this.#asks.set(id, ask);
+    return ask;
   }
 
-  /** The event has changed nothing: the question may run again. */
+  /** Nothing has come of the event, or another entity answers it. */
   drop(id: string): void {
     this.#asks.delete(id);
   }
 
-  /** False for another event with the id of one that ran with `once`. */
-  fits({ id, print }: Question): boolean {
-    const ask = this.#asks.get(id);
-    return ask === undefined || ask.print === print;
-  }
-
-  /** The stored answer; null while it is open or not stored. */
-  stored(id: string): Answer | null {
-    const ask = this.#asks.get(id);
-    return ask?.isStored ? ask.answer : null;
-  }
-
-  /** Resolves with the answer once it is stored. */
-  wait(id: string): Promise<unknown> {
-    return this.#asks.get(id)?.wait() ?? Promise.reject(new Error(`no question '${id}'`));
-  }
-
   /** The first answer counts. */
-  answer(id: string, value: unknown): void {
-    const ask = this.#asks.get(id);
-    if (ask?.isOpen) this.#close(ask, this.#host.answerOf(value));
+  close(ask: Ask, reply: Reply): void {
+    if (ask.answer !== null) return;
+    ask.answer = reply.bytes;
+    this.#answered.push({ ask, reply });
+    this.#answeredBytes += reply.bytes.length;
   }
 
-  /** Another entity should have answered, and has refused the event. */
-  refuse(id: string, refused: string): void {
-    const ask = this.#asks.get(id);
-    if (ask?.isOpen) this.#close(ask, { refused });
-  }
-
-  #close(ask: Ask, answer: Answer): void {
-    ask.close(answer);
-    this.#host.touch();
-  }
-
-  lend(replyTo: EntityReplyTo): boolean {
-    const ask = this.#asks.get(replyTo.question.id);
-    if (!ask?.isOpen) return false;
-    ask.isLent = true;
-    ask.lent = replyTo;
-    return true;
-  }
-
-  /** The asker has the answer, and does not repeat the question. */
+  /** The asker has the answers, and repeats none of these questions. */
   acknowledge(ids: readonly string[]): void {
     for (const id of ids) {
       const ask = this.#asks.get(id);
-      if (ask?.isStored) this.#asks.delete(id);
-      // The next record still has the answer, and the record after that does not.
-      else if (ask && !ask.isOpen) ask.until = 0;
+      if (ask?.answer && ask.print === null) this.#asks.delete(id);
     }
   }
 
   /** Whether the next record would be much smaller, since some askers repeat nothing any more. */
-  areOld(now: number): boolean {
-    let old = 0;
-    for (const { isStored, until, answer } of this.#asks.values()) {
-      if (!isStored || until > now) continue;
-      old += 1;
-      if (old > MAX_OLD || isLarge(answer)) return true;
-    }
-    return false;
-  }
-
-  /** Answers that no record can hold fail their own questions only. */
-  check(faultOf: (answer: Answer) => string | null): void {
-    for (const ask of this.#asks.values()) {
-      if (ask.answer === null || ask.isStored) continue;
-      const refused = faultOf(ask.answer);
-      if (refused !== null) ask.answer = { refused };
-    }
+  areUntidy(now: number): boolean {
+    const old = this.#asks.values().filter(({ answer, until }) => answer !== null && until <= now);
+    return bytesOf(old) + old.length * RECEIPT_BYTES > UNTIDY_BYTES;
   }
 
   /**
-   * The questions for a record. A question is answered with `undefined` when the record does not
-   * hold its `replyTo`. `output` answers the open questions of a finished machine.
+   * The questions for a record. A question is answered with `undefined` when nobody holds its
+   * `replyTo`. `output` answers those that a finished machine holds. `lentUntil`: a question that
+   * others should have answered before this time is given up, even with `once`.
    */
-  store(held: Held, now: number, output: Answer | null): readonly StoredAsk[] {
-    const stored: StoredAsk[] = [];
-    const leaving: Ask[] = [];
+  store(held: Held, now: number, lentUntil: number, output: (() => Reply) | null): StoredAsks {
+    const closed: Receipt[] = [];
+    const receipts: Receipt[] = [];
+    this.#ending = [];
     for (const ask of this.#asks.values()) {
-      if (ask.isOpen) settle(ask, held, output);
-      const { id, print, answer, until, isLent, isStored } = ask;
-      ask.isWritten = answer !== null;
-      // The store has the answers of questions with `once` for longer, in a table of its own.
-      if (isStored && (until <= now || print !== null)) this.#asks.delete(id);
-      else stored.push({ id, print, answer, until, isLent });
-      if (!isStored) leaving.push(ask);
+      if (ask.answer === null) this.#settle(ask, held.get(ask.id), output);
+      if (!isAnswered(ask)) {
+        if (!isAwaited(ask, now, lentUntil)) this.#asks.delete(ask.id);
+      } else if (ask.back === null && !isLasting(ask.id) && ask.until > now) closed.push(ask);
+      else {
+        this.#asks.delete(ask.id);
+        if (isLasting(ask.id)) receipts.push(ask);
+      }
     }
-    this.#leaving = leaving;
-    return stored;
+    for (const receipt of overflowOf(closed)) {
+      this.#asks.delete(receipt.id);
+      this.#spilledUntil = Math.max(this.#spilledUntil, receipt.until);
+      receipts.push(receipt);
+    }
+    const answered = this.#answered;
+    this.#answered = [];
+    this.#answeredBytes = 0;
+    return { asks: this.#asks.values(), spilledUntil: this.#spilledUntil, answered, receipts };
   }
 
-  /** Answers with `once` that the last record makes final. */
-  get final(): readonly FinalAnswer[] {
-    const final: FinalAnswer[] = [];
-    for (const { id, print, answer } of this.#leaving) {
-      if (print !== null && answer !== null) final.push({ id, print, answer });
-    }
-    return final;
-  }
-
-  /** The last record is stored: its answers may leave. */
-  release(): void {
-    for (const ask of this.#leaving) {
-      ask.isRecorded = true;
-      ask.isStored = ask.isWritten;
-      if (ask.isStored) ask.tell();
-    }
-  }
-
-  /** The effects of the last record have run. Returns whether questions are open. */
-  effectsRan(): boolean {
-    let areOpen = false;
-    for (const ask of this.#leaving) {
-      if (!ask.isOpen) continue;
-      if (ask.endsWithEffects && !ask.isLent) {
-        // The event is stored, and no `replyTo` is left. The next record has this answer, too.
-        ask.answer = NOTHING;
-        ask.tell();
-      } else areOpen = true;
-    }
-    this.#leaving = NONE;
-    return areOpen;
+  #settle(ask: Ask, holder: number | undefined, output: (() => Reply) | null): void {
+    if (ask.isLent) return;
+    if (holder === undefined) this.close(ask, this.#nothing);
+    else if (holder === HOLDER.effects) this.#ending.push(ask);
+    else if (holder === HOLDER.state && output !== null) this.close(ask, output());
   }
 
   /**
-   * Ends the wait for questions whose askers have given up. Returns when the next question expires;
-   * null while no question is open.
+   * The effects of the last record have run. Returns the questions that they have left unanswered.
+   * Their events are stored and no `replyTo` is left, so their askers need not wait for a write.
    */
-  expire(now: number): number | null {
-    let next = Number.POSITIVE_INFINITY;
-    for (const ask of this.#asks.values()) {
-      if (!ask.isOpen) continue;
-      if (ask.until > now) next = Math.min(next, ask.until);
-      else this.#expire(ask);
-    }
-    return next === Number.POSITIVE_INFINITY ? null : next;
-  }
-
-  #expire(ask: Ask): void {
-    ask.fail(new AskFailedError('timeout', 'yes', undefined));
-    ask.lent?.cancel();
-    ask.lent = null;
-    // The first answer of a question with `once` counts, however late it comes.
-    if (ask.print === null) this.#asks.delete(ask.id);
-  }
-
-  fail(reason: unknown): void {
-    // The entity has halted at its last record, which has the events of these questions.
-    const hasHalted = reason instanceof MachineThrewError && reason.question === null;
-    for (const ask of this.#asks.values()) {
-      const isStored = hasHalted && ask.isRecorded;
-      ask.fail(isStored ? new AskFailedError('halted', 'yes', reason.cause) : reason);
-    }
+  effectsRan(): readonly Answered[] {
+    const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
+    this.#ending = [];
+    for (const ask of ended) this.close(ask, this.#nothing);
+    return ended.map((ask) => ({ ask, reply: this.#nothing }));
   }
 }
 
-function settle(ask: Ask, held: Held, output: Answer | null): void {
-  const holder = ask.isLent ? HOLDER.messages : held.get(ask.id);
-  ask.endsWithEffects = holder === HOLDER.effects;
-  if (holder === undefined) ask.close(NOTHING);
-  else if (holder === HOLDER.state && output !== null) ask.close(output);
+function isAnswered(ask: Ask): ask is Ask & Receipt {
+  return ask.answer !== null;
 }
 
-function isLarge(answer: Answer | null): boolean {
-  if (answer === null || 'refused' in answer) return false;
-  const { value } = answer;
-  return typeof value === 'string' ? value.length >= LARGE_TEXT : Object(value) === value;
+/** The first answer to a `once`, or to another entity, counts however late the machine gives it. */
+function isAwaited({ id, until, isLent, back }: Ask, now: number, lentUntil: number): boolean {
+  if (back === null && !isLasting(id)) return until > now;
+  return !isLent || until > lentUntil;
+}
+
+function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {
+  return asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
+}
+
+/** The oldest receipts, without which the rest fits into a record. */
+function overflowOf(receipts: readonly Receipt[]): readonly Receipt[] {
+  let bytes = bytesOf(receipts);
+  let count = 0;
+  while (receipts.length - count > MAX_RECEIPTS || bytes > MAX_RECEIPT_BYTES) {
+    bytes -= receipts[count]?.answer.length ?? 0;
+    count += 1;
+  }
+  return receipts.slice(0, count);
 }

@@ -1,5 +1,5 @@
 import type { AnyActorRef, EventObject } from 'xstate';
-import { FIXED } from '../../limits.ts';
+import { DURABLE, FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
 
 export interface Delay {
@@ -15,48 +15,53 @@ export interface Delay {
 interface Waiting extends Delay {
   /** By the clock that does not jump: a corrected date moves no delay of a running entity. */
   readonly at: number;
+  /** Only a timer or a restore sets it, so that a loop of delays of 0 ms lets others run. */
+  hasRung: boolean;
 }
 
 /** Delayed events of all actors of an entity, the first to come first. */
 export class Delays {
   readonly #clock: Clock;
-  readonly #deliver: (delay: Delay) => void;
-  readonly #passed: (lateMs: number) => void;
-  #list: readonly Waiting[] = [];
+  readonly #rang: () => void;
+  #list: Waiting[] = [];
   #timer: Timer = null;
   #isStopped = false;
 
-  /** `passed` hears of each delay that has passed. */
-  constructor(
-    clock: Clock,
-    deliver: (delay: Delay) => void,
-    passed: (lateMs: number) => void = () => {},
-  ) {
+  /** `rang` hears that events are due. */
+  constructor(clock: Clock, rang: () => void) {
     this.#clock = clock;
-    this.#deliver = deliver;
-    this.#passed = passed;
+    this.#rang = rang;
   }
 
   get all(): readonly Delay[] {
     return this.#list;
   }
 
-  add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
-    const due = this.#clock.wallNow() + delayMs;
-    this.#insert({ id, from, to, event, due, at: this.#clock.now() + delayMs });
+  get areDue(): boolean {
+    return !this.#isStopped && this.#list[0]?.hasRung === true;
   }
 
-  /** Delays of a record. */
+  /** As with `setTimeout`, a delay that is negative or NaN ends at once. */
+  add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
+    const ms = delayMs > 0 ? Math.min(delayMs, DURABLE.maxKeptMs) : 0;
+    const at = this.#clock.now() + ms;
+    this.#insert({ id, from, to, event, due: this.#clock.wallNow() + ms, at, hasRung: false });
+  }
+
+  /** Delays of a record. Format 1 may hold dates that are NaN or infinite. */
   restore(delays: readonly Delay[]): void {
-    const offset = this.#clock.now() - this.#clock.wallNow();
-    for (const delay of delays) this.#insert({ at: delay.due + offset, ...delay });
+    const [now, date] = [this.#clock.now(), this.#clock.wallNow()];
+    for (const delay of delays) {
+      const due = Number.isNaN(delay.due) ? date : Math.min(delay.due, date + DURABLE.maxKeptMs);
+      this.#insert({ ...delay, due, at: now + (due - date), hasRung: due <= date });
+    }
   }
 
   #insert(delay: Waiting): void {
     // Of two that are due at once, the one scheduled first comes first.
-    const after = this.#list.findIndex(({ at }) => at > delay.at);
-    this.#list = this.#list.toSpliced(after < 0 ? this.#list.length : after, 0, delay);
-    this.#arm();
+    const place = this.#list.findLastIndex(({ at }) => at <= delay.at) + 1;
+    this.#list.splice(place, 0, delay);
+    if (place === 0) this.#arm();
   }
 
   cancel(from: AnyActorRef, id: string): void {
@@ -68,20 +73,18 @@ export class Delays {
   }
 
   #keep(isKept: (delay: Delay) => boolean): void {
-    if (this.#list.length > 0) this.#list = this.#list.filter(isKept);
+    const [first] = this.#list;
+    if (first === undefined) return;
+    this.#list = this.#list.filter(isKept);
+    if (this.#list[0] !== first) this.#arm();
   }
 
-  /** Delivers the events that are due. Events that these schedule wait for the next call. */
-  tick(): void {
-    const now = this.#clock.now();
-    for (const delay of this.#list.filter(({ at }) => at <= now)) {
-      // An earlier event of this loop may have cancelled the delay.
-      if (!this.#list.includes(delay)) continue;
-      this.#list = this.#list.filter((each) => each !== delay);
-      this.#passed(now - delay.at);
-      this.#deliver(delay);
-    }
+  /** Removes the next event that is due, and says how late it is. */
+  take(): (Delay & { readonly lateMs: number }) | null {
+    const delay = this.areDue ? this.#list.shift() : undefined;
+    if (delay === undefined) return null;
     this.#arm();
+    return { ...delay, lateMs: Math.max(0, this.#clock.now() - delay.at) };
   }
 
   stop(): void {
@@ -92,8 +95,16 @@ export class Delays {
   #arm(): void {
     this.#clock.clearTimeout(this.#timer);
     const [first] = this.#list;
-    if (first === undefined || this.#isStopped) return;
-    const waitMs = Math.max(0, Math.ceil(first.at - this.#clock.now()));
-    this.#timer = this.#clock.setTimeout(() => this.tick(), Math.min(waitMs, FIXED.maxTimerMs));
+    if (first === undefined || this.#isStopped || this.areDue) return;
+    const waitMs = Math.min(Math.max(0, Math.ceil(first.at - this.#clock.now())), FIXED.maxTimerMs);
+    this.#timer = this.#clock.setTimeout(() => {
+      const now = this.#clock.now();
+      for (const delay of this.#list) {
+        if (delay.at > now) break;
+        delay.hasRung = true;
+      }
+      if (this.areDue) this.#rang();
+      else this.#arm();
+    }, waitMs);
   }
 }

@@ -3,27 +3,21 @@
  * wait here until the execution has stored the new state.
  */
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
+import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { left } from '../../inventory/tap.ts';
 import type { Clock } from '../../ports.ts';
 import type { Delayed } from '../../xstate/actions.ts';
 import { persisted } from '../../xstate/snapshots.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
-import type {
-  ActorPath,
-  EntityRecord,
-  StoredDelay,
-  StoredMessage,
-} from '../record/entity-record.ts';
+import type { ActorPath, EntityRecord, StoredDelay } from '../record/entity-record.ts';
 import { ActorTree } from './actor-tree.ts';
-import { type Delay, Delays } from './delays.ts';
+import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
 import { type Effect, type EffectHost, effectFailed } from './logic/effects.ts';
-import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { createRoot } from './logic/hosts.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
-import { type Delivery, Outbox } from './outbox.ts';
 import { effectOf, linkValues, restoredDelays, sendEffect } from './restore.ts';
 
 export interface ActorsHost {
@@ -32,29 +26,29 @@ export interface ActorsHost {
   readonly input: unknown;
   readonly clock: Clock;
   /** The reference of the entity itself, for messages that hold its `self`. */
-  readonly self: object;
+  readonly self: EntityRef;
+  /** Actions that change a context in place are looked for. */
+  readonly watchesContext: boolean;
   /** A delay of the entity has passed, so much too late. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
-  /** A part of the work has failed, and no caller hears of that. */
-  readonly troubled?: ((error: unknown) => void) | undefined;
-  /** See `EffectHost`. */
-  readonly watchesContext?: boolean | undefined;
-  readonly refuses?: ((error: unknown) => boolean) | undefined;
   /** For `log` actions. Default: the console. */
   readonly logger?: ((...values: unknown[]) => void) | undefined;
-  /** True for references to entities. Messages to entities stay in the record until they arrive. */
-  isEntity(ref: object): boolean;
   /** The root machine has been made, and has not started. `stored`: null for a new entity. */
   created?(root: AnyActorRef, stored: Pick<EntityRecord, 'at'> | null): void;
-  /** See `OutboxHost`. */
-  deliver(message: StoredMessage, isRepeated: boolean): Promise<unknown>;
+  /** A part of the work has failed, and the entity goes on. */
+  warn(error: unknown): void;
+  /** The entity has work: something has changed by itself, or delays are due. */
+  wake(): void;
 }
 
 export interface ActorsOwner {
   /** The state of an actor has changed, or an effect waits. */
   touch(): void;
   threw(error: unknown): void;
-  delivered(message: StoredMessage, result: Delivery): void;
+  /** See `EffectHost`. */
+  refuses(error: unknown): boolean;
+  /** Takes a message for another entity into the next write. */
+  post(to: EntityRef, event: EventObject): void;
 }
 
 const NO_CLOCK = {
@@ -70,14 +64,13 @@ export class EntityActors implements EffectHost {
   readonly tree: ActorTree;
   readonly effects: EffectQueue;
   readonly delays: Delays;
-  readonly outbox: Outbox;
   readonly #host: ActorsHost;
   readonly #owner: ActorsOwner;
   /** Begins the keys of all effects. */
   readonly #keys: string;
   #counter: number;
 
-  /** `stored`: null for a new entity. @throws UnreadableRecordError */
+  /** Makes the actors, and runs nothing. `stored`: null for a new entity. */
   constructor(
     machine: PreparedMachine,
     host: ActorsHost,
@@ -90,12 +83,13 @@ export class EntityActors implements EffectHost {
     this.#owner = owner;
     this.#counter = stored?.counter ?? 0;
     this.effects = new EffectQueue((effect, error) => this.#failed(effect, error));
-    this.outbox = new Outbox(host, (message, result) => owner.delivered(message, result));
-    this.delays = new Delays(host.clock, (delay) => this.#deliver(delay), host.delayed);
+    this.delays = new Delays(host.clock, host.wake);
     const { id, input, logger } = host;
     const root = createRoot(this, () =>
       createActor(machine.logic, {
-        ...{ id, input, clock: NO_CLOCK },
+        id,
+        input,
+        clock: NO_CLOCK,
         ...(logger && { logger }),
         ...(stored && { snapshot: persisted(stored.root) }),
       }),
@@ -103,13 +97,29 @@ export class EntityActors implements EffectHost {
     this.tree = new ActorTree(root);
     host.created?.(root, stored);
     root.subscribe({ error: (error) => owner.threw(error) });
+  }
+
+  /** With the arguments of the constructor. @throws UnreadableRecordError */
+  start(machine: PreparedMachine, stored: EntityRecord | null): void {
     try {
-      if (stored === null) root.start();
+      if (stored === null) this.tree.root.start();
       else this.#restore(machine, stored);
     } catch (error) {
       this.stop();
       throw error;
     }
+  }
+
+  /** Delivers the next delayed event that is due. False when there is none. */
+  endDelay(): boolean {
+    const delay = this.delays.take();
+    if (delay === null) return false;
+    const { from, to, event, lateMs } = delay;
+    this.#host.delayed?.(lateMs);
+    this.touch();
+    if (isOutside(to)) this.sendOut(from, to, event);
+    else if (isTarget(to)) relay(from.system, from, to, event);
+    return true;
   }
 
   get counter(): number {
@@ -136,6 +146,18 @@ export class EntityActors implements EffectHost {
 
   // ---- what the wrapped logic tells -------------------------------------------------------------
 
+  get watchesContext(): boolean {
+    return this.#host.watchesContext;
+  }
+
+  warn(error: unknown): void {
+    this.#host.warn(error);
+  }
+
+  refuses(error: unknown): boolean {
+    return this.#owner.refuses(error);
+  }
+
   get step(): number {
     return this.#counter;
   }
@@ -152,18 +174,6 @@ export class EntityActors implements EffectHost {
 
   touch(): void {
     this.#owner.touch();
-  }
-
-  get watchesContext(): boolean {
-    return this.#host.watchesContext ?? false;
-  }
-
-  warn(error: unknown): void {
-    this.#host.troubled?.(error);
-  }
-
-  refuses(error: unknown): boolean {
-    return this.#host.refuses?.(error) ?? false;
   }
 
   hold(effect: Effect): void {
@@ -187,20 +197,8 @@ export class EntityActors implements EffectHost {
 
   sendOut(self: AnyActorRef, to: object, event: EventObject): void {
     const sent = outward(event, this.tree.root, this.#host.self);
-    if (this.#host.isEntity(to)) this.#post(self, to, sent);
+    if (to instanceof EntityRef) this.#owner.post(to, sent);
     else this.hold(sendEffect(self, to, sent));
-  }
-
-  /** The receiver answers the question whose `replyTo` the event passes on. */
-  #post(self: AnyActorRef, to: object, event: EventObject): void {
-    const replyTo: unknown = Reflect.get(event, 'replyTo');
-    const isOwn = replyTo instanceof EntityReplyTo;
-    const question = isOwn ? replyTo.question.id : null;
-    const sent = isOwn ? Object.assign({}, event, { replyTo: undefined }) : event;
-    const message = { key: this.nextKey(), to, question, event: sent };
-    this.outbox.add(message);
-    const run = () => this.outbox.deliver(message, false);
-    this.hold({ self, step: null, kind: 'other', run, store: () => null });
   }
 
   pathOf(actor: AnyActorRef): ActorPath | null {
@@ -208,12 +206,6 @@ export class EntityActors implements EffectHost {
   }
 
   // -----------------------------------------------------------------------------------------------
-
-  #deliver({ from, to, event }: Delay): void {
-    this.touch();
-    if (isOutside(to)) this.sendOut(from, to, event);
-    else if (isTarget(to)) relay(from.system, from, to, event);
-  }
 
   #failed({ self }: Effect, error: unknown): void {
     if (self.getSnapshot().status === 'active') self.send(effectFailed(error));
@@ -231,11 +223,6 @@ export class EntityActors implements EffectHost {
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));
-    for (const message of stored.messages) {
-      this.outbox.add(message);
-      this.outbox.deliver(message, true);
-    }
     if (this.effects.held.length > 0) this.touch();
-    this.delays.tick();
   }
 }

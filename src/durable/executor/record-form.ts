@@ -1,9 +1,12 @@
-/** Writes and reads the records of entities, with the references in their values. */
-import type { AnyActorRef } from 'xstate';
+/**
+ * Writes and reads what entities store: records, the events of their messages, and answers, each
+ * with the references in its values.
+ */
+import type { AnyActorRef, EventObject } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
 import { isNodeId } from '../../membership/node-id.ts';
-import type { Clock } from '../../ports.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
+import type { SizeLimits } from '../../wire/payload/writer.ts';
 import { BriefMap } from '../containers/brief-map.ts';
 import type {
   ActorPath,
@@ -13,8 +16,9 @@ import type {
   StoredAsk,
   StoredQuestion,
 } from '../record/entity-record.ts';
+import { addressIn, addressParts } from '../record/message.ts';
 import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
-import { type Held, HOLDER } from './asks.ts';
+import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
 import { ActorPlace, withActors } from './logic/places.ts';
@@ -30,126 +34,180 @@ export interface Places {
   replyTo(question: StoredQuestion): object;
 }
 
-export interface FormHost {
-  readonly foreign: Foreign;
-  readonly clock: Clock;
+/** For people, who see the id of a question. */
+const NO_PLACES: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) };
+
+export interface Unwritten extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'messages'> {
+  /** Called last. `held` has the questions whose `replyTo` is in the other fields. */
+  asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil'>;
 }
 
-export interface Unwritten extends Omit<EntityRecord, 'asks'> {
-  /** Called last. `held` has the questions whose `replyTo` is in the fields before. */
-  asks(held: Held): readonly StoredAsk[];
-  /** Called when the record cannot be written. Replaces the answers that have a fault. */
-  checkAnswers(faultOf: (answer: Answer) => string | null): void;
+type AskParts = readonly [
+  id: string,
+  print: string | null,
+  answer: Uint8Array | null,
+  until: number,
+  isLent: boolean,
+  back: unknown,
+];
+
+/** Format 2 has three values. Only the first one is the state of the user. */
+type RecordParts = readonly [
+  Pick<EntityRecord, 'root' | 'delays'>,
+  EntityRecord['effects'],
+  readonly [life: string, at: number, counter: number, spilledUntil: number, AskParts[]],
+];
+
+/** Format 1 has a single value. */
+interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil'> {
+  readonly asks: readonly (Omit<StoredAsk, 'answer' | 'back'> & { answer: Answer | null })[];
 }
 
-/** In the order in which they are written. */
-const FIELDS = ['life', 'at', 'counter', 'root', 'delays', 'messages', 'effects', 'asks'] as const;
-
-const forms = new WeakMap<Foreign, RecordForm>();
-
+/** One for all entities of a node, since each has buffers of its own. */
 export class RecordForm {
+  /** The answer `undefined`. */
+  readonly nothing: Reply;
+  /** For values that leave their entity, whose own actors they do not hold. */
+  readonly outside: RecordCodec;
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
-  /** Of the entity whose record is read or written at this moment. */
-  #places: Places | null = null;
-  #record: Unwritten | null = null;
-  /** The questions whose `replyTo` has been written, and the part that is being written. */
-  #held = new BriefMap<string, number>();
-  #holder: number = HOLDER.state;
-  /** The present record for the writer. One object serves all, as getters take long to make. */
-  readonly #inOrder = {};
+  /** Of the entity whose values are read or written at this moment. */
+  #places = NO_PLACES;
+  /** Hears of each `replyTo` that is written, and returns what is stored for it. */
+  #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
 
-  private constructor({ foreign }: FormHost) {
+  constructor(foreign: Foreign) {
     this.#foreign = foreign;
+    this.outside = new RecordCodec(foreign);
     this.#codec = new RecordCodec({
       toParts: (value) => this.#toParts(value),
       fromParts: (parts) => this.#fromParts(parts),
     });
-    for (const name of FIELDS) {
-      Object.defineProperty(this.#inOrder, name, {
-        enumerable: true,
-        get: () => this.#field(name),
-      });
-    }
-  }
-
-  /** One for all entities of a node, since each has buffers of its own. */
-  static of(host: FormHost): RecordForm {
-    const form = forms.get(host.foreign) ?? new RecordForm(host);
-    forms.set(host.foreign, form);
-    return form;
+    const answer = { value: undefined };
+    this.nothing = { answer, bytes: this.outside.write(answer) };
   }
 
   /**
    * The bytes are for the envelope of the record: they share their memory with other records.
+   * `storedBytes`: a state that an earlier release has stored may stay beyond the limit.
    *
-   * @throws NotStorableError for a context or an input that no record can hold
+   * @throws NotStorableError for a state that no record can hold
    */
-  write(record: Unwritten, places: Places): Uint8Array {
-    this.#places = places;
+  write(record: Unwritten, places: Places, storedBytes = 0): Uint8Array {
+    const isLarger = storedBytes > RECORD_LIMITS.maxBytes;
+    const limits = isLarger ? { ...RECORD_LIMITS, maxBytes: storedBytes } : RECORD_LIMITS;
     try {
-      return this.#write(record);
+      return this.#write(record, places, limits);
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
-      record.checkAnswers((answer) => this.#codec.faultOf(answer));
-      return this.#writeRest(record);
-    } finally {
-      this.#places = null;
     }
-  }
-
-  /** Writes the record without the unstorable parts of events, outputs and errors. */
-  #writeRest(record: Unwritten): Uint8Array {
     const isKnown = (value: object) => this.#toParts(value) !== null;
     const keep = <T>(value: T): T =>
       this.#codec.faultOf(value) === null ? value : storableCopy(value, isKnown);
     try {
-      return this.#write(trimmed(record, keep));
+      return this.#write(trimmed(record, keep), places, limits);
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
       throw new NotStorableError(error.path.replace(/^root\./, ''), error.reason);
     }
   }
 
-  #write(record: Unwritten): Uint8Array {
-    this.#record = record;
-    this.#held = new BriefMap();
-    try {
-      return this.#codec.writeShared(this.#inOrder, RECORD_LIMITS);
-    } finally {
-      this.#record = null;
-    }
-  }
-
-  #field(name: keyof EntityRecord): unknown {
-    const record = this.#record;
-    if (record === null) throw new Error('no record is being written');
-    this.#holder = name === 'messages' || name === 'effects' ? HOLDER[name] : HOLDER.state;
-    if (name !== 'asks') return record[name];
-    // The receiver of a message answers the question that the message passes on.
-    for (const { question } of record.messages) {
-      if (question !== null) this.#held.set(question, HOLDER.messages);
-    }
-    return record.asks(this.#held);
+  #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
+    const { root, delays, effects, life, at, counter } = record;
+    const held = new BriefMap<string, number>();
+    let holder: number = HOLDER.state;
+    this.#places = places;
+    this.#met = (question) => {
+      held.set(question.id, holder | (held.get(question.id) ?? 0));
+      return question;
+    };
+    const storedEffects = () => {
+      holder = HOLDER.effects;
+      return effects;
+    };
+    const bookkeeping = () => {
+      const { asks, spilledUntil } = record.asks(held);
+      return [life, at, counter, spilledUntil, asks.map(askParts)];
+    };
+    return this.#codec.writeParts([
+      { value: () => ({ root, delays }), limits },
+      // An action may have a copy of the context from the time of its step.
+      {
+        value: storedEffects,
+        limits: { maxBytes: 2 * limits.maxBytes, maxValues: 2 * limits.maxValues },
+      },
+      { value: bookkeeping },
+    ]);
   }
 
   /** Actors of the entity are `ActorPlace` until they have been restored. @throws MalformedError */
-  read(bytes: Uint8Array, places: Places): EntityRecord {
+  read(bytes: Uint8Array, places = NO_PLACES): EntityRecord {
     this.#places = places;
+    const parts: readonly unknown[] = this.#codec.readParts(bytes);
+    if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
+    const [{ root, delays }, effects, [life, at, counter, spilledUntil, stored]] =
+      parts as RecordParts;
+    const asks = stored.map(([id, print, answer, until, isLent, back]) => {
+      return { id, print, answer, until, isLent, back: addressIn(back) };
+    });
+    return { life, at, counter, root, delays, effects, asks, spilledUntil, messages: [] };
+  }
+
+  #upgraded(record: OldRecord): EntityRecord {
+    const asks = record.asks
+      // The table of answers has these already.
+      .filter(({ print, answer }) => print === null || answer === null)
+      .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
+    return { ...record, asks, spilledUntil: 0 };
+  }
+
+  /** The state of a stored entity for other nodes. An object with its id stands for each actor. */
+  state(root: StoredActor): Readonly<Record<string, unknown>> {
+    const { status, value, context, output, error } = root;
+    const shown = withActors({ status, value, context, output, error }, ({ id }) => ({ id }));
+    return Object.fromEntries(Object.entries(shown).filter(([, part]) => part !== undefined));
+  }
+
+  /**
+   * The event of a message. `passed` turns each question in it into the one that the receiver gets.
+   *
+   * @throws NotStorableError
+   */
+  writeEvent(event: EventObject, passed: (question: StoredQuestion) => StoredQuestion): Uint8Array {
+    this.#places = NO_PLACES;
+    this.#met = passed;
+    return this.#codec.write(event, RECORD_LIMITS);
+  }
+
+  /** @throws MalformedError */
+  readEvent(bytes: Uint8Array, places = NO_PLACES): unknown {
+    this.#places = places;
+    return this.#codec.read(bytes);
+  }
+
+  /** An answer that cannot be stored fails its own question only. */
+  reply(answer: Answer): Reply {
+    if ('value' in answer && answer.value === undefined) return this.nothing;
     try {
-      return this.#codec.read(bytes) as EntityRecord;
-    } finally {
-      this.#places = null;
+      return { answer, bytes: this.outside.write(answer, RECORD_LIMITS) };
+    } catch (error) {
+      if (!(error instanceof NotStorableError)) throw error;
+      return this.reply({ refused: error.message.toWellFormed() });
     }
+  }
+
+  /** The answers of an erased entity are empty. @throws MalformedError */
+  readReply(bytes: Uint8Array): Reply {
+    if (bytes.length === 0) return this.nothing;
+    return { answer: this.outside.read(bytes) as Answer, bytes };
   }
 
   #toParts(value: object): readonly unknown[] | null {
     if (value instanceof EntityReplyTo) {
-      const { id, from, timeoutMs } = value.question;
-      this.#held.set(id, this.#holder | (this.#held.get(id) ?? 0));
-      return [KIND.replyTo, id, from, timeoutMs];
+      const { id, from, timeoutMs, back } = this.#met(value.question);
+      return [KIND.replyTo, id, from, timeoutMs, ...(back ? addressParts(back) : [])];
     }
-    const place = isActor(value) ? this.#places?.placeOf(value) : null;
+    const place = isActor(value) ? this.#places.placeOf(value) : null;
     if (place && isActor(value)) {
       return place.path ? [KIND.actor, ...place.path] : [KIND.ended, value.id];
     }
@@ -160,13 +218,19 @@ export class RecordForm {
   #fromParts([kind, ...parts]: readonly unknown[]): unknown {
     if (kind === KIND.outside) return this.#foreign.fromParts(parts);
     if (kind === KIND.replyTo) {
-      const [id, from, timeoutMs] = parts;
+      const [id, from, timeoutMs, ...back] = parts;
       const isFine = typeof id === 'string' && isNodeId(from) && typeof timeoutMs === 'number';
-      return isFine ? this.#places?.replyTo({ id, from, timeoutMs }) : undefined;
+      return isFine
+        ? this.#places.replyTo({ id, from, timeoutMs, back: addressIn(back) })
+        : undefined;
     }
     if (!parts.every((part) => typeof part === 'string')) return undefined;
     return new ActorPlace(kind === KIND.actor ? parts : null, parts.at(-1) ?? '');
   }
+}
+
+function askParts({ id, print, answer, until, isLent, back }: StoredAsk): AskParts {
+  return [id, print, answer, until, isLent, back && addressParts(back)];
 }
 
 type Keep = <T>(value: T) => T;
@@ -199,21 +263,4 @@ function trimEffect(effect: EntityRecord['effects'][number], keep: Keep): typeof
   if (effect.kind !== 'action') return { ...effect, event: keep(effect.event) };
   const { event, params, context } = effect;
   return { ...effect, event: keep(event), params: keep(params), context: keep(context) };
-}
-
-/** A whole record for people: with an `ActorPlace` for each actor. */
-export function readRecord(record: Uint8Array, host: FormHost): EntityRecord {
-  const places: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) };
-  return RecordForm.of(host).read(record, places);
-}
-
-/** The state of a stored entity for other nodes. An object with its id stands for each actor. */
-export function readState(
-  record: Uint8Array,
-  host: FormHost,
-  migrated: (root: StoredActor) => StoredActor = (root) => root,
-): Readonly<Record<string, unknown>> {
-  const { status, value, context, output, error } = migrated(readRecord(record, host).root);
-  const shown = withActors({ status, value, context, output, error }, ({ id }) => ({ id }));
-  return Object.fromEntries(Object.entries(shown).filter(([, part]) => part !== undefined));
 }

@@ -4,7 +4,7 @@ import type { Sequence } from './frames.ts';
 /** An idle channel beyond them begins a new turn, which costs its requests one round trip. */
 const MAX_CHANNELS = 10_000;
 
-interface Turn {
+export interface Turn {
   /** Of the channel. */
   readonly id: string;
   turn: number;
@@ -47,6 +47,11 @@ export class Arrivals {
   /** A request went back after it had been accepted. */
   returned(known: Turn, { turn }: Sequence): void {
     if (known.turn === turn) known.next = Number.POSITIVE_INFINITY;
+  }
+
+  /** False when another request of the turn went back while this one has waited. */
+  isPresent(known: Turn, { turn }: Sequence): boolean {
+    return known.turn === turn && known.next !== Number.POSITIVE_INFINITY;
   }
 
   /** An accepted request has its answer, or has gone back. */

@@ -2,14 +2,18 @@
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
-import { NotSerializableError } from '../../errors/actors.ts';
+import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
+import { textOf } from '../../errors/short-text.ts';
 import { BriefMap } from '../containers/brief-map.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { keyFault } from '../store/storable.ts';
 import {
   type EntityAnswer,
   FRAME,
+  isText,
   type RequestFrame,
   readAnswer,
+  readDelivered,
   readRequest,
   writeAnswer,
   writeRequest,
@@ -17,23 +21,72 @@ import {
 import { Routes } from './routes.ts';
 
 const KIND = 'chartmesh.entities';
+/** With the longest keys a frame has 50 kB. One that a link does not take is a lost nudge. */
+const KEYS_IN_NUDGE = 50;
 
 export interface MeshHost {
-  /** Null while this node serves no entities. */
-  serve(frame: RequestFrame, from: Association): Promise<EntityAnswer>;
+  serve(frame: RequestFrame, response: Response): void;
+  /** The inbox has rows for these entities. */
+  nudged(kind: string, keys: readonly string[]): void;
   heard(message: unknown, from: string): void;
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
+  /** A node has said which kinds it serves. */
+  announced(): void;
   /** The owners of some shards have become known. */
   routed(): void;
   /** This life of the node is over. */
   stopped(): void;
 }
 
+/** Hears what comes of a request. */
+export interface Listener {
+  /** Null when no answer will come. */
+  answered(answer: EntityAnswer | null): void;
+  /** The request takes longer. `cause`: what it waits for. */
+  noticed?(delivered: Delivered, cause: unknown): void;
+}
+
 interface Waiting {
   readonly number: number;
   readonly association: Association;
-  readonly done: (answer: EntityAnswer | null) => void;
+  readonly listener: Listener;
+}
+
+/** The way back to the node of a request. */
+export class Response {
+  readonly association: Association;
+  readonly #node: ActorNode;
+  /** Of the asking endpoint, and of its request. */
+  readonly #endpoint: number;
+  readonly #request: number;
+
+  constructor(node: ActorNode, association: Association, endpoint: number, request: number) {
+    this.#node = node;
+    this.association = association;
+    this.#endpoint = endpoint;
+    this.#request = request;
+  }
+
+  /** An answer waits while the link is full. For one that cannot be sent, the asker hears why. */
+  answer(answer: EntityAnswer): void {
+    const { association } = this;
+    if (association.isClosed) return;
+    const wire = writeAnswer(this.#request, answer);
+    try {
+      association.send(this.#endpoint, wire, false);
+    } catch (error) {
+      const instead = writeAnswer(this.#request, unsendable(answer, error));
+      const isFinal = error instanceof NotSerializableError;
+      this.#node.retryQueue.deliver(association, this.#endpoint, isFinal ? instead : wire, instead);
+    }
+  }
+
+  /** Releases without notices skip the frame. */
+  notify(delivered: Delivered, cause: unknown): void {
+    const wire = [FRAME.notice, this.#request, delivered, cause];
+    this.#node.retryQueue.deliver(this.association, this.#endpoint, wire, wire.slice(0, -1));
+  }
 }
 
 export class EntityMesh implements EndpointHandler {
@@ -68,17 +121,17 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /**
-   * False when the request cannot leave now. `done` gets null when no answer will come.
+   * False when the request cannot leave now.
    *
    * @throws NotSerializableError
    */
-  ask(node: string, frame: RequestFrame, done: Waiting['done']): boolean {
+  ask(node: string, frame: RequestFrame, listener: Listener): boolean {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint === undefined || endpoint.association.isClosed) return false;
     this.#last += 1;
     const number = this.#last;
     const { association } = endpoint;
-    this.#waiting.set(number, { number, association, done });
+    this.#waiting.set(number, { number, association, listener });
     try {
       association.send(endpoint.number, writeRequest(this.#endpoint.number, number, frame), false);
       return true;
@@ -88,6 +141,14 @@ export class EntityMesh implements EndpointHandler {
       // The event lies within the frame.
       const path = error.path.replace(/^\[\d+\]\.?/, '');
       throw new NotSerializableError(path, error.reason, error.hint);
+    }
+  }
+
+  /** Tells the node to look into the inbox of these entities. Its poll makes up for a loss. */
+  nudge(node: string, kind: string, keys: readonly string[]): void {
+    const endpoint = this.routes.endpointOf(node);
+    for (let at = 0; endpoint && at < keys.length; at += KEYS_IN_NUDGE) {
+      trySend(endpoint, [FRAME.nudge, 0, kind, keys.slice(at, at + KEYS_IN_NUDGE)]);
     }
   }
 
@@ -115,11 +176,20 @@ export class EntityMesh implements EndpointHandler {
       const owner = typeof fourth === 'string' ? fourth : undefined;
       return this.#learn(third, association.nodeId, owner);
     }
+    if (frame === FRAME.notice) {
+      return this.#waiting.get(number)?.listener.noticed?.(readDelivered(third), fourth);
+    }
+    if (frame === FRAME.nudge && isText(third) && Array.isArray(fourth)) {
+      return this.#host.nudged(
+        third,
+        fourth.filter((key) => keyFault(key) === null),
+      );
+    }
     if (frame !== FRAME.request || typeof third !== 'number') return;
     const request = readRequest(message);
-    const asker = { association, number };
-    if (request) this.#serve(request, third, asker);
-    else trySend(asker, writeAnswer(third, unknownRequest()));
+    const response = new Response(this.#node, association, number, third);
+    if (request) this.#host.serve(request, response);
+    else response.answer(unknownRequest());
   }
 
   announced(endpoint: Endpoint): void {
@@ -131,6 +201,7 @@ export class EntityMesh implements EndpointHandler {
         tellOwner(endpoint, ownerMessage(0, shards), owner);
     }
     if (isNew && nodeId !== this.self) this.#host.nodeUp(nodeId);
+    this.#host.announced();
   }
 
   withdrawn(endpoint: Endpoint): void {
@@ -173,40 +244,28 @@ export class EntityMesh implements EndpointHandler {
     this.#host.routed();
   }
 
-  #serve(frame: RequestFrame, number: number, to: Pick<Endpoint, 'association' | 'number'>): void {
-    this.#host.serve(frame, to.association).then(
-      (answer) => reply(to, number, answer),
-      (error) => reply(to, number, failedAnswer(error)),
-    );
-  }
-
   #done(number: number, answer: EntityAnswer | null): void {
     const waiting = this.#waiting.get(number);
     this.#waiting.delete(number);
-    waiting?.done(answer);
+    waiting?.listener.answered(answer);
   }
 }
 
-function reply(
-  to: Pick<Endpoint, 'association' | 'number'>,
-  number: number,
-  answer: EntityAnswer,
-): void {
-  if (trySend(to, writeAnswer(number, answer)) || answer.type === 'moved') return;
-  // An answer that cannot be sent: the asker hears why, and does not wait for its time limit.
-  const error = new Error('the answer holds a value that cannot be sent, or is too large');
-  const failure = { type: 'failed', reason: 'not_storable', delivered: 'yes', error } as const;
-  trySend(to, writeAnswer(number, failure));
+/** What the asker hears in place of the answer. `error`: of the attempt to send it. */
+function unsendable(answer: EntityAnswer, error: unknown): EntityAnswer {
+  const why = error instanceof NotSerializableError ? error.reason : 'cannot be sent in a message';
+  if (answer.type === 'state') {
+    const cause = new RangeError(`the stored state has ${answer.bytes} bytes, and ${why}`);
+    return { type: 'failed', reason: 'too_large', delivered: 'no', error: cause };
+  }
+  if (answer.type === 'failed') return { ...answer, error: new Error(textOf(answer.error)) };
+  const cause = new Error(`the answer is stored, and ${why}`);
+  return { type: 'failed', reason: 'not_storable', delivered: 'yes', error: cause };
 }
 
 function unknownRequest(): EntityAnswer {
   const error = new Error('the node does not know this request: its release may be older');
   return { type: 'failed', reason: 'not_served', delivered: 'no', error };
-}
-
-/** Nothing is known of the request after an error that nobody expects; the asker hears of it. */
-function failedAnswer(error: unknown): EntityAnswer {
-  return { type: 'failed', reason: 'unreadable', delivered: 'maybe', error };
 }
 
 /** A guest may have no link to the owner, and then does not know its life. */

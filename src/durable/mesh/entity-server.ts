@@ -1,27 +1,40 @@
 /** The entities of one store that this node serves, during one life of the node. */
 import type { Life } from '../../actors/actors.ts';
-import type { Association } from '../../actors/association/association.ts';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
-import { isEvent } from '../../actors/running/actor-facts.ts';
 import { StoreError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
-import type { Deliveries, StoredState } from '../entity/entity-host.ts';
+import { checkEvent } from '../entity/batch.ts';
+import type { Entity } from '../entity/entity.ts';
 import { EntityTable } from '../entity/entity-table.ts';
 import type { Kind } from '../entity/kind.ts';
-import { failed, type Outcome } from '../entity/outcome.ts';
-import { WaitingRoom } from '../entity/waiting-room.ts';
+import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
+import type { Probation } from '../entity/probation.ts';
+import type { EventRequest, Request } from '../entity/queue.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import type { ShownState } from '../entity/shown-state.ts';
+import { RecordForm } from '../executor/record-form.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { PATIENCE_SHARE } from '../ownership/timing.ts';
-import { pause } from '../ownership/waits.ts';
+import { Alarm, pause } from '../ownership/waits.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventPrint } from '../record/event-print.ts';
-import { RecordCodec } from '../record/record-codec.ts';
-import type { StoreSession } from '../store/entity-store.ts';
+import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { measured } from '../store/measured.ts';
 import { Arrivals } from './arrivals.ts';
-import type { EntityMesh } from './entity-mesh.ts';
-import { type EntityAnswer, type EntityRequest, isRepeated, type RequestFrame } from './frames.ts';
+import type { EntityMesh, Response } from './entity-mesh.ts';
+import {
+  comesAgain,
+  type EntityAnswer,
+  type EntityRequest,
+  type RelayRequest,
+  type RequestFrame,
+} from './frames.ts';
+import { Post } from './post.ts';
+import { StoreHealth } from './store-health.ts';
 import { StoredKind, type StoredKindHost } from './stored-kind.ts';
 
 /** After the asker has given up, in case that a copy is on its way on a link that seems silent. */
@@ -30,93 +43,230 @@ const REPEATED_FOR_MS = 20_000;
 const LOOK_MS = 20;
 /** An asker hears that nothing has changed before it gives up. */
 const WATCH_SHARE = 0.8;
+/** Between two looks at the requests that wait in queues. */
+const SWEEP_MS = 500;
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
-  /** The name of the store, for errors. */
-  readonly store: string;
   /** In the stores: one for each server of this process. */
   readonly lives: Set<number>;
-  shardOf(key: string): number;
+  /** One for all servers of this process. */
+  readonly probation: Probation;
   refTo(kind: string, key: string): EntityRef;
-  deliveries(confirm: () => Promise<void>): Deliveries;
   /** Tells other nodes, and the servers of this process that get shards. */
   say(message: OwnershipMessage, to: string | null): void;
   /** Whether the address of a node still answers. */
   probe(node: string): Promise<boolean>;
   /** Requests may find an owner. */
   routed(): void;
-  storeFailed(error: unknown): void;
-  storeRecovered(): void;
-  halted(kind: string, key: string, error: unknown): void;
-  resumed(kind: string, key: string): void;
 }
 
 type Asked = Extract<EntityRequest, { type: 'ask' }>;
+type Respond = (outcome: Outcome | ShownState) => void;
 
 export class EntityServer {
+  readonly ownership: Ownership;
+  readonly table: EntityTable;
+  readonly health: StoreHealth;
+  readonly #storeName: string;
   readonly #store: StoreSession;
   readonly #life: Life;
   readonly #host: ServerHost;
-  readonly #table: EntityTable;
-  readonly #ownership: Ownership;
-  readonly #codec: RecordCodec;
+  readonly #form: RecordForm;
+  readonly #post: Post;
   readonly #forPeople: StoredKindHost;
   readonly #listed = new Map<string, StoredKind>();
   readonly #arrivals = new Arrivals();
-  #isStopped = false;
+  readonly #sweep: Alarm;
+  /** Requests in the queues of entities, and those of them that only wait for an answer. */
+  #queued = 0;
+  #open = 0;
+  #stopped: Promise<void> | null = null;
 
-  constructor(store: StoreSession, life: Life, host: ServerHost) {
-    const { node, ports } = life;
+  constructor(
+    { name, isSimulated }: EntityStore,
+    opened: StoreSession,
+    life: Life,
+    host: ServerHost,
+  ) {
+    const { node, ports, reporter, limits } = life;
     const { clock, counters, random } = ports;
-    const foreign = storedReferences(node.foreign, host);
+    const { mesh, refTo, probation } = host;
+    const { nodeId } = node.loopback;
+    this.health = new StoreHealth(name, clock, reporter);
+    const store = measured(opened, ports, this.health);
+    const form = new RecordForm(storedReferences(node.foreign, refTo));
+    const troubled = (entity: string, error: unknown) => reporter.entityTroubled(entity, error);
+    const ownership = () => this.ownership;
+    this.#storeName = name;
     this.#store = store;
     this.#life = life;
     this.#host = host;
-    this.#codec = new RecordCodec(foreign);
-    this.#table = new EntityTable({
-      ...{ store, clock, random, foreign, answers: this.#codec, inventory: node.inventory },
-      envelopes: new EnvelopeCodec(),
-      waiting: new WaitingRoom(
-        DURABLE.maxWaitingEvents,
-        () => new StoreError(host.store, 'overloaded', 'undone'),
-      ),
-      shardOf: host.shardOf,
-      refTo: host.refTo,
-      deliveries: host.deliveries,
-      isEntity: (ref) => ref instanceof EntityRef,
-      troubled: (entity, error) => life.reporter.entityTroubled(entity, error),
-      delayed: (lateMs) => counters.probe?.delay(lateMs),
-      ...{ storeFailed: host.storeFailed, storeRecovered: host.storeRecovered },
-      halted: ({ kind, key }, error) => host.halted(kind.name, key, error),
-      resumed: ({ kind, key }) => host.resumed(kind.name, key),
-      moved: (kind, shard) => this.#moved(kind, shard),
-    });
-    this.#ownership = new Ownership({
-      ...{ node: node.loopback.nodeId, store, clock, random, host: this.#table },
-      ...{ shards: DURABLE.shards, siblings: host.lives },
+    this.#form = form;
+    const maxBytes = Math.floor(limits.maxMessageBytes / 2);
+    this.#post = new Post({ store, clock, random, mesh, maxBytes, ownership, troubled });
+    this.table = new EntityTable(
+      {
+        node: nodeId,
+        store,
+        isSimulated: isSimulated === true,
+        clock,
+        random,
+        counters,
+        form,
+        envelopes: new EnvelopeCodec(),
+        probation,
+        inventory: node.inventory,
+        refTo,
+        troubled,
+        halted: (entity, error) => reporter.entityHalted(entity, error),
+        dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
+        posted: (rows) => this.#post.posted(rows),
+        waiting: (kinds) => this.#post.waiting(kinds),
+        refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
+        moved: (kind, shard) => this.#moved(kind, shard),
+        reached: (reach) => this.health.reached(reach),
+      },
+      ownership,
+    );
+    this.ownership = new Ownership({
+      node: nodeId,
+      store,
+      clock,
+      random,
+      host: this.table,
+      shards: DURABLE.shards,
+      siblings: host.lives,
       mesh: { say: host.say, probe: host.probe },
     });
-    this.#table.attach(this.#ownership);
+    this.#sweep = new Alarm(clock, () => {
+      this.table.sweep();
+      if (this.#queued > 0) this.#sweep.set(SWEEP_MS);
+    });
     this.#forPeople = {
-      ...{ store, clock, foreign, table: this.#table },
-      ownerOf: (kind, key) => this.#ownership.ownerOf(kind, host.shardOf(key)).node,
+      store,
+      clock,
+      form,
+      table: this.table,
+      ownerOf: (kind, key) => this.ownership.ownerOf(kind, shardOf(key)).node,
       isServed: (kind, key) => this.#isServed(kind, key),
       owners: (kind) => this.#owners(kind),
     };
   }
 
-  get ownership(): Ownership {
-    return this.#ownership;
+  // ---- requests ---------------------------------------------------------------------------------
+
+  /** Keeps the order of the asker's channel, and puts the request into the queue of its entity. */
+  answer(frame: RequestFrame, response: Response): void {
+    const { kind, key, epoch, request, sequence } = frame;
+    if (request.type === 'relay') return void this.#relay(kind, request, response);
+    this.ownership.outdated(kind, shardOf(key), epoch);
+    const turn = this.#arrivals.accept(response.association.uid, sequence);
+    if (turn === null) return response.answer(this.#elsewhere(kind, key));
+    const respond: Respond = (outcome) => {
+      const isMoved = outcome.type === 'moved';
+      const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
+      if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
+      this.#arrivals.ended(turn);
+      response.answer(answer);
+    };
+    if (request.type === 'read') return void this.table.read(kind, key).then(respond);
+    if (request.type === 'next') return void this.#next(kind, key, request.tag).then(respond);
+    let queued: Request;
+    try {
+      queued = request.type === 'ask' ? this.#eventRequest(request, frame, response) : request;
+    } catch (error) {
+      return respond(failed('not_an_event', 'no', error));
+    }
+    const entity = this.table.entity(kind, key);
+    if (entity) return this.#enqueue(entity, queued, frame, response, respond);
+    void this.table.settled(kind, key).then(() => {
+      const found = this.#arrivals.isPresent(turn, sequence) && this.table.entity(kind, key);
+      if (found) this.#enqueue(found, queued, frame, response, respond);
+      else respond(MOVED);
+    });
   }
 
-  /** How many shards of the kind this node has. */
-  shardsOf(kind: string): number {
-    return this.#table.shards.filter((shard) => shard.kind === kind).length;
+  /** @throws TypeError, NotStorableError */
+  #eventRequest(
+    asked: Asked,
+    { timeoutMs }: RequestFrame,
+    { association }: Response,
+  ): EventRequest {
+    const { event, id, mode, acknowledged } = asked;
+    checkEvent(event);
+    const isSent = mode === 'send';
+    const replyTo: unknown = Reflect.get(event, 'replyTo') ?? null;
+    if (!isSent && replyTo !== null && !(replyTo instanceof ActorRefBase)) {
+      const problem = `the event has a replyTo of its own, ${preview(replyTo)}, where an ask puts its own`;
+      throw new TypeError(`${problem}: rename the field, or use send()`);
+    }
+    const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
+    const print = mode === 'once' ? eventPrint(event, this.#form.outside) : null;
+    const from = association.nodeId;
+    return { type: 'event', event, id, print, isSent, from, timeoutMs, until, acknowledged };
   }
+
+  #enqueue(
+    entity: Entity,
+    queued: Request,
+    frame: RequestFrame,
+    response: Response,
+    respond: Respond,
+  ): void {
+    const { clock, counters } = this.#life.ports;
+    const { kind, request, timeoutMs, isRepeated } = frame;
+    const isFull = this.#queued - this.#open >= DURABLE.maxWaitingEvents;
+    if (isFull) {
+      entity.look(false);
+      return respond(
+        failed('store', 'no', new StoreError(this.#storeName, 'overloaded', 'undone')),
+      );
+    }
+    const { trace, isStored } =
+      request.type === 'ask' ? request : { trace: undefined, isStored: false };
+    const work = trace === undefined ? undefined : counters.probe?.begin('entity', kind, trace);
+    let isOpen = false;
+    this.#queued += 1;
+    if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
+    entity.add(queued, {
+      // A node of format 1 waits for the end of its message however long that takes.
+      givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
+      isRepeated,
+      work,
+      settle: (outcome) => {
+        this.#queued -= 1;
+        if (isOpen) this.#open -= 1;
+        work?.end(outcome.type === 'failed');
+        respond(outcome);
+      },
+      notify: (delivered, cause) => {
+        if (delivered === 'yes' && !isOpen) this.#open += 1;
+        isOpen ||= delivered === 'yes';
+        response.notify(delivered, cause);
+      },
+    });
+  }
+
+  async #next(kind: string, key: string, tag: number | null): Promise<Outcome | ShownState> {
+    const found = await this.table.next(kind, key, tag, DURABLE.watchMs * WATCH_SHARE);
+    return found ?? { type: 'state', tag, state: undefined, life: null, bytes: 0 };
+  }
+
+  async #relay(kind: string, request: RelayRequest, response: Response): Promise<void> {
+    const { uid, isGuest } = response.association;
+    if (isGuest) return response.answer(failed('not_allowed', 'no', undefined));
+    try {
+      response.answer({ type: 'answer', value: await this.#post.receive(kind, uid, request) });
+    } catch (error) {
+      response.answer(failed('store', 'maybe', error));
+    }
+  }
+
+  // ---- kinds ------------------------------------------------------------------------------------
 
   serve(kind: Kind): void {
-    this.#table.serve(kind);
+    this.table.serve(kind);
     const { inventory } = this.#life.node;
     if (inventory === null) return;
     const listed = new StoredKind(kind, inventory, this.#forPeople);
@@ -130,24 +280,24 @@ export class EntityServer {
     // Kinds that a program registers together begin together.
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     for (const node of this.#host.mesh.routes.nodes) {
-      if (node !== this.#host.mesh.self) this.#ownership.peerUp(node);
+      if (node !== this.#host.mesh.self) this.ownership.peerUp(node);
     }
-    await this.#ownership.start();
-    while (!this.#isStopped && !this.#isOwned(kind)) await pause(clock, LOOK_MS);
+    await this.ownership.start();
+    while (!this.#stopped && !this.#isOwned(kind)) await pause(clock, LOOK_MS);
   }
 
   /** Hands a kind over to the other nodes that serve it. The other kinds stay. */
   async withdraw(kind: string): Promise<void> {
     const { clock } = this.#life.ports;
     const { routes, self } = this.#host.mesh;
-    const limitMs = this.#table.handOverMs(kind);
+    const limitMs = this.table.handOverMs(kind);
     const patienceMs = limitMs * PATIENCE_SHARE;
     const until = clock.now() + limitMs;
     // Nodes with a newer version come first, and every version is newer.
-    this.#ownership.serve(kind, 0, patienceMs);
-    const isLeaving = () => this.#table.owns(kind) && routes.isServed(kind, self);
-    while (!this.#isStopped && isLeaving() && clock.now() < until) await pause(clock, LOOK_MS);
-    await this.#table.withdraw(kind, Math.min(patienceMs, until - clock.now()));
+    this.ownership.serve(kind, 0, patienceMs);
+    const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
+    while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, LOOK_MS);
+    await this.table.withdraw(kind, Math.min(patienceMs, until - clock.now()));
     this.#hide(kind);
   }
 
@@ -164,116 +314,54 @@ export class EntityServer {
 
   #owners(kind: string): readonly (string | null)[] {
     const shards = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
-    return shards.map((shard) => this.#ownership.ownerOf(kind, shard).node);
+    return shards.map((shard) => this.ownership.ownerOf(kind, shard).node);
   }
 
   /** Greets a node, which may only ask, and tells it what this node serves. */
   meet(node: string): void {
-    const { life } = this.#ownership;
-    this.#ownership.peerUp(node);
-    if (life !== null) this.#host.mesh.say(ownerMessage(life, this.#table.shards), node);
-  }
-
-  async answer(frame: RequestFrame, from: Association): Promise<EntityAnswer> {
-    const { kind, key, epoch, request, sequence } = frame;
-    this.#ownership.outdated(kind, this.#host.shardOf(key), epoch);
-    const turn = this.#arrivals.accept(from.uid, sequence);
-    if (turn === null) return this.#elsewhere(kind, key);
-    try {
-      const answer =
-        request.type === 'ask'
-          ? this.#told(kind, key, await this.#ask(kind, key, request, from))
-          : await this.#run(kind, key, request);
-      const isBack = answer.type === 'moved' || isRepeated(request, answer);
-      if (isBack) this.#arrivals.returned(turn, sequence);
-      return answer;
-    } finally {
-      this.#arrivals.ended(turn);
-    }
-  }
-
-  async #run(
-    kind: string,
-    key: string,
-    request: Exclude<EntityRequest, Asked>,
-  ): Promise<EntityAnswer> {
-    switch (request.type) {
-      case 'retry':
-      case 'forget':
-        return this.#told(kind, key, await this.#table[request.type](kind, key));
-      case 'read':
-        return this.#shown(kind, key, await this.#table.read(kind, key));
-      case 'next': {
-        const limitMs = DURABLE.watchMs * WATCH_SHARE;
-        const found = await this.#table.next(kind, key, request.tag, limitMs);
-        return this.#shown(kind, key, found ?? { tag: request.tag, state: undefined });
-      }
-    }
-  }
-
-  #ask(kind: string, key: string, asked: Asked, from: Association): Promise<Outcome> {
-    const { event, id, mode, timeoutMs, acknowledged, isStored, trace } = asked;
-    if (!isEvent(event)) {
-      const error = new TypeError(
-        'an entity takes events: objects with a type, which is not xstate.stop',
-      );
-      return Promise.resolve(failed('not_an_event', 'no', error));
-    }
-    // An open question ends with this time, and its sender does not sleep before.
-    const isMessage = isStored && mode === 'send';
-    const knownMs = isMessage ? DURABLE.messageForMs : timeoutMs + REPEATED_FOR_MS;
-    const { clock } = this.#life.ports;
-    const until = clock.wallNow() + knownMs;
-    const givenUpAt = isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs;
-    const print = mode === 'once' ? eventPrint(event, this.#codec) : null;
-    const question = { id, from: from.nodeId, timeoutMs, print, until, isSent: mode === 'send' };
-    const { probe } = this.#life.ports.counters;
-    const work = trace === undefined ? undefined : probe?.begin('entity', kind, trace);
-    const told = this.#table.ask(kind, key, { event, question, givenUpAt, acknowledged, work });
-    if (work) void told.then(({ type }) => work.end(type === 'failed'));
-    return told;
+    const { life } = this.ownership;
+    this.ownership.peerUp(node);
+    // Its nudges may have been lost.
+    this.table.poll.soon();
+    if (life !== null) this.#host.mesh.say(ownerMessage(life, this.table.shards), node);
   }
 
   /** Hands everything over to other nodes, within the longest limit of its kinds. */
   async leave(): Promise<void> {
-    await this.#ownership.leave(this.#table.handOverMs(null));
+    await this.ownership.leave(this.table.handOverMs(null));
   }
 
   /** This life of the node is over, or it serves no entities of this store any more. */
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    for (const kind of this.#table.kinds) this.#hide(kind);
-    this.#table.stop();
-    await this.#ownership.leave(0);
-    await this.#store.close();
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
   }
 
-  #told(kind: string, key: string, outcome: Outcome): EntityAnswer {
-    if (outcome.type !== 'moved') return outcome;
-    return this.#elsewhere(kind, key, outcome.mayHaveRun);
+  async #stop(): Promise<void> {
+    for (const kind of this.table.kinds) this.#hide(kind);
+    this.table.stop();
+    this.#post.stop();
+    this.#sweep.stop();
+    this.health.stop();
+    await this.ownership.leave(0);
+    await this.#store.close();
   }
 
   /** By this node, or one that this node can reach. */
   #isServed(kind: string, key: string): boolean {
-    const { node: owner } = this.#ownership.ownerOf(kind, this.#host.shardOf(key));
+    const { node: owner } = this.ownership.ownerOf(kind, shardOf(key));
     const { node } = this.#life;
     return [node.loopback, ...node.linked()].some(({ nodeId }) => nodeId === owner);
   }
 
-  #shown(kind: string, key: string, found: StoredState | Outcome): EntityAnswer {
-    return 'type' in found
-      ? this.#told(kind, key, found)
-      : { type: 'state', tag: found.tag, state: found.state };
-  }
-
   #elsewhere(kind: string, key: string, mayHaveRun?: boolean): EntityAnswer {
-    const { node, epoch } = this.#ownership.ownerOf(kind, this.#host.shardOf(key));
+    const { node, epoch } = this.ownership.ownerOf(kind, shardOf(key));
     return { type: 'moved', node, epoch, mayHaveRun };
   }
 
   /** The owner of a shard has changed. */
   #moved(kind: string, shard: number): void {
-    const { node, epoch } = this.#ownership.ownerOf(kind, shard);
+    const { node, epoch } = this.ownership.ownerOf(kind, shard);
     if (node === null) return;
     this.#host.mesh.routes.learn(kind, shard, node, epoch);
     this.#host.routed();
@@ -281,7 +369,7 @@ export class EntityServer {
 }
 
 /** Records hold an entity by its kind and key alone, which lead to it from every node. */
-function storedReferences(foreign: Foreign, { refTo }: Pick<ServerHost, 'refTo'>): Foreign {
+function storedReferences(foreign: Foreign, refTo: ServerHost['refTo']): Foreign {
   return {
     toParts: (value) =>
       value instanceof EntityRef ? [value.kind, value.key] : foreign.toParts(value),

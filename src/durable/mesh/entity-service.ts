@@ -1,32 +1,12 @@
 /** The entities of a Cluster object, through all stops and starts of its node. */
-import type { Observable } from 'rxjs';
 import type { Actors, Life } from '../../actors/actors.ts';
-import type { AskOptions } from '../../actors/association/association.ts';
-import { checkAskOptions } from '../../actors/association/deadlines.ts';
-import type { EntityEndHandler } from '../../actors/refs/entity-ref.ts';
-import {
-  type EntityAskOptions,
-  EntityRef,
-  type EntityRouter,
-} from '../../actors/refs/entity-ref.ts';
-import { stream } from '../../actors/refs/observe.ts';
+import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
-import { DURABLE } from '../../limits.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
-import { KeyShards } from '../../sharding/shards/hash.ts';
 import type { Kind } from '../entity/kind.ts';
-import { pause } from '../ownership/waits.ts';
 import type { EntityStore } from '../store/entity-store.ts';
-import { Acknowledgements } from './acknowledgements.ts';
-import { Channels } from './channels.ts';
-import { EntityDeliveries } from './deliveries.ts';
-import { EntityAsker } from './entity-asker.ts';
 import { EntitySession } from './entity-session.ts';
-import { followState } from './follow-state.ts';
-import type { EntityRequest } from './frames.ts';
-
-/** Until the next question for a state after a failure. */
-const AGAIN_MS = 500;
+import { Router } from './router.ts';
 
 export interface ServiceHost {
   readonly actors: Actors;
@@ -37,30 +17,23 @@ export interface ServiceHost {
   probe(node: string): Promise<boolean>;
 }
 
-export class EntityService implements EntityRouter {
+export class EntityService {
+  readonly router: Router;
   readonly #host: ServiceHost;
   readonly #served = new Map<string, { readonly kind: Kind; readonly store: EntityStore }>();
-  readonly #channels: Channels;
-  readonly #acknowledgements: Acknowledgements;
-  readonly #asker: EntityAsker;
   #session: EntitySession | null = null;
   readonly #waiting: ((session: EntitySession) => void)[] = [];
-  #deliveries = 0;
 
   constructor(host: ServiceHost) {
     const { actors, clock, counters, random } = host;
-    const mesh = () => this.#session?.mesh ?? null;
-    const asking = {
-      ...{ clock, counters, random, shardOf },
-      get mesh() {
-        return mesh();
-      },
-    };
     this.#host = host;
-    this.#channels = new Channels(asking);
-    this.#acknowledgements = new Acknowledgements(clock);
-    this.#asker = new EntityAsker(asking, this.#channels, this.#acknowledgements);
-    actors.entities = this;
+    this.router = new Router({
+      clock,
+      counters,
+      random,
+      dead: (...letter) => actors.openLife?.node.deadLetters.unanswerable(...letter),
+    });
+    actors.entities = this.router;
     actors.lives.add((life) => this.#begin(life));
     actors.beforeLeaving.add(async () => this.#session?.leave());
     const session = () => this.#session;
@@ -122,75 +95,21 @@ export class EntityService implements EntityRouter {
     return new EntityRef(this.#host.actors, kind, key);
   }
 
-  // ---- what references do -----------------------------------------------------------------------
-
-  ask(kind: string, key: string, event: unknown, options?: EntityAskOptions): Promise<unknown> {
-    return this.#asker.ask(kind, key, event, options);
-  }
-
-  send(kind: string, key: string, event: unknown): void {
-    this.deliver(kind, key, event).catch((error) =>
-      this.#dead(this.refTo(kind, key), event, error),
-    );
-  }
-
-  /** Resolves when the event is stored. Rejects with EntityError. */
-  deliver(kind: string, key: string, event: unknown, options?: AskOptions): Promise<void> {
-    return this.#asker.send(kind, key, event, options);
-  }
-
-  async snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown> {
-    checkAskOptions(options);
-    const answer = await this.#asker.request(kind, key, { type: 'read' }, options);
-    return answer.type === 'state' ? answer.state : undefined;
-  }
-
-  snapshots(kind: string, key: string): Observable<unknown> {
-    return stream((sink) => followState(this.#next(kind, key), sink));
-  }
-
-  monitor(kind: string, key: string, handler: EntityEndHandler): () => void {
-    return followState(this.#next(kind, key), {
-      next: () => {},
-      complete: (state) => handler.down('normal', Reflect.get(Object(state), 'output')),
-      removed: () => handler.down('stopped'),
-      error: (error) => handler.down('error', error),
-    });
-  }
-
-  /** Rejects with EntityError. */
-  async order(kind: string, key: string, type: 'retry' | 'forget'): Promise<void> {
-    const request: EntityRequest = { type };
-    await this.#asker.request(kind, key, request);
-  }
-
-  #next(kind: string, key: string) {
-    return async (tag: number | null, signal: AbortSignal) => {
-      const limits = { signal, timeoutMs: DURABLE.watchMs };
-      try {
-        return await this.#asker.request(kind, key, { type: 'next', tag }, limits);
-      } catch (error) {
-        // Without a store that opens, each request fails at once, and the next one follows.
-        if (!signal.aborted) await pause(this.#host.clock, AGAIN_MS);
-        throw error;
-      }
-    };
-  }
-
-  // ---- lives of the node ------------------------------------------------------------------------
-
   #begin(life: Life): void {
+    const { router } = this;
     const session: EntitySession = new EntitySession(life, {
-      ...{ shardOf, probe: (node) => this.#host.probe(node) },
+      probe: (node) => this.#host.probe(node),
       refTo: (kind, key) => this.refTo(kind, key),
-      routed: () => this.#channels.routed(),
-      deliveries: (confirm) => this.#deliveriesOf(confirm),
+      routed: () => router.routed(),
       stopped: () => {
-        if (this.#session === session) this.#session = null;
-        this.#channels.rest();
+        if (this.#session !== session) return;
+        this.#session = null;
+        router.mesh = null;
+        router.rest();
       },
     });
     this.#session = session;
+    router.mesh = session.mesh;
     for (const { kind, store } of this.#served.values()) {
       session.serve(kind, store).catch(() => {});
     }
@@ -201,24 +120,4 @@ export class EntityService implements EntityRouter {
     if (this.#session) return Promise.resolve(this.#session);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
-
-  #deliveriesOf(confirm: () => Promise<void>): EntityDeliveries {
-    this.#deliveries += 1;
-    return new EntityDeliveries({
-      ...{ channels: this.#channels, acknowledgements: this.#acknowledgements, confirm },
-      trace: () => this.#host.counters.probe?.trace(),
-      number: this.#deliveries,
-      refused: (to, event, error) => this.#dead(to, event, error),
-    });
-  }
-
-  #dead({ id }: EntityRef, event: unknown, error: unknown): void {
-    this.#host.actors.openLife?.node.deadLetters.unanswerable(id, event, error);
-  }
-}
-
-const shards = new KeyShards(DURABLE.shards, '');
-
-export function shardOf(key: string): number {
-  return shards.shardOf(key);
 }

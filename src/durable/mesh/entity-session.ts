@@ -1,19 +1,19 @@
 /** The entities of one life of this node: those that it serves, by store, and the way to others. */
-import { LRUCache } from 'lru-cache';
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
+import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
 import type { Kind } from '../entity/kind.ts';
-import { pause } from '../ownership/waits.ts';
+import { Probation } from '../entity/probation.ts';
+import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
-import { measured } from '../store/measured.ts';
 import { EntityMesh } from './entity-mesh.ts';
 import { EntityServer, type ServerHost } from './entity-server.ts';
 import type { EntityAnswer } from './frames.ts';
 
 /** Between two attempts to open a store that is away. */
 const REOPEN_MS = 500;
-/** Entities that stand still, and were reported. */
-const MAX_HALTED = 1_000;
+/** For the close of a store at the stop of the node. A store that is away must not hold it up. */
+const CLOSE_MS = 2_000;
 
 const ELSEWHERE: EntityAnswer = { type: 'moved', node: null, epoch: 0 };
 
@@ -25,8 +25,7 @@ interface Wanted {
   isStarted: boolean;
 }
 
-export interface SessionHost
-  extends Pick<ServerHost, 'shardOf' | 'refTo' | 'deliveries' | 'probe' | 'routed'> {
+export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'routed'> {
   /** This life of the node is over. */
   stopped(): void;
 }
@@ -48,7 +47,7 @@ export class EntitySession {
   readonly #leaving = new Set<string>();
   /** By store: the end of all stops, for which the next start waits. */
   readonly #stops = new Map<EntityStore, Promise<void>>();
-  readonly #halted = new LRUCache<string, true>({ max: MAX_HALTED });
+  readonly #probation = new Probation();
   /** No store is opened any more. */
   #isLeaving = false;
 
@@ -56,11 +55,18 @@ export class EntitySession {
     this.#life = life;
     this.#host = host;
     this.mesh = new EntityMesh(life.node, {
-      serve: (frame, from) => {
-        const refusal = life.node.refusalOf(frame.request.type, from);
-        if (refusal !== null) return Promise.resolve(notAllowed(refusal));
-        return this.#serving.get(frame.kind)?.answer(frame, from) ?? Promise.resolve(ELSEWHERE);
+      serve: (frame, response) => {
+        const refusal = life.node.refusalOf(frame.request.type, response.association);
+        const server = this.#serving.get(frame.kind);
+        if (refusal !== null) response.answer(notAllowed(refusal));
+        else if (server) server.answer(frame, response);
+        else response.answer(ELSEWHERE);
       },
+      nudged: (kind, keys) => {
+        for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
+      },
+      // Messages may wait for a kind in another store.
+      announced: () => this.#each(({ table }) => table.poll.soon()),
       heard: (message, from) => this.#each(({ ownership }) => ownership.heard(message, from)),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
       nodeGone: (node, isGuest) => this.#each(({ ownership }) => ownership.peerGone(node, isGuest)),
@@ -108,10 +114,14 @@ export class EntitySession {
     }
   }
 
-  /** Hands everything over to other nodes, and answers their requests until the goodbye. */
+  /** Hands everything over and closes the stores. Requests learn the new owners until the goodbye. */
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    await Promise.all([...this.#opened].map((server) => server.leave()));
+    const leave = async (server: EntityServer) => {
+      await server.leave();
+      await atMost(this.#life.ports.clock, CLOSE_MS, server.stop());
+    };
+    await Promise.all([...this.#opened].map(leave));
   }
 
   /** Hands the entities of a kind over to other nodes. */
@@ -132,7 +142,10 @@ export class EntitySession {
 
   /** The number of shards of each kind. */
   get shards(): Serving['shards'] {
-    return [...this.#serving].map(([entity, server]) => [{ entity }, server.shardsOf(entity)]);
+    return [...this.#serving].map(([entity, server]) => [
+      { entity },
+      server.table.shardsOf(entity).length,
+    ]);
   }
 
   /** Why entities of this node cannot answer now, or null. */
@@ -142,11 +155,17 @@ export class EntitySession {
       return { reason: 'entities', detail: `${leaving} go to other nodes` };
     }
     for (const [kind, { store, isStarted }] of this.#wanted) {
-      const { ownership } = this.#serving.get(kind) ?? {};
+      const { ownership, health } = this.#serving.get(kind) ?? {};
       const { reach } = ownership ?? {};
       // A short failure of the store only delays answers.
       if (!reach || (reach.state === 'away' && reach.isReplaceable)) {
         return { reason: 'store', detail: `${kind} wait for the ${store.name} store` };
+      }
+      if (health?.failure) {
+        return {
+          reason: 'store',
+          detail: `${kind} wait for the ${store.name} store: ${textOf(health.failure)}`,
+        };
       }
       // Without a life, the others took this node for dead, and it joins them again.
       if (!isStarted || ownership?.life === null) {
@@ -198,9 +217,9 @@ export class EntitySession {
     const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
     for (let tries = 1; ; tries += 1) {
       try {
-        const opened = measured(await store.open(clusterName, clock), ports);
+        const opened = await store.open(clusterName, clock);
         if (tries > 1) this.#life.reporter.storeRecovered(store.name);
-        if (!this.#isLeaving && kinds().length > 0) return this.#newServer(store.name, opened);
+        if (!this.#isLeaving && kinds().length > 0) return this.#newServer(store, opened);
         await opened.close();
       } catch (error) {
         if (tries === 1) this.#life.reporter.storeFailed(store.name, error);
@@ -214,11 +233,15 @@ export class EntitySession {
     }
   }
 
-  #newServer(store: string, opened: StoreSession): EntityServer {
-    const { shardOf, refTo, deliveries, probe, routed } = this.#host;
-    const server: EntityServer = new EntityServer(opened, this.#life, {
-      ...{ mesh: this.mesh, store, lives: this.#lives },
-      ...{ shardOf, refTo, deliveries, probe, routed },
+  #newServer(store: EntityStore, opened: StoreSession): EntityServer {
+    const { refTo, probe, routed } = this.#host;
+    const server: EntityServer = new EntityServer(store, opened, this.#life, {
+      mesh: this.mesh,
+      lives: this.#lives,
+      probation: this.#probation,
+      refTo,
+      probe,
+      routed,
       say: (message, to) => {
         this.mesh.say(message, to);
         if (message.type !== 'owner') return;
@@ -227,15 +250,6 @@ export class EntitySession {
           if (isSuccessor) other.ownership.heard(message, this.mesh.self);
         });
       },
-      storeFailed: (error) => this.#life.reporter.storeFailed(store, error),
-      storeRecovered: () => this.#life.reporter.storeRecovered(store),
-      halted: (kind, key, error) => {
-        const entity = `${kind}/${key}`;
-        if (this.#halted.has(entity)) return;
-        this.#halted.set(entity, true);
-        this.#life.reporter.entityHalted(entity, error);
-      },
-      resumed: (kind, key) => void this.#halted.delete(`${kind}/${key}`),
     });
     this.#opened.add(server);
     return server;

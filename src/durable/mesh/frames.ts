@@ -1,9 +1,11 @@
 /** Messages between the entities of nodes: arrays, whose positions later releases may add to. */
 import type { Delivered } from '../../errors/actors.ts';
 import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
+import { DURABLE } from '../../limits.ts';
 import { isRepairable } from '../entity/outcome.ts';
+import type { ShownState } from '../entity/shown-state.ts';
 
-export const FRAME = { request: 1, answer: 2, ownership: 3 } as const;
+export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 } as const;
 /**
  * `ask`: the event gets `replyTo`. `once`: the same, and the id is the user's. `send`: the answer
  * only says that the event is stored.
@@ -18,10 +20,9 @@ export type EntityRequest =
       /** The same in each repetition. */
       readonly id: string;
       readonly mode: AskMode;
-      readonly timeoutMs: number;
       /** Earlier ids that need not be remembered any more. */
       readonly acknowledged: readonly string[];
-      /** From the record of an entity, which repeats the event until it has arrived. */
+      /** From a record of format 1, whose node repeats the event until it has arrived. */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
       readonly trace?: string | undefined;
@@ -29,8 +30,20 @@ export type EntityRequest =
   | { readonly type: 'read' }
   /** The next state after the one with the tag. */
   | { readonly type: 'next'; readonly tag: number | null }
-  | { readonly type: 'retry' }
-  | { readonly type: 'forget' };
+  /** `id`: the same in each repetition. Null from a release that gives none. */
+  | { readonly type: 'retry' | 'forget'; readonly id: string | null }
+  | RelayRequest;
+
+/** A part of a batch of messages from another store. Without bytes, it asks for the store's id. */
+export interface RelayRequest {
+  readonly type: 'relay';
+  /** The id of the sending store. */
+  readonly source: string;
+  /** The bytes of the batch before this part, and of the whole. */
+  readonly offset: number;
+  readonly total: number;
+  readonly bytes: Uint8Array;
+}
 
 /** The order in which an asker has sent its requests for one entity. */
 export interface Sequence {
@@ -49,12 +62,16 @@ export interface RequestFrame {
   readonly epoch: number;
   readonly sequence: Sequence;
   readonly request: EntityRequest;
+  /** The asker waits so long from now on. */
+  readonly timeoutMs: number;
+  /** Another node, or an earlier link, may have had the request. */
+  readonly isRepeated: boolean;
 }
 
 /** What the node answers. */
 export type EntityAnswer =
   | { readonly type: 'answer'; readonly value: unknown }
-  | { readonly type: 'state'; readonly tag: number | null; readonly state: unknown }
+  | ShownState
   /** Ask the node that is named; null: ask again soon. */
   | {
       readonly type: 'moved';
@@ -70,8 +87,8 @@ export type EntityAnswer =
       readonly error: unknown;
     };
 
-/** The asker sends what a record holds again after these failures. Any other failure is final. */
-export function isRepeated(request: EntityRequest, answer: EntityAnswer): boolean {
+/** A node of format 1 sends its message again after these failures. Any other one is final. */
+export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;
   return isStored && answer.type === 'failed' && isRepairable(answer.reason);
 }
@@ -80,12 +97,13 @@ export function isRepeated(request: EntityRequest, answer: EntityAnswer): boolea
 export function errorOf(
   entity: string,
   { reason, delivered, error }: Extract<EntityAnswer, { type: 'failed' }>,
+  isRepeatable: boolean,
 ): EntityError {
   const known = isEntityErrorReason(reason) ? reason : 'threw';
-  return new EntityError(entity, known, readDelivered(delivered), { cause: error });
+  return new EntityError(entity, known, readDelivered(delivered), { cause: error, isRepeatable });
 }
 
-function readDelivered(text: string): Delivered {
+export function readDelivered(text: unknown): Delivered {
   return text === 'no' || text === 'yes' ? text : 'maybe';
 }
 
@@ -93,17 +111,26 @@ function readDelivered(text: string): Delivered {
 export function writeRequest(
   from: number,
   number: number,
-  { kind, key, epoch, sequence, request }: RequestFrame,
+  { kind, key, epoch, sequence, request, timeoutMs, isRepeated }: RequestFrame,
 ): readonly unknown[] {
   const { channel, turn, place } = sequence;
-  const { type } = request;
   const wire: unknown[] = [FRAME.request, from, number, kind, key, epoch, channel, turn, place];
-  wire.push(type);
-  if (type === 'next') wire.push(request.tag);
-  if (type !== 'ask') return wire;
-  const { event, id, mode, timeoutMs, acknowledged, isStored, trace } = request;
-  wire.push(event, id, mode, Math.ceil(timeoutMs), acknowledged, isStored);
-  if (trace !== undefined) wire.push(trace);
+  wire.push(request.type);
+  switch (request.type) {
+    case 'ask':
+      wire.push(request.event, request.id, request.mode, timeoutMs, request.acknowledged, false);
+      if (request.trace !== undefined || isRepeated) wire.push(request.trace ?? null, isRepeated);
+      break;
+    case 'next':
+      wire.push(request.tag);
+      break;
+    case 'retry':
+    case 'forget':
+      wire.push(null, request.id, null, timeoutMs);
+      break;
+    case 'relay':
+      wire.push(request.bytes, request.source, request.offset, request.total);
+  }
   return wire;
 }
 
@@ -113,31 +140,38 @@ export function readRequest(wire: readonly unknown[]): RequestFrame | null {
   if (typeof kind !== 'string' || typeof key !== 'string') return null;
   if (!isWhole(epoch) || !isWhole(channel) || !isWhole(turn) || !isWhole(place)) return null;
   const request = readContent(type, content);
-  return request && { kind, key, epoch, sequence: { channel, turn, place }, request };
+  const timeoutMs = typeof content[3] === 'number' ? content[3] : DURABLE.askMs;
+  const sequence = { channel, turn, place };
+  return (
+    request && { kind, key, epoch, sequence, request, timeoutMs, isRepeated: content[7] === true }
+  );
 }
 
 function readContent(type: unknown, content: readonly unknown[]): EntityRequest | null {
-  const [first, id, mode, timeoutMs, acknowledged, isStored, trace] = content;
+  const [first, id, third, fourth, acknowledged, isStored, trace] = content;
   switch (type) {
-    case 'ask': {
-      if (typeof id !== 'string' || typeof timeoutMs !== 'number' || !isMode(mode)) return null;
+    case 'ask':
+      if (!isText(id) || typeof fourth !== 'number' || !isMode(third)) return null;
       return {
         type,
         event: first,
         id,
-        mode,
-        timeoutMs,
+        mode: third,
         acknowledged: Array.isArray(acknowledged) ? acknowledged.filter(isText) : [],
         isStored: isStored === true,
         trace: isText(trace) ? trace : undefined,
       };
-    }
     case 'next':
       return { type, tag: typeof first === 'number' ? first : null };
     case 'read':
+      return { type };
     case 'retry':
     case 'forget':
-      return { type };
+      return { type, id: isText(id) ? id : null };
+    case 'relay':
+      if (!(first instanceof Uint8Array && isText(id) && isWhole(third) && isWhole(fourth)))
+        return null;
+      return { type, source: id, offset: third, total: fourth, bytes: first };
     default:
       return null;
   }
@@ -149,7 +183,7 @@ export function writeAnswer(number: number, answer: EntityAnswer): readonly unkn
     case 'answer':
       return [FRAME.answer, number, type, answer.value];
     case 'state':
-      return [FRAME.answer, number, type, answer.tag, answer.state];
+      return [FRAME.answer, number, type, answer.tag, answer.state, answer.life];
     case 'moved':
       return [FRAME.answer, number, type, answer.node, answer.epoch, answer.mayHaveRun === true];
     case 'failed':
@@ -162,7 +196,13 @@ export function readAnswer([, , type, first, second, third]: readonly unknown[])
     case 'answer':
       return { type, value: first };
     case 'state':
-      return { type, tag: typeof first === 'number' ? first : null, state: second };
+      return {
+        type,
+        tag: typeof first === 'number' ? first : null,
+        state: second,
+        life: isText(third) ? third : null,
+        bytes: 0,
+      };
     case 'failed':
       return { type, reason: String(first), delivered: String(second), error: third };
     default: {
@@ -181,6 +221,6 @@ function isWhole(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 
-function isText(value: unknown): value is string {
+export function isText(value: unknown): value is string {
   return typeof value === 'string';
 }

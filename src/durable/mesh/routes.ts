@@ -105,7 +105,18 @@ export class Routes {
     return all.filter(({ association }) => association.isGuest);
   }
 
-  forget(kind: string, shard: number, node: string): void {
+  /**
+   * The asked node has sent a request back, and may have named another one. A store that has lost
+   * commits has lower epochs, so what this node knew of the asked node, or of a lost one, gives way.
+   */
+  redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
+    const isNamed = named !== null && named !== asked;
+    if (isNamed && this.ownerOf(kind, shard) === undefined) this.#routes.get(kind)?.delete(shard);
+    else this.#forget(kind, shard, asked);
+    if (isNamed) this.learn(kind, shard, named, epoch);
+  }
+
+  #forget(kind: string, shard: number, node: string): void {
     const routes = this.#routes.get(kind);
     if (routes?.get(shard)?.node === node) routes.delete(shard);
   }

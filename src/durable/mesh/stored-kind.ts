@@ -19,15 +19,18 @@ import {
   statesOf,
   stepsOf,
 } from '../../inventory/view.ts';
+import type { Clock } from '../../ports.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
 import type { Kind } from '../entity/kind.ts';
 import { AT_ONCE } from '../executor/execution.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
-import { type FormHost, readRecord } from '../executor/record-form.ts';
+import type { RecordForm } from '../executor/record-form.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 import type { KindTotals, StoreSession } from '../store/entity-store.ts';
 
-export interface StoredKindHost extends FormHost {
+export interface StoredKindHost {
+  readonly clock: Clock;
+  readonly form: RecordForm;
   readonly store: Pick<StoreSession, 'count' | 'list' | 'states'>;
   readonly table: Pick<EntityTable, 'look'>;
   /** The node that serves the entity, as far as this node knows. */
@@ -147,9 +150,9 @@ export class StoredKind implements StoredInstances {
       if (this.#host.isServed(name, key)) return null;
       throw new Error('the node of the entity is lost, and another one has yet to take over');
     }
-    const { envelope, root: awake } = found;
-    const { state, since, due, halted } = envelope;
-    const { root, delays } = readRecord(envelope.record, this.#host);
+    const { envelope, halted, root: awake } = found;
+    const { state, since, due } = envelope;
+    const { root, delays } = this.#host.form.read(envelope.record);
     const ids = this.#idsIn(state);
     const instance = awake && instanceOf(awake);
     const { offset, isSecret } = this.#inventory;

@@ -3,7 +3,8 @@ import type { Life, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import type { HandOver } from './hand-over.ts';
 import type { LifeTable } from './life-table.ts';
 import type { Peers } from './peers.ts';
-import { candidatesFor, evenOut, heirOf } from './placement.ts';
+import { evenOut, heirOf } from './placement.ts';
+import { candidatesFor } from './ranks.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
 import { Alarm } from './waits.ts';
@@ -16,6 +17,8 @@ export interface BalancerNeeds {
   readonly lives: LifeTable;
   readonly peers: Peers;
   readonly handOver: HandOver;
+  /** The map has shards of the kind that a node of format 2 has had. */
+  readonly marked: (kind: string) => void;
   /** After each look at the map, and after the claims that followed. */
   readonly looked: () => void;
 }
@@ -96,6 +99,7 @@ export class Balancer {
     const rows = await store.shards();
     const regressed = shards.read(rows, askedAt, clock.now());
     if (lives.own !== life) return 0;
+    for (const { kind, isMarked } of rows) if (isMarked) this.#needs.marked(kind);
     if (regressed.length > 0) this.#take(life, await store.give(life, regressed));
     const { wanted, nextMs } = this.#freeShards(life);
     const isComplete = wanted.length === 0 || (await this.#claim(life, wanted));

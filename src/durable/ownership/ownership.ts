@@ -14,6 +14,7 @@ import { Conversation } from './conversation.ts';
 import { HandOver } from './hand-over.ts';
 import { LifeTable } from './life-table.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
+import { candidatesFor, isOld } from './ranks.ts';
 import { ReachWatch } from './reach-watch.ts';
 import { Registration } from './registration.ts';
 import { RenewalLoop } from './renewal-loop.ts';
@@ -102,6 +103,7 @@ export class Ownership {
     this.#balancer = new Balancer({
       ...shared,
       handOver: this.#handOver,
+      marked: (kind) => this.#registration.upgraded(kind),
       looked: () => this.#looked(),
     });
     this.#suspicion = new Suspicion({
@@ -177,6 +179,15 @@ export class Ownership {
   ownerOf(kind: string, shard: number): ShardOwner {
     const { life = null, epoch = 0 } = this.#shards.get(kind, shard) ?? {};
     return { node: life === null ? null : this.#nameOf(life), epoch };
+  }
+
+  /** Who has the kind in this store: nobody, or nodes of which format. */
+  formatOf(kind: string): 1 | 2 | null {
+    const rows = this.#lives.rows;
+    const [life] = candidatesFor(kind, rows);
+    const served = rows.find((row) => row.life === life)?.serves.find((each) => each.kind === kind);
+    if (served === undefined || served.version === 0) return null;
+    return isOld(served.version) ? 1 : 2;
   }
 
   /** True when this node may serve a request for the shard now. */
@@ -285,6 +296,7 @@ export class Ownership {
   }
 
   #looked(): void {
+    void this.#register();
     this.#tellStarted();
     this.#checkEmpty();
     this.#conversation.greetUnknown();

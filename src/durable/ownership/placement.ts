@@ -1,15 +1,5 @@
 /** Where shards belong. Each node computes this by itself, with the same result. */
-import type { Life, LifeRow } from '../store/entity-store.ts';
-
-/** The lives that may own shards of a kind: they serve its newest version present. */
-export function candidatesFor(kind: string, lives: readonly LifeRow[]): readonly Life[] {
-  const serving = lives.flatMap(({ life, serves }) => {
-    const served = serves.find((each) => each.kind === kind);
-    return served ? [{ life, version: served.version }] : [];
-  });
-  const newest = Math.max(...serving.map(({ version }) => version));
-  return serving.filter(({ version }) => version === newest).map(({ life }) => life);
-}
+import type { Life } from '../store/entity-store.ts';
 
 /**
  * The life that may claim a free shard first, chosen by the highest score. The shards of a dead

@@ -1,6 +1,7 @@
 import type { Clock, Random } from '../../ports.ts';
 import { type Life, randomId, type Served, type StoreSession } from '../store/entity-store.ts';
 import { isEqual, type LifeTable } from './life-table.ts';
+import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
 import { pause } from './waits.ts';
@@ -22,7 +23,10 @@ export interface RegistrationNeeds {
 /** Keeps the row of this node's life in the store, which names the kinds that the node serves. */
 export class Registration {
   readonly #needs: RegistrationNeeds;
-  #serves: readonly Served[] = [];
+  /** By kind. */
+  readonly #versions = new Map<string, number>();
+  /** Kinds that may have records of format 2. */
+  readonly #upgraded = new Set<string>();
   #isWriting = false;
 
   constructor(needs: RegistrationNeeds) {
@@ -30,7 +34,20 @@ export class Registration {
   }
 
   serve(kind: string, version: number): void {
-    this.#serves = [...this.#serves.filter((served) => served.kind !== kind), { kind, version }];
+    this.#versions.set(kind, version);
+  }
+
+  upgraded(kind: string): void {
+    this.#upgraded.add(kind);
+  }
+
+  /** A rank is raised only against a node of format 1, which saves all others a write. */
+  get #serves(): readonly Served[] {
+    const served = this.#needs.lives.rows.flatMap(({ serves }) => serves);
+    return [...this.#versions].map(([kind, version]) => {
+      const hasOld = served.some((each) => each.kind === kind && isOld(each.version));
+      return { kind, version: rankOf(version, hasOld && this.#upgraded.has(kind)) };
+    });
   }
 
   /**

@@ -55,3 +55,8 @@ export class Alarm {
     this.#atMs = Number.POSITIVE_INFINITY;
   }
 }
+
+/** The pause after so many failures of the store in a row: it doubles from 25 ms to 800 ms. */
+export function backoffMs(failures: number): number {
+  return 25 * 2 ** Math.min(failures, 5);
+}

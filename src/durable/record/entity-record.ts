@@ -1,6 +1,6 @@
 /**
  * What is stored of an entity, as plain data. References inside its values are written by
- * `RecordForm`. Format 1; a later format adds fields, or has a migration.
+ * `RecordForm`, which also brings records of format 1 into this shape.
  */
 import type { EventObject } from 'xstate';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -60,9 +60,9 @@ export interface StoredAction {
   readonly context: { readonly value: unknown } | null;
 }
 
-/** A message for another entity that has not been acknowledged. */
-export interface StoredMessage {
-  /** The receiver runs the message once for each key. */
+/** A message for another entity, in a record of format 1. The next write moves it to the inbox. */
+export interface OldMessage {
+  /** The receiver may have run the message, and then knows this key. */
   readonly key: string;
   readonly to: unknown;
   readonly event: EventObject;
@@ -70,28 +70,42 @@ export interface StoredMessage {
   readonly question: string | null;
 }
 
+/** The entity that has passed a question on, and its own id of the question. */
+export interface ReturnAddress {
+  readonly kind: string;
+  readonly key: string;
+  readonly life: string;
+  readonly id: string;
+}
+
+/** What a `replyTo` stands for. */
 export interface StoredQuestion {
   /** The same when it is repeated. */
   readonly id: string;
   /** The node that asks. */
   readonly from: NodeId;
   readonly timeoutMs: number;
+  /** Null for a question of a program to this entity. */
+  readonly back: ReturnAddress | null;
 }
 
-/** `refused` says why the value of the machine cannot be sent. */
-export type Answer = { readonly value: unknown } | { readonly refused: string };
+/** `refused` says why there is no value. Without a `reason`, the value could not be stored. */
+export type Answer =
+  | { readonly value: unknown }
+  | { readonly refused: string; readonly reason?: string };
 
-/** A question that has been run, for as long as it may be repeated. */
+/** A question that is open, or that its asker may repeat. */
 export interface StoredAsk {
   readonly id: string;
   /** A hash of the event, for a question with `once`: another event with its id is refused. */
   readonly print: string | null;
-  /** Null while the answer is open. */
-  readonly answer: Answer | null;
+  /** The bytes of an `Answer`; null while the question is open. */
+  readonly answer: Uint8Array | null;
   /** Milliseconds since 1970. The asker does not repeat the question after this time. */
   readonly until: number;
-  /** An actor outside has got `replyTo`, and may answer. */
+  /** Another entity or an actor outside has got `replyTo`, and may answer. */
   readonly isLent: boolean;
+  readonly back: ReturnAddress | null;
 }
 
 export interface EntityRecord {
@@ -103,7 +117,9 @@ export interface EntityRecord {
   readonly counter: number;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
-  readonly messages: readonly StoredMessage[];
   readonly effects: readonly StoredEffect[];
   readonly asks: readonly StoredAsk[];
+  /** Until this time, the table of answers may have asks for which the record had no room. */
+  readonly spilledUntil: number;
+  readonly messages: readonly OldMessage[];
 }

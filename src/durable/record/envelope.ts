@@ -5,16 +5,14 @@ import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * Format 1: `[1, version, halted, isOver, state, since, due, record]`. CONTRIBUTING.md lists the
- * formats.
+ * `[format, version, halted, isOver, state, since, due, record]`. The column `halted` decides, so
+ * format 2 leaves that place empty. CONTRIBUTING.md lists the formats.
  */
-const RECORD_FORMAT = 1;
+const RECORD_FORMAT = 2;
 
 export interface Envelope {
   /** Of the machine that wrote the record. */
   readonly version: number;
-  /** Why the entity has halted; null while it works. */
-  readonly halted: string | null;
   /** The machine has reached a final state. */
   readonly isOver: boolean;
   /** The state of the root machine as a text, and since when. */
@@ -25,13 +23,13 @@ export interface Envelope {
   readonly record: Uint8Array;
 }
 
-const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
+export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
 
 export class EnvelopeCodec {
   readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
-  write({ version, halted, isOver, state, since, due, record }: Envelope): Uint8Array {
-    const parts = [RECORD_FORMAT, version, halted, isOver, state, since, due, record];
+  write({ version, isOver, state, since, due, record }: Envelope): Uint8Array {
+    const parts = [RECORD_FORMAT, version, null, isOver, state, since, due, record];
     return this.#codec.write(parts);
   }
 
@@ -39,10 +37,12 @@ export class EnvelopeCodec {
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
-    const [format, version, halted, isOver, state, since, due, record] = list;
-    if (format !== RECORD_FORMAT || !(record instanceof Uint8Array)) {
-      throw new UnreadableRecordError(`it has format ${preview(format)}, not ${RECORD_FORMAT}`);
+    const [format, version, , isOver, state, since, due, record] = list;
+    if ((format !== 1 && format !== RECORD_FORMAT) || !(record instanceof Uint8Array)) {
+      throw new UnreadableRecordError(
+        `it has format ${preview(format)}, not 1 or ${RECORD_FORMAT}`,
+      );
     }
-    return { version, halted, isOver, state, since, due, record };
+    return { version, isOver, state, since, due, record };
   }
 }

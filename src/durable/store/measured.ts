@@ -2,20 +2,35 @@ import { StoreError } from '../../errors/stores.ts';
 import type { Clock, Counters } from '../../ports.ts';
 import type { StoreSession } from './entity-store.ts';
 
-/** The same session. While somebody measures, it reports how long each call takes. */
+/** Hears how each call of a session ends. */
+export interface CallWatch {
+  succeeded(operation: string): void;
+  failed(operation: string, error: unknown): void;
+}
+
+/** The same session, with its calls watched. While somebody measures, they are timed, too. */
 export function measured(
   session: StoreSession,
   { clock, counters }: { readonly clock: Clock; readonly counters: Counters },
+  watch: CallWatch,
 ): StoreSession {
   const timed = <T>(operation: string, call: () => Promise<T>): Promise<T> => {
     const { probe } = counters;
-    if (!probe) return call();
-    const sentAt = clock.now();
-    const report = (outcome: string) => probe.store(operation, outcome, clock.now() - sentAt);
+    const sentAt = probe ? clock.now() : 0;
     const answered = call();
     answered.then(
-      () => report('ok'),
-      (error: unknown) => report(StoreError.is(error) ? error.reason : 'failed'),
+      () => {
+        watch.succeeded(operation);
+        probe?.store(operation, 'ok', clock.now() - sentAt);
+      },
+      (error: unknown) => {
+        watch.failed(operation, error);
+        probe?.store(
+          operation,
+          StoreError.is(error) ? error.reason : 'failed',
+          clock.now() - sentAt,
+        );
+      },
     );
     return answered;
   };

@@ -4,7 +4,7 @@ import { sendTo, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { entities } from '../../../src/durable/index.ts';
 import { Channel } from '../../../src/durable/mesh/channel.ts';
-import { shardOf } from '../../../src/durable/mesh/entity-service.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { assign, sendTo, setup } from 'xstate';
 import { type EntityRef, entities } from '../../../src/durable/index.ts';
-import { shardOf } from '../../../src/durable/mesh/entity-service.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { Service } from './service.ts';
 
 interface Note {

@@ -3,7 +3,7 @@ import { firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import type { EntityOptions } from '../../../src/durable/index.ts';
-import { shardOf } from '../../../src/durable/mesh/entity-service.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { Service } from './service.ts';
 
 const LATE_MS = 3_000;

@@ -11,7 +11,7 @@ import {
   postgresStore,
   sqliteStore,
 } from '../../../src/durable/index.ts';
-import { shardOf } from '../../../src/durable/mesh/entity-service.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { POSTGRES_SCHEMA } from '../../../src/durable/store/postgres/schema.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';

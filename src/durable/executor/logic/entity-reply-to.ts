@@ -3,7 +3,8 @@ import type { StoredQuestion } from '../../record/entity-record.ts';
 
 /** Takes the answers of an entity. */
 export interface AnswerHost {
-  answer(question: string, value: unknown): void;
+  /** `isLent`: the answer may come from an actor outside. */
+  answer(question: StoredQuestion, value: unknown, isLent: boolean): void;
   /** False when the question has its answer. */
   lend(replyTo: EntityReplyTo): boolean;
 }
@@ -12,22 +13,21 @@ export interface AnswerHost {
 export class EntityReplyTo extends ReplyTo {
   readonly question: StoredQuestion;
   readonly #host: AnswerHost;
+  #isLent = false;
 
   constructor(question: StoredQuestion, host: AnswerHost) {
-    super(askerOf(question, host), 0, 0, question.timeoutMs);
+    const reply: Asker['reply'] = (_by, _ask, value) => host.answer(question, value, this.#isLent);
+    super({ nodeId: question.from, reply, fail: ignore, hold: ignore }, 0, 0, question.timeoutMs);
     this.question = question;
     this.#host = host;
   }
 
-  /** Another node, or an actor that is no entity, gets a reference to it. */
+  /** An actor that is no entity gets a reference to it. */
   override lend(onClosed: () => void): boolean {
-    return this.#host.lend(this) && super.lend(onClosed);
+    if (this.isDone || !this.#host.lend(this)) return false;
+    this.#isLent = true;
+    return super.lend(onClosed);
   }
-}
-
-function askerOf({ id, from }: StoredQuestion, host: AnswerHost): Asker {
-  const reply: Asker['reply'] = (_by, _ask, value) => host.answer(id, value);
-  return { nodeId: from, reply, fail: ignore, hold: ignore };
 }
 
 function ignore(): void {}

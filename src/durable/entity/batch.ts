@@ -1,0 +1,348 @@
+/**
+ * The first entries of a queue, which share a write. A batch decides what comes of each entry: it
+ * has run before, the machine takes it, or it is refused. Nobody hears of that before the write.
+ */
+import type { EventObject } from 'xstate';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { EntityError, OnceConflictError } from '../../errors/durable.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
+import type { Work } from '../../ports.ts';
+import { type Answered, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
+import { type Execution, idOf, type Refusal, type Written } from '../executor/execution.ts';
+import { replyToPaths } from '../executor/reply-to-paths.ts';
+import type { ReturnAddress } from '../record/entity-record.ts';
+import { eventPrint } from '../record/event-print.ts';
+import { answerTo, type Message, type Outgoing, readMessage } from '../record/message.ts';
+import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
+import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { answered, DONE, failed, type Outcome } from './outcome.ts';
+import type { Entry, EventRequest, Queue, Request } from './queue.ts';
+import type { Parts, StoredEntity } from './stored-entity.ts';
+
+/** An outcome, or the id of the question whose answer is the outcome. */
+type Verdict = Outcome | string;
+
+/** Makes the execution of a new entity, or says why its machine cannot begin. */
+type Begin = () => Execution | Refusal;
+
+/** What an earlier run of a request has left. */
+type Known = { readonly print: string | null; readonly answer: Uint8Array | null };
+
+type EventMessage = Extract<Message, { type: 'event' }>;
+
+export class Batch implements Parts {
+  /** One for each entry, in the order of the queue. */
+  readonly verdicts: Verdict[] = [];
+  /** The entries whose events the machine has taken. */
+  readonly taken: Entry[] = [];
+  readonly receipts: Receipt[] = [];
+  readonly messages: Outgoing[] = [];
+  readonly ran: number[] = [];
+  readonly refused: RefusedRow[] = [];
+  readonly letters: { readonly event: unknown; readonly error: EntityError }[] = [];
+  /** Of messages that belong to a trace, and whether each has failed. */
+  readonly works: (readonly [Work, boolean])[] = [];
+  /** The write also holds what the entity has done by itself. */
+  hasOwnWork: boolean;
+  /** Null while the entity has not begun. */
+  execution: Execution | null;
+  readonly #place: EntityPlace;
+  readonly #host: EntityHost;
+  readonly #record: StoredEntity;
+  readonly #begin: Begin;
+  /** See `Execution.take`. */
+  readonly #mustGoOn: boolean;
+
+  constructor(
+    place: EntityPlace,
+    host: EntityHost,
+    record: StoredEntity,
+    execution: Execution | null,
+    begin: Begin,
+  ) {
+    this.#place = place;
+    this.#host = host;
+    this.#record = record;
+    this.#begin = begin;
+    this.execution = execution;
+    this.hasOwnWork = execution?.isDirty ?? false;
+    this.#mustGoOn =
+      execution !== null && (this.hasOwnWork || execution.isUnsettled || execution.hasRunningCode);
+  }
+
+  get hasParts(): boolean {
+    return this.ran.length + this.refused.length + this.receipts.length > 0;
+  }
+
+  /** Takes the next entry. When that spoils the execution, the batch is of no more use. */
+  add(entry: Entry): void {
+    const { request } = entry;
+    if (request.type === 'event') return void this.verdicts.push(this.#event(entry, request));
+    if (request.type === 'row') this.#row(entry, request.row);
+    if (request.type === 'answer') this.#answer(request.id, request.reply);
+    this.verdicts.push(DONE);
+  }
+
+  /** Takes an entry that does not run. */
+  skip(outcome: Outcome): void {
+    this.verdicts.push(outcome);
+  }
+
+  /** All that the write of the record carries. */
+  partsWith({ receipts, messages }: Written): Parts {
+    if (!this.hasParts) return { receipts, messages };
+    const { ran, refused } = this;
+    const all = {
+      receipts: [...this.receipts, ...receipts],
+      messages: [...messages, ...this.messages],
+    };
+    return { ...all, ran, refused };
+  }
+
+  /**
+   * The store has the batch: its entries leave the queue, and their callers hear. Returns the
+   * entries that wait for an answer.
+   */
+  commit(queue: Queue, written: Written | null): readonly Entry[] {
+    const entries = queue.take(this.verdicts.length);
+    const answers = written?.answered ?? [];
+    const opened: Entry[] = [];
+    for (const [place, entry] of entries.entries()) {
+      const verdict = this.verdicts[place] ?? DONE;
+      if (typeof verdict !== 'string') entry.settle(verdict);
+      else queue.wait(verdict, entry);
+    }
+    tell(queue, answers);
+    for (const entry of entries) if (entry.caller) opened.push(entry);
+    const { kind, key } = this.#place;
+    for (const { event, error } of this.letters)
+      this.#host.dead(`${kind.name}/${key}`, event, error);
+    for (const [work, hasFailed] of this.works) work.end(hasFailed);
+    if (written === null) this.#notify(opened);
+    return opened;
+  }
+
+  /** Runs the effects of the record. `opened`: as `commit` has returned them. */
+  act(queue: Queue, opened: readonly Entry[]): void {
+    tell(queue, this.execution?.act() ?? []);
+    this.#notify(opened);
+  }
+
+  /** The callers that still wait learn that their events are stored, and where their `replyTo` is. */
+  #notify(opened: readonly Entry[]): void {
+    let paths: ReadonlyMap<string, string> | undefined;
+    for (const { request, caller } of opened) {
+      if (caller === null || request.type !== 'event' || this.execution === null) continue;
+      paths ??= replyToPaths(this.execution.root);
+      const path = paths.get(request.id);
+      const where =
+        path === undefined ? 'has kept or passed on its replyTo' : `keeps its replyTo at ${path}`;
+      const advice = 'answer it, leave it out of what the machine keeps, or use send()';
+      caller.notify('yes', `the event is stored, and the machine ${where}: ${advice}`);
+    }
+  }
+
+  // ---- requests of programs ---------------------------------------------------------------------
+
+  #event(entry: Entry, request: EventRequest): Verdict {
+    const { event, id, print, isSent, from, timeoutMs, until } = request;
+    this.execution?.asks.acknowledge(request.acknowledged);
+    const known = this.#known(id);
+    if (known) return this.#repeated(request, known);
+    // Only a `forget` removes a question that is open.
+    if (entry.delivered === 'yes') return failed('forgotten', 'yes', undefined);
+    // An actor that passes a question on has put the `replyTo` of its asker there.
+    const isAsked = !isSent && !(Reflect.get(event, 'replyTo') instanceof ActorRefBase);
+    const refusal = this.#run(entry, !isSent, entry.caller?.work, (execution) => {
+      execution.asks.begin({ id, print, until, back: null });
+      const replyTo = isAsked && execution.replyTo({ id, from, timeoutMs, back: null });
+      // After a spread with a further field, V8 makes a new shape for each object.
+      return replyTo ? Object.assign({}, event, { replyTo }) : event;
+    });
+    if (refusal === null) return id;
+    this.execution?.asks.drop(id);
+    if (refusal.reason === 'finished' && !isSent && this.execution) {
+      this.#letter(event, refusal);
+      return answered(this.execution.output().answer);
+    }
+    // A node of format 1 repeats its message until it has stored the end of it.
+    if (print === null && isLasting(id)) this.#receipt(id, null, this.#replyOf(refusal));
+    return failed(refusal.reason, 'no', refusal.cause);
+  }
+
+  #known(id: string): Known | null {
+    const inBatch = isLasting(id) ? this.receipts.find((each) => each.id === id) : undefined;
+    return this.execution?.asks.get(id) ?? inBatch ?? this.#record.answerTo(id) ?? null;
+  }
+
+  #repeated({ id, print, until }: EventRequest, known: Known): Verdict {
+    if (print !== null && known.print !== print) {
+      return failed('once_conflict', 'no', new OnceConflictError(id.slice(1)));
+    }
+    const ask = this.execution?.asks.get(id);
+    if (ask) ask.until = Math.max(ask.until, until);
+    if (known.answer === null) return id;
+    try {
+      return answered(this.#host.form.readReply(known.answer).answer);
+    } catch (error) {
+      return failed('unreadable', 'yes', error);
+    }
+  }
+
+  // ---- rows of the inbox ------------------------------------------------------------------------
+
+  #row(entry: Entry, row: InboxRow): void {
+    const { form } = this.#host;
+    let message: EventMessage | null = null;
+    let event: unknown;
+    try {
+      const read = row.body && readMessage(row.body);
+      if (read?.type === 'answer') {
+        if (read.life === this.execution?.life) this.#answer(read.id, form.readReply(read.answer));
+        return void this.ran.push(row.id);
+      }
+      message = read;
+      event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
+      checkEvent(event);
+      // JSON allows more than a message does, such as a key `__proto__`.
+      if (message === null) form.outside.writeAsMessage(event);
+    } catch (cause) {
+      return this.#refuse(row, event, message?.back ?? null, { reason: 'not_an_event', cause });
+    }
+    this.#message(entry, row, event, message);
+  }
+
+  /** `event` is for people: the machine gets a copy with its own `replyTo`. */
+  #message(entry: Entry, row: InboxRow, event: EventObject, message: EventMessage | null): void {
+    const { clock, counters, form } = this.#host;
+    const { kind } = this.#place;
+    const back = message?.back ?? null;
+    const id = onceOf(entry.request);
+    const print = id?.startsWith('=') ? eventPrint(event, form.outside) : null;
+    const known = id === null ? null : this.#known(id);
+    if (id !== null && known) return this.#repeatedRow(row, event, back, { id, print }, known);
+    const work = message?.trace ? counters.probe?.begin('entity', kind.name, message.trace) : null;
+    const refusal = this.#run(entry, back !== null, work ?? undefined, (execution) => {
+      const until = clock.wallNow() + kind.onceForMs;
+      const isOpen = back !== null && execution.asks.get(idOf(back))?.answer === null;
+      if (back && !isOpen) execution.asks.begin({ id: idOf(back), print: null, until, back });
+      return message ? (execution.readEvent(message.event) as EventObject) : event;
+    });
+    if (work) this.works.push([work, refusal !== null]);
+    if (refusal === null) {
+      if (id !== null) this.#receipt(id, print, form.nothing);
+      return void this.ran.push(row.id);
+    }
+    if (back) this.execution?.asks.drop(idOf(back));
+    if (id !== null && print === null) this.#receipt(id, null, this.#replyOf(refusal));
+    this.#refuse(row, event, back, refusal);
+  }
+
+  #repeatedRow(
+    row: InboxRow,
+    event: EventObject,
+    back: ReturnAddress | null,
+    { id, print }: Pick<Receipt, 'id' | 'print'>,
+    known: Known,
+  ): void {
+    if (print !== null && known.print !== print) {
+      const cause = new OnceConflictError(id.slice(1));
+      return this.#refuse(row, event, back, { reason: 'once_conflict', cause });
+    }
+    this.ran.push(row.id);
+    if (back === null) return;
+    const ask = this.execution?.asks.get(id);
+    if (known.answer !== null) this.messages.push(answerTo(back, known.answer));
+    else if (ask) {
+      ask.back = back;
+      this.execution?.touch();
+    }
+  }
+
+  #refuse(row: InboxRow, event: unknown, back: ReturnAddress | null, refusal: Refusal): void {
+    const { reason, cause } = refusal;
+    const error = textOf(cause ?? reason);
+    this.refused.push({ id: row.id, at: this.#host.clock.wallNow(), reason, error });
+    this.#letter(event, refusal);
+    if (back === null) return;
+    const output = reason === 'finished' ? this.execution?.output() : undefined;
+    this.messages.push(answerTo(back, (output ?? this.#replyOf(refusal)).bytes));
+  }
+
+  #answer(id: string, reply: Reply): void {
+    const ask = this.execution?.asks.get(id);
+    if (ask === undefined) return;
+    this.execution?.close(ask, reply);
+    this.hasOwnWork = true;
+  }
+
+  // ---- the machine ------------------------------------------------------------------------------
+
+  /**
+   * Gives the machine an event; null when it is taken. The first event begins the entity, also
+   * without a transition, unless somebody waits for an answer to it.
+   */
+  #run(
+    entry: Entry,
+    isQuestion: boolean,
+    work: Work | undefined,
+    eventFor: (execution: Execution) => EventObject,
+  ): Refusal | null {
+    if (entry.refusal) return entry.refusal;
+    const execution = this.execution ?? this.#begin();
+    if ('reason' in execution) return execution;
+    this.execution = execution;
+    const isFirst = !this.#record.exists && this.taken.length === 0;
+    if (execution.isFinished && !isFirst) return { reason: 'finished', cause: undefined };
+    const event = eventFor(execution);
+    const refusal = execution.isFinished ? null : execution.take(event, work, this.#mustGoOn);
+    if (execution.spoiled) entry.refusal = execution.spoiled;
+    const isBeginning = refusal?.reason === 'no_transition' && isFirst && !isQuestion;
+    if (refusal !== null && !isBeginning) return refusal;
+    this.taken.push(entry);
+    execution.touch();
+    return null;
+  }
+
+  #receipt(id: string, print: string | null, { bytes }: Reply): void {
+    this.receipts.push({ id, print, until: 0, answer: bytes });
+  }
+
+  #replyOf({ reason, cause }: Refusal): Reply {
+    const { kind, key } = this.#place;
+    const refused = `${kind.name}/${key} refuses the event: ${textOf(cause ?? reason)}`;
+    return this.#host.form.reply({ refused: refused.toWellFormed(), reason });
+  }
+
+  #letter(event: unknown, { reason, cause }: Refusal): void {
+    const { kind, key } = this.#place;
+    const error = new EntityError(`${kind.name}/${key}`, reason, 'no', { cause });
+    this.letters.push({ event, error });
+  }
+}
+
+function tell(queue: Queue, answers: readonly Answered[]): void {
+  for (const { ask, reply } of answers) queue.answer(ask.id, answered(reply.answer));
+}
+
+/** The id under which the request may have run before. A row of plain SQL has a user's `once`. */
+export function onceOf(request: Request): string | null {
+  if (request.type === 'event' || request.type === 'forget') return request.id;
+  if (request.type !== 'row' || request.row.once === null) return null;
+  return request.row.body ? request.row.once : `=${request.row.once}`;
+}
+
+/**
+ * For all events from outside an entity. Those of XState would end a delay or an invocation that
+ * has not ended.
+ *
+ * @throws TypeError
+ */
+export function checkEvent(event: unknown): asserts event is EventObject {
+  const type: unknown = typeof event === 'object' && event !== null && Reflect.get(event, 'type');
+  if (typeof type !== 'string') throw new TypeError('an entity takes events: objects with a type');
+  if (type.startsWith('xstate.')) {
+    throw new TypeError(`only the machine itself makes events of the type ${preview(type)}`);
+  }
+}

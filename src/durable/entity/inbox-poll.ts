@@ -1,0 +1,135 @@
+/**
+ * Finds the messages that no nudge has announced: their sender has died, a link was lost, or their
+ * receiver had no node. Events that may lose a nudge ask for a look; the rest is a slow safety net.
+ */
+import { DURABLE } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import { Alarm } from '../ownership/waits.ts';
+import type { InboxPlace, StoreSession, WaitingKind, WaitingPage } from '../store/entity-store.ts';
+import { shardOf } from './shard-of.ts';
+import type { Waking } from './waking.ts';
+
+/** The pause after a look doubles from the first to the last one, so an idle node asks seldom. */
+const FIRST_PAUSE_MS = 500;
+const LAST_PAUSE_MS = 15_000;
+/** Looks take at most this share of the time: they are slow while a backup holds a snapshot. */
+const LOOKING_SHARE = 1 / 5;
+/** Between two looks at the parked rows, which a `retry` may have overtaken. */
+const SWEEP_MS = 60_000;
+/** Keys in one statement. */
+const PAGE = 1_000;
+/** Events within this time share a look. */
+const GATHER_MS = 10;
+
+export interface PollHost {
+  readonly store: Pick<StoreSession, 'waitingKinds' | 'waiting' | 'park'>;
+  readonly clock: Clock;
+  readonly waking: Pick<Waking, 'add' | 'room'>;
+  /** The shards of the kind that this node serves. */
+  shardsOf(kind: string): readonly number[];
+  /** After each look: all kinds with messages. Some may have no node here, or another store. */
+  found(kinds: readonly string[]): void;
+}
+
+export class InboxPoll {
+  readonly #host: PollHost;
+  readonly #alarm: Alarm;
+  #pauseMs = FIRST_PAUSE_MS;
+  /** By `clock.now`: the next look does not begin before. */
+  #restsUntil = 0;
+  #sweepsAt = 0;
+  /** This node has got shards, and its machine may read records that the last one could not. */
+  #isFresh = false;
+  #isLooking = false;
+  #mustLook = false;
+  #isStopped = false;
+
+  constructor(host: PollHost) {
+    this.#host = host;
+    this.#alarm = new Alarm(host.clock, () => void this.#look());
+  }
+
+  /** Nudges may have been lost. */
+  soon(): void {
+    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#mustLook = true;
+    if (!this.#isLooking) this.#plan(GATHER_MS);
+  }
+
+  /** This node has got a shard. */
+  gained(): void {
+    this.#isFresh = true;
+    this.soon();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#alarm.stop();
+  }
+
+  #plan(ms: number): void {
+    if (this.#isStopped) return;
+    this.#alarm.setWithin(Math.max(ms, this.#restsUntil - this.#host.clock.now()));
+  }
+
+  async #look(): Promise<void> {
+    const { store, clock, found } = this.#host;
+    const isFresh = this.#isFresh;
+    const isSweep = isFresh || clock.now() >= this.#sweepsAt;
+    this.#isLooking = true;
+    this.#mustLook = false;
+    this.#isFresh = false;
+    try {
+      const kinds = await this.#timed(store.waitingKinds());
+      for (const kind of kinds) if (isSweep || !kind.isParked) await this.#lookAt(kind, isFresh);
+      if (isSweep) this.#sweepsAt = clock.now() + SWEEP_MS;
+      if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))]);
+      this.#pauseMs = Math.min(LAST_PAUSE_MS, 2 * this.#pauseMs);
+    } catch {
+      // The watch of the store tells of a failure that lasts.
+      this.#isFresh ||= isFresh;
+      this.#pauseMs = FIRST_PAUSE_MS;
+    }
+    this.#isLooking = false;
+    this.#plan(this.#mustLook ? GATHER_MS : this.#pauseMs);
+  }
+
+  async #lookAt({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
+    const { store, waking, shardsOf } = this.#host;
+    let after: InboxPlace | null = null;
+    do {
+      await waking.room();
+      const shards = shardsOf(kind);
+      if (shards.length === 0 || this.#isStopped) return;
+      const query = { kind, isParked, shards, after, limit: PAGE };
+      const page: WaitingPage = await this.#timed(store.waiting(query));
+      const stopped: InboxPlace[] = [];
+      for (const { shard, key, status } of page.keys) {
+        if (shard === -1 && !shards.includes(shardOf(key))) continue;
+        const isStopped = status === 'halted' || (status === 'unreadable' && !isFresh);
+        if (isStopped) stopped.push({ shard, key });
+        else if (!waking.add(kind, key, true)) this.#mustLook = true;
+      }
+      if (page.keys.length > stopped.length) this.#pauseMs = FIRST_PAUSE_MS / 2;
+      if (!isParked) await this.#park(kind, stopped);
+      after = page.next;
+    } while (after !== null);
+  }
+
+  /** Hides the messages of halted entities from the frequent looks. */
+  async #park(kind: string, places: readonly InboxPlace[]): Promise<void> {
+    let parked: number = places.length === 0 ? 0 : DURABLE.maxCleaned;
+    while (parked >= DURABLE.maxCleaned && !this.#isStopped) {
+      parked = await this.#timed(this.#host.store.park(kind, places));
+    }
+  }
+
+  async #timed<T>(statement: Promise<T>): Promise<T> {
+    const { clock } = this.#host;
+    const sentAt = clock.now();
+    const result = await statement;
+    const now = clock.now();
+    this.#restsUntil = Math.max(now, this.#restsUntil) + (now - sentAt) / LOOKING_SHARE;
+    return result;
+  }
+}

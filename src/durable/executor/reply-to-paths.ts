@@ -1,0 +1,43 @@
+/** Finds where a machine keeps its questions, for the errors of asks that get no answer. */
+import type { AnyActorRef } from 'xstate';
+import { join, stepTo } from '../../wire/payload/payload-fault.ts';
+import { EntityReplyTo } from './logic/entity-reply-to.ts';
+
+/** The search runs after each write that leaves a question open, so it must stay short. */
+const MAX_VALUES = 2_000;
+
+/** By the id of the question, such as `context.asker` or `children.work.input.replyTo`. */
+export function replyToPaths(root: AnyActorRef): ReadonlyMap<string, string> {
+  const paths = new Map<string, string>();
+  const found: (readonly [path: string, value: unknown])[] = [];
+  const addActor = (path: string, actor: AnyActorRef | undefined) => {
+    const { context, input, children = {} } = actor?.getSnapshot() ?? {};
+    found.push([join(path, '.context'), context], [join(path, '.input'), input]);
+    for (const [id, child] of Object.entries<AnyActorRef | undefined>(children)) {
+      if (found.length < MAX_VALUES) addActor(join(path, `.children${stepTo(id)}`), child);
+    }
+  };
+  addActor('', root);
+  // The loop also meets what it adds.
+  for (const [path, value] of found) {
+    if (value instanceof EntityReplyTo) paths.set(value.question.id, path);
+    else if (Array.isArray(value)) {
+      // New questions are mostly at the end.
+      for (let at = value.length - 1; at >= 0 && found.length < MAX_VALUES; at -= 1) {
+        found.push([`${path}[${at}]`, value[at]]);
+      }
+    } else if (isPlain(value) && found.length < MAX_VALUES) {
+      for (const key in value) {
+        if (typeof value[key] === 'object') found.push([join(path, stepTo(key)), value[key]]);
+        if (found.length >= MAX_VALUES) break;
+      }
+    }
+  }
+  return paths;
+}
+
+function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
+  return (
+    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+  );
+}

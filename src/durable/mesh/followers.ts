@@ -1,0 +1,168 @@
+/** The states of entities for `snapshots$` and monitors. All watchers of a key share its requests. */
+import { isDeepStrictEqual } from 'node:util';
+import type { AskOptions } from '../../actors/association/association.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import type { ShownState } from '../entity/shown-state.ts';
+import { pause } from '../ownership/waits.ts';
+import { isRetryable } from './channel.ts';
+import type { EntityAnswer, EntityRequest } from './frames.ts';
+
+/** Until the next request after a failure. Without a store that opens, each one fails at once. */
+const AGAIN_MS = 500;
+/** No state has this tag, so the state after it is the present one. */
+const NO_TAG = -1;
+
+export interface StateSink {
+  next(state: unknown): void;
+  /** The entity has reached a final state. */
+  complete(output: unknown): void;
+  /** The entity was forgotten before that. */
+  removed(): void;
+  error(error: unknown): void;
+}
+
+type Ask = (request: EntityRequest, options: AskOptions) => Promise<EntityAnswer>;
+
+export class Followers {
+  readonly #clock: Clock;
+  readonly #ask: (kind: string, key: string, ...rest: Parameters<Ask>) => ReturnType<Ask>;
+  /** By `kind/key`. */
+  readonly #followers = new Map<string, Follower>();
+
+  constructor(
+    clock: Clock,
+    ask: (kind: string, key: string, ...rest: Parameters<Ask>) => ReturnType<Ask>,
+  ) {
+    this.#clock = clock;
+    this.#ask = ask;
+  }
+
+  /** Tells the sink each stored state, wherever the entity is. Returns a function to end that. */
+  add(kind: string, key: string, sink: StateSink): () => void {
+    const id = `${kind}/${key}`;
+    const follower =
+      this.#followers.get(id) ??
+      new Follower(
+        this.#clock,
+        (request, options) => this.#ask(kind, key, request, options),
+        () => this.#followers.delete(id),
+      );
+    this.#followers.set(id, follower);
+    follower.add(sink);
+    return () => follower.remove(sink);
+  }
+}
+
+class Follower {
+  readonly #clock: Clock;
+  readonly #ask: Ask;
+  readonly #ended: () => void;
+  readonly #ending = new AbortController();
+  /** Those that have the last state. */
+  readonly #sinks = new Set<StateSink>();
+  /** Those that wait for their first state, which must have been read after their subscription. */
+  readonly #joiners = new Set<StateSink>();
+  #last: ShownState | null = null;
+  #isFollowing = false;
+  #isChecking = false;
+
+  constructor(clock: Clock, ask: Ask, ended: () => void) {
+    this.#clock = clock;
+    this.#ask = ask;
+    this.#ended = ended;
+  }
+
+  add(sink: StateSink): void {
+    this.#joiners.add(sink);
+    if (this.#isFollowing) void this.#check();
+    else void this.#follow();
+  }
+
+  remove(sink: StateSink): void {
+    const isKnown = this.#sinks.delete(sink) || this.#joiners.delete(sink);
+    if (!isKnown || this.#sinks.size + this.#joiners.size > 0) return;
+    this.#ended();
+    this.#ending.abort();
+  }
+
+  async #follow(): Promise<void> {
+    const { signal } = this.#ending;
+    this.#isFollowing = true;
+    while (!signal.aborted) {
+      const joiners = [...this.#joiners];
+      const tag = joiners.length > 0 || this.#last === null ? NO_TAG : this.#last.tag;
+      try {
+        const answer = await this.#ask(
+          { type: 'next', tag },
+          { signal, timeoutMs: DURABLE.watchMs },
+        );
+        // The same tag: nothing has changed for a while.
+        if (answer.type !== 'state' || answer.tag === tag) continue;
+        this.#take(answer);
+        this.#admit(joiners);
+      } catch (error) {
+        if (signal.aborted) return;
+        // Nobody serves the entity for the moment, or this node does not run.
+        if (isRetryable(error)) await pause(this.#clock, AGAIN_MS);
+        else for (const sink of [...this.#sinks, ...this.#joiners]) this.#end(sink)?.error(error);
+      }
+    }
+  }
+
+  /**
+   * Admits the joiners if the last state is still the present one. Otherwise the open request is
+   * about to be answered, and the request after that one is for them.
+   */
+  async #check(): Promise<void> {
+    const { signal } = this.#ending;
+    if (this.#isChecking || this.#last === null) return;
+    this.#isChecking = true;
+    for (let isSame = true; isSame && this.#joiners.size > 0; ) {
+      const joiners = [...this.#joiners];
+      try {
+        const answer = await this.#ask({ type: 'read' }, { signal });
+        isSame = answer.type === 'state' && answer.tag === this.#last.tag;
+        if (isSame) this.#admit(joiners);
+      } catch {
+        if (!signal.aborted) await pause(this.#clock, AGAIN_MS);
+      }
+    }
+    this.#isChecking = false;
+  }
+
+  #take(shown: ShownState): void {
+    const last = this.#last;
+    this.#last = shown;
+    const isAnother =
+      shown.state === undefined || (shown.life ?? last?.life) !== (last?.life ?? shown.life);
+    if (last?.state !== undefined && isAnother) {
+      for (const sink of [...this.#sinks]) this.#end(sink)?.removed();
+    }
+    // The next record may only say that the effects have run.
+    if (!isDeepStrictEqual(shown.state, last?.state)) this.#tell([...this.#sinks]);
+  }
+
+  #admit(joiners: readonly StateSink[]): void {
+    const waiting = joiners.filter((sink) => this.#joiners.delete(sink));
+    for (const sink of waiting) this.#sinks.add(sink);
+    this.#tell(waiting);
+  }
+
+  #tell(sinks: readonly StateSink[]): void {
+    const state = this.#last?.state;
+    if (typeof state !== 'object' || state === null) return;
+    for (const sink of sinks) {
+      if (this.#sinks.has(sink)) sink.next(state);
+      if (Reflect.get(state, 'status') !== 'done') continue;
+      this.#end(sink)?.complete(Reflect.get(state, 'output'));
+    }
+  }
+
+  /** Null for a sink that has left meanwhile. */
+  #end(sink: StateSink): StateSink | null {
+    if (!this.#sinks.has(sink) && !this.#joiners.has(sink)) return null;
+    this.remove(sink);
+    return sink;
+  }
+}

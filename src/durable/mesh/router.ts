@@ -1,0 +1,264 @@
+/** The step "route": the requests of this node's program, on their way to entities anywhere. */
+import type { Observable } from 'rxjs';
+import type { AskOptions } from '../../actors/association/association.ts';
+import {
+  checkAskOptions,
+  Deadlines,
+  timeLimitMs,
+  usableSignal,
+} from '../../actors/association/deadlines.ts';
+import { onAbort } from '../../actors/association/on-abort.ts';
+import type {
+  EntityAskOptions,
+  EntityEndHandler,
+  EntityRouter,
+} from '../../actors/refs/entity-ref.ts';
+import { stream } from '../../actors/refs/observe.ts';
+import type { Delivered } from '../../errors/actors.ts';
+import {
+  EntityError,
+  type EntityErrorReason,
+  InvalidEntityOptionError,
+} from '../../errors/durable.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Clock, Counters, Random } from '../../ports.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { keyFault } from '../store/storable.ts';
+import { Acknowledgements } from './acknowledgements.ts';
+import { Channel } from './channel.ts';
+import type { EntityMesh } from './entity-mesh.ts';
+import { Followers } from './followers.ts';
+import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './frames.ts';
+
+/** Idle channels stay, since the next request for the entity may follow soon. */
+const MAX_IDLE = 1_000;
+
+export interface RouterHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly counters: Counters;
+  /** Nothing has come of a `send`. */
+  dead(entity: string, event: unknown, error: unknown): void;
+}
+
+export class Router implements EntityRouter {
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Null while the node does not run. */
+  mesh: EntityMesh | null = null;
+  readonly #host: RouterHost;
+  readonly #channels = new Map<string, Channel>();
+  readonly #deadlines: Deadlines;
+  readonly #acknowledgements = new Acknowledgements();
+  readonly #followers: Followers;
+  /** Begins the ids of this router's requests. */
+  readonly #name: string;
+  #last = 0;
+  /** Idle channels are looked for at this size. */
+  #maxChannels = MAX_IDLE;
+  /** Requests without an outcome. */
+  #open = 0;
+
+  constructor(host: RouterHost) {
+    this.#host = host;
+    this.clock = host.clock;
+    this.random = host.random;
+    this.#name = Buffer.from(host.random.bytes(8)).toString('base64url');
+    this.#deadlines = new Deadlines(host.clock, (now) => this.#expire(now));
+    this.#followers = new Followers(host.clock, (kind, key, request, options) =>
+      this.#request(kind, key, request, options, (answer) => answer),
+    );
+  }
+
+  // ---- what references do -----------------------------------------------------------------------
+
+  /** Rejects with EntityError or NotSerializableError. @throws InvalidEntityOptionError */
+  ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
+    checkAskOptions(options, 'once');
+    const { once } = options;
+    const fault = once === undefined ? null : keyFault(once);
+    if (fault !== null) throw new InvalidEntityOptionError(`once ${fault}`);
+    const ask = (trace?: string) =>
+      once === undefined
+        ? this.#run(kind, key, event, this.#nextId(), 'ask', options, trace)
+        : // No id of this node begins like that.
+          this.#run(kind, key, event, `=${once}`, 'once', options, trace);
+    const { probe } = this.#host.counters;
+    return probe ? probe.ask('entity', kind, ask) : ask();
+  }
+
+  send(kind: string, key: string, event: unknown): void {
+    this.deliver(kind, key, event).catch((error) =>
+      this.#host.dead(`${kind}/${key}`, event, error),
+    );
+  }
+
+  /** Resolves when the event is stored. Rejects with EntityError. */
+  async deliver(
+    kind: string,
+    key: string,
+    event: unknown,
+    options: AskOptions = {},
+  ): Promise<void> {
+    const trace = this.#host.counters.probe?.trace();
+    await this.#run(kind, key, event, this.#nextId(), 'send', options, trace);
+  }
+
+  async snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown> {
+    checkAskOptions(options);
+    return this.#request(kind, key, { type: 'read' }, options ?? {}, (answer) =>
+      answer.type === 'state' ? answer.state : undefined,
+    );
+  }
+
+  snapshots(kind: string, key: string): Observable<unknown> {
+    return stream((sink) =>
+      this.#followers.add(kind, key, {
+        next: (state) => sink.next(state),
+        complete: () => sink.complete(),
+        removed: () => sink.complete(),
+        error: (error) => sink.error(error),
+      }),
+    );
+  }
+
+  monitor(kind: string, key: string, handler: EntityEndHandler): () => void {
+    return this.#followers.add(kind, key, {
+      next: () => {},
+      complete: (output) => handler.down('normal', output),
+      removed: () => handler.down('stopped'),
+      error: (error) => handler.down('error', error),
+    });
+  }
+
+  /** Keeps its order with the events of this node for the key. Rejects with EntityError. */
+  order(kind: string, key: string, type: 'retry' | 'forget'): Promise<void> {
+    return this.#request(kind, key, { type, id: this.#nextId() }, {}, () => undefined);
+  }
+
+  // ---- called by the node -----------------------------------------------------------------------
+
+  /** The owners of some shards have become known. */
+  routed(): void {
+    for (const channel of [...this.#channels.values()]) channel.routed();
+  }
+
+  /** The node has stopped: without open requests, no timer has to keep the process alive. */
+  rest(): void {
+    if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
+  }
+
+  // -----------------------------------------------------------------------------------------------
+
+  #run(
+    kind: string,
+    key: string,
+    event: unknown,
+    id: string,
+    mode: AskMode,
+    options: AskOptions,
+    trace?: string,
+  ): Promise<unknown> {
+    const name = `${kind}/${key}`;
+    const acknowledged = this.#acknowledgements.take(name);
+    const request = { type: 'ask', event, id, mode, acknowledged, isStored: false, trace } as const;
+    return this.#request(kind, key, request, options, (answer, hasCopy) => {
+      // The entity must know a request again for as long as a copy may arrive.
+      if (!hasCopy) this.#acknowledgements.add(name, id);
+      return answer.type === 'answer' ? answer.value : undefined;
+    });
+  }
+
+  /** `read` takes the answer, unless the request has failed. */
+  #request<TAnswer>(
+    kind: string,
+    key: string,
+    request: EntityRequest,
+    options: AskOptions,
+    read: (answer: EntityAnswer, hasCopy: boolean) => TAnswer,
+  ): Promise<TAnswer> {
+    return new Promise((resolve, reject) => {
+      const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
+      const signal = usableSignal(options.signal);
+      const isRepeatable = request.type !== 'ask' || request.mode === 'once';
+      let detach: (() => void) | undefined;
+      const ended = () => {
+        detach?.();
+        this.#open -= 1;
+        this.rest();
+      };
+      const refused = (error: unknown) => {
+        ended();
+        reject(error);
+      };
+      const fail = (reason: EntityErrorReason, delivered: Delivered, cause?: unknown) =>
+        refused(new EntityError(`${kind}/${key}`, reason, delivered, { cause, isRepeatable }));
+      this.#open += 1;
+      if (signal?.aborted) return fail('cancelled', 'no', signal.reason);
+      if (request.type === 'ask' && this.#open > DURABLE.maxOpenRequests) {
+        return fail('overloaded', 'no', new RangeError(`the limit is ${DURABLE.maxOpenRequests}`));
+      }
+      let giveUp = (): Delivered => 'no';
+      if (signal) detach = onAbort(signal, () => fail('cancelled', giveUp(), signal.reason));
+      this.#deadlines.expect(until);
+      giveUp = this.#channel(kind, key, request).ask({
+        request,
+        until,
+        refused,
+        unserved: (problem, delivered) => fail('not_served', delivered, problem),
+        timedOut: (delivered, cause) =>
+          fail(this.#silence(kind), delivered, cause ?? this.#problemOf(kind, key)),
+        answered: (answer, hasCopy) => {
+          if (answer.type === 'failed') {
+            return refused(errorOf(`${kind}/${key}`, answer, isRepeatable));
+          }
+          ended();
+          resolve(read(answer, hasCopy));
+        },
+      });
+    });
+  }
+
+  /** Only what changes the state needs an order. Reads come back when the store fails. */
+  #channel(kind: string, key: string, { type }: EntityRequest): Channel {
+    // Neither a lane nor a kind has a slash, and a key may hold anything.
+    const name = `${type === 'read' || type === 'next' ? type : 'events'}/${kind}/${key}`;
+    const present = this.#channels.get(name);
+    if (present) return present;
+    if (this.#channels.size >= this.#maxChannels) this.#forgetIdle();
+    this.#last += 1;
+    const channel = new Channel(this, { kind, key, shard: shardOf(key), number: this.#last });
+    this.#channels.set(name, channel);
+    return channel;
+  }
+
+  #forgetIdle(): void {
+    for (const [name, channel] of this.#channels) if (channel.isIdle) this.#channels.delete(name);
+    this.#maxChannels = Math.max(MAX_IDLE, 2 * this.#channels.size);
+  }
+
+  #expire(now: number): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const channel of [...this.#channels.values()]) next = Math.min(next, channel.expire(now));
+    return next;
+  }
+
+  /** Why no answer came. */
+  #silence(kind: string): EntityErrorReason {
+    if (this.mesh === null) return 'stopped';
+    return this.mesh.routes.isServed(kind) ? 'timeout' : 'not_served';
+  }
+
+  /** For example, that this node cannot reach the store. */
+  #problemOf(kind: string, key: string): unknown {
+    const stranger = this.mesh?.routes.strangerOf(kind, shardOf(key));
+    if (stranger === undefined) return this.mesh?.routes.problemOf(kind);
+    const problem = `${stranger} has the entity, and this node has no connection to it`;
+    return new Error(`${problem}: start both with common \`seeds\``);
+  }
+
+  #nextId(): string {
+    this.#last += 1;
+    return `${this.#name}${this.#last.toString(36)}`;
+  }
+}

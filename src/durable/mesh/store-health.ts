@@ -1,0 +1,104 @@
+/** Tells when a store fails for long, whichever of its statements is hit, and when it works again. */
+import { StoreError } from '../../errors/stores.ts';
+import type { Clock } from '../../ports.ts';
+import type { StoreReach } from '../ownership/shard-host.ts';
+import { Alarm } from '../ownership/waits.ts';
+import type { CallWatch } from '../store/measured.ts';
+
+/** A statement that fails for this time without a success is told. Shorter failures only delay. */
+const LASTING_MS = 3_000;
+/**
+ * A failure counts for this time, unless the statement is tried again. A node that is not ready may
+ * get no more asks, and would never learn that its writes work again.
+ */
+const REMEMBERED_MS = 30_000;
+/** Ownership watches these itself, and the errors of the others reach the people who call them. */
+const UNWATCHED = new Set(['renew', 'join', 'list', 'states', 'count', 'deadLetters']);
+
+interface Reporter {
+  storeFailed(store: string, error: unknown): void;
+  storeRecovered(store: string): void;
+}
+
+interface Failing {
+  readonly since: number;
+  at: number;
+  error: StoreError;
+}
+
+export class StoreHealth implements CallWatch {
+  readonly #store: string;
+  readonly #clock: Clock;
+  readonly #reporter: Reporter;
+  /** By operation. */
+  readonly #failing = new Map<string, Failing>();
+  readonly #forgetting: Alarm;
+  /** Why renewals fail, once other nodes may take over. */
+  #away: unknown = null;
+  #isTold = false;
+  #isStopped = false;
+
+  constructor(store: string, clock: Clock, reporter: Reporter) {
+    this.#store = store;
+    this.#clock = clock;
+    this.#reporter = reporter;
+    this.#forgetting = new Alarm(clock, () => this.#forget());
+  }
+
+  /** The cause of a failure that lasts; null while all is well. */
+  get failure(): unknown {
+    for (const { since, at, error } of this.#failing.values()) {
+      const isLasting = at - since >= LASTING_MS || !error.retryable;
+      if (isLasting) return this.#away ?? error;
+    }
+    return this.#away;
+  }
+
+  reached(reach: StoreReach): void {
+    if (reach.state === 'away') {
+      if (reach.isReplaceable) this.#away ??= reach.cause;
+    } else {
+      // The other statements have failed for the same reason.
+      if (this.#away !== null) this.#failing.clear();
+      this.#away = null;
+    }
+    this.#tell();
+  }
+
+  succeeded(operation: string): void {
+    if (this.#failing.size > 0 && this.#failing.delete(operation)) this.#tell();
+  }
+
+  failed(operation: string, error: unknown): void {
+    if (!StoreError.is(error) || UNWATCHED.has(operation) || this.#isStopped) return;
+    // A refusal is the trouble of one entity, and is told there.
+    if (error.reason === 'refused' || error.reason === 'closed') return;
+    const at = this.#clock.now();
+    const since = this.#failing.get(operation)?.since ?? at;
+    this.#failing.set(operation, { since, at, error });
+    this.#forgetting.setWithin(REMEMBERED_MS);
+    this.#tell();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#forgetting.stop();
+  }
+
+  #forget(): void {
+    const now = this.#clock.now();
+    for (const [operation, { at }] of this.#failing) {
+      if (at + REMEMBERED_MS <= now) this.#failing.delete(operation);
+      else this.#forgetting.setWithin(at + REMEMBERED_MS - now);
+    }
+    this.#tell();
+  }
+
+  #tell(): void {
+    const { failure } = this;
+    if (this.#isTold === (failure !== null) || this.#isStopped) return;
+    this.#isTold = failure !== null;
+    if (failure === null) this.#reporter.storeRecovered(this.#store);
+    else this.#reporter.storeFailed(this.#store, failure);
+  }
+}

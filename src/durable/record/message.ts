@@ -1,0 +1,80 @@
+/** The bytes of a row in the inbox: an event of another entity, or its answer to a question. */
+import { UnreadableRecordError } from '../../errors/durable.ts';
+import type { ReturnAddress } from './entity-record.ts';
+import { NOTHING_FOREIGN } from './envelope.ts';
+import { RecordCodec } from './record-codec.ts';
+
+export type Message =
+  | {
+      readonly type: 'event';
+      /** The sender, as `kind/key`. */
+      readonly from: string;
+      /** Written by `RecordForm`. */
+      readonly event: Uint8Array;
+      /** Where the answer goes, if the event passes a question on as its `replyTo`. */
+      readonly back: ReturnAddress | null;
+      /** W3C `traceparent`. */
+      readonly trace: string | null;
+    }
+  | {
+      readonly type: 'answer';
+      /** Of the entity that has passed the question on. Another life drops the answer. */
+      readonly life: string;
+      readonly id: string;
+      readonly answer: Uint8Array;
+    };
+
+/** A message with its receiver. `once`: the receiver may have run it already, under this id. */
+export interface Outgoing {
+  readonly kind: string;
+  readonly key: string;
+  readonly once: string | null;
+  readonly body: Uint8Array;
+}
+
+const codec = new RecordCodec(NOTHING_FOREIGN);
+
+export function writeMessage(message: Message): Uint8Array {
+  if (message.type === 'answer') {
+    return codec.write([message.type, message.life, message.id, message.answer]);
+  }
+  const { type, from, event, back, trace } = message;
+  return codec.write([type, from, event, back && addressParts(back), trace]);
+}
+
+export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Array): Outgoing {
+  return { kind, key, once: null, body: writeMessage({ type: 'answer', life, id, answer }) };
+}
+
+/** Anybody with access to the tables may have written the bytes. @throws UnreadableRecordError */
+export function readMessage(body: Uint8Array): Message {
+  const [type, first, second, third, fourth] = partsIn(body);
+  if (type === 'event' && typeof first === 'string' && second instanceof Uint8Array) {
+    const trace = typeof fourth === 'string' ? fourth : null;
+    return { type, from: first, event: second, back: addressIn(third), trace };
+  }
+  const isAnswer = type === 'answer' && typeof first === 'string' && typeof second === 'string';
+  if (isAnswer && third instanceof Uint8Array) {
+    return { type, life: first, id: second, answer: third };
+  }
+  throw new UnreadableRecordError('the body of a row in its inbox is no message of this release');
+}
+
+function partsIn(body: Uint8Array): readonly unknown[] {
+  try {
+    const parts = codec.read(body);
+    return Array.isArray(parts) ? parts : [];
+  } catch {
+    return [];
+  }
+}
+
+export function addressParts({ kind, key, life, id }: ReturnAddress): readonly string[] {
+  return [kind, key, life, id];
+}
+
+export function addressIn(parts: unknown): ReturnAddress | null {
+  if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string')) return null;
+  const [kind, key, life, id] = parts;
+  return kind && key && life && id ? { kind, key, life, id } : null;
+}

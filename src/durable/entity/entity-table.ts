@@ -162,7 +162,12 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /** The state after the one with that tag; null when there is none within the limit. */
-  async next(kind: string, key: string, tag: number | null, limitMs: number) {
+  async next(
+    kind: string,
+    key: string,
+    tag: number | null,
+    limitMs: number,
+  ): Promise<ShownState | Outcome | null> {
     const watch = this.#watchers.watch(kind, shardOf(key), key, limitMs);
     const present = await this.read(kind, key);
     if (present.type === 'state' && present.tag === tag) return watch.next;

@@ -15,7 +15,6 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
@@ -32,39 +31,6 @@ const ENTRIES = {
   parts: 'campaigns/support/parts.ts',
 };
 
-/**
- * Entries that take the whole of another entry, which their users load anyway. esbuild makes a file
- * for each set of entries with common code, and each file costs a start about a millisecond.
- */
-const BUILDS_ON = {
-  'testing/index': 'index',
-  'durable/index': 'index',
-  'cli/main': 'index',
-  parts: 'index',
-  'testing/sharding': 'sharding/index',
-};
-
-/**
- * Before importing from a CommonJS module, Node.js searches the whole file for exports. For a
- * built-in module, Node.js creates all exports, including slow and unused exports. So the build
- * imports these modules through one short file, `#libraries` in package.json. This saves a fifth of
- * the package's load time.
- */
-const HANDED_ON = /^(rxjs\/internal\/(operators\/)?\w+|xstate|node:(crypto|dns|tls))$/;
-/**
- * Loaded by the first call, since many nodes make none. So the code may only call their functions
- * and constructors: `instanceof`, `extends` and static members would meet a stand-in.
- */
-const LOADED_LATE = /^(rxjs\/|node:tls$)/;
-const LATE = `function late(load) {
-  let real;
-  return function (...args) {
-    real ??= load();
-    return new.target ? new real(...args) : real(...args);
-  };
-}
-`;
-
 /** Everything that the output depends on. */
 const INPUTS = [
   ...['src', 'campaigns/support/parts.ts', 'scripts/build.mjs'],
@@ -74,7 +40,6 @@ const PAGE = 'src/cli/page/browser';
 /** The digest of the inputs of the last build. */
 const STAMP = '.tmp/built';
 
-const require = createRequire(import.meta.url);
 const root = fileURLToPath(new URL('..', import.meta.url));
 const fresh = `.tmp/build-${process.pid}`;
 const stale = `.tmp/stale-${process.pid}`;
@@ -95,7 +60,6 @@ const tsc = spawnSync(process.execPath, ['node_modules/typescript/bin/tsc', ...o
   stdio: 'inherit',
 });
 if (tsc.status === 0) {
-  const origins = new Set();
   const { outputFiles } = await build({
     entryPoints: ENTRIES,
     // Source maps name the sources relative to the final folder of the code, so esbuild must not
@@ -118,23 +82,14 @@ if (tsc.status === 0) {
     // open them.
     sourcesContent: false,
     logLevel: 'warning',
-    // The imports of `addBases` only decide which files share their code.
-    logOverride: { 'ignored-bare-import': 'silent' },
-    plugins: [
-      { name: 'libraries', setup: (bundler) => redirect(bundler, origins) },
-      { name: 'bases', setup: addBases },
-      { name: 'valibot', setup: copyValibot },
-    ],
   });
   for (const { path, contents } of outputFiles) {
     const file = join(fresh, relative('dist', path));
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, contents);
   }
-  const code = outputFiles.filter(({ path }) => path.endsWith('.js'));
   // The files of the page, which browsers load one by one.
   cpSync(PAGE, join(fresh, relative('src', PAGE)), { recursive: true });
-  handOn([...origins], code.map(({ text }) => text).join('\n'));
   moveIfThere('dist', stale);
   renameSync(fresh, 'dist');
   writeFileSync(STAMP, inputs);
@@ -154,59 +109,6 @@ function digestOf(paths) {
     }
   }
   return hash.digest('hex');
-}
-
-function redirect(bundler, origins) {
-  bundler.onResolve({ filter: HANDED_ON }, ({ path }) => {
-    origins.add(path);
-    return { path: '#libraries', external: true };
-  });
-}
-
-function addBases(bundler) {
-  const fileOf = (entry) => join(root, ENTRIES[entry]);
-  const bases = new Map(
-    Object.entries(BUILDS_ON).map(([entry, base]) => [fileOf(entry), fileOf(base)]),
-  );
-  bundler.onLoad({ filter: /\.ts$/ }, ({ path }) => {
-    if (!bases.has(path)) return;
-    // At the end, so that source maps keep their lines.
-    const contents = `${readFileSync(path, 'utf8')}import ${JSON.stringify(bases.get(path))};\n`;
-    return { contents, loader: 'ts' };
-  });
-}
-
-/**
- * valibot is one large file, and the code uses a tenth of it. So the output holds the used
- * functions. Source maps name a whole copy in dist/, with its licence, which no process loads.
- */
-function copyValibot(bundler) {
-  const origin = fileURLToPath(import.meta.resolve('valibot'));
-  const licence = readFileSync(join(origin, '../../LICENSE.md'), 'utf8');
-  const contents = `${readFileSync(origin, 'utf8')}\n/*! valibot: ${licence}*/\n`;
-  writeFileSync(`${fresh}/valibot.mjs`, contents);
-  const path = join(root, 'dist/valibot.mjs');
-  bundler.onResolve({ filter: /^valibot$/ }, () => ({ path, sideEffects: false }));
-  bundler.onLoad({ filter: /dist.valibot\.mjs$/ }, () => ({ contents }));
-}
-
-/** Creates two files with all exports used by the code: one for Node.js, one for bundlers. */
-function handOn(origins, code) {
-  const imports = code.matchAll(/import ?\{([^}]*)\}\s*from\s*"#libraries"/g);
-  const names = [...imports].flatMap(([, list]) =>
-    list.split(',').map((each) => each.trim().split(/\s/)[0]),
-  );
-  const lines = [...new Set(names)].sort().map((name) => {
-    const [path, another] = origins.filter((each) => name in require(each));
-    if (!path || another) throw new Error(`${name} is from ${path ?? 'nowhere'}, or ${another}`);
-    const value = `require('${path}').${name}`;
-    return [
-      `exports.${name} = ${LOADED_LATE.test(path) ? `late(() => ${value})` : value};\n`,
-      `export { ${name} } from '${path}';\n`,
-    ];
-  });
-  writeFileSync(`${fresh}/libraries.cjs`, LATE + lines.map(([commonJs]) => commonJs).join(''));
-  writeFileSync(`${fresh}/libraries.mjs`, lines.map(([, module]) => module).join(''));
 }
 
 function moveIfThere(from, to) {

@@ -73,8 +73,6 @@ export type Bytes = Uint8Array | readonly Uint8Array[];
 export interface LinkHandlers {
   /** After `keep`, the chunk is valid only during the call. */
   data(chunk: Uint8Array): void;
-  /** Where the next bytes belong, if known. A link may read into it, and give that to `data`. */
-  room?(): Uint8Array | null;
   /** The network takes data again after `write` has returned false. */
   drain(): void;
   /** Called exactly once and last, whichever side ended the link. */
@@ -232,5 +230,6 @@ export interface Ports {
   readonly network: Network;
   readonly counters: Counters;
   readonly faults: Faults;
+  /** Missing where the process has not exposed `gc`. */
   readonly collector?: Collector | undefined;
 }

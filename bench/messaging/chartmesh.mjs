@@ -58,7 +58,7 @@ async function startNode(nodeName, options, seeds) {
   await cluster.start({
     ...{ nodeName, host: '127.0.0.1', port: 0, seeds, limits: LIMITS },
     ...(options.secret ? { clusterSecret: SECRET } : {}),
-    ...(options.collectGarbage === false ? { collectGarbage: false } : {}),
+    ...(options.collectGarbage ? { collectGarbage: true } : {}),
     ...(options.tls ? { tls: options.tls } : {}),
   });
   return { cluster, actors: ports.actors };

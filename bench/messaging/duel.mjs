@@ -66,12 +66,11 @@ function cpuSeconds() {
  * pressure()}`. Only the phase `sends` uses `send` and `pressure`.
  *
  * Before Node.js 24, V8 seldom marks a heap below 8 MB, which favours small stacks. With the option
- * `isLoaded` both processes hold many objects, and with `hasNode` the heap of a node.
+ * `isLoaded` both processes hold many objects.
  */
 export async function duel({ serve, connect }) {
   const { role, options } = JSON.parse(process.argv[2] ?? '{}');
   for (let id = 0; options.isLoaded && id < OBJECTS; id += 1) heap.push({ id, name: `name ${id}` });
-  if (options.hasNode) await (await import('./resting-nodes.mjs')).useNodes();
   if (role === 'server') return runServer(serve, options);
   return runClient(serve, connect, options);
 }

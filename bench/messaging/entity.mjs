@@ -1,9 +1,7 @@
 // Asks to entities that are awake, on a store in memory. The targets:
 //   reply   answers with `reply`, so state and answer share one record
 //   action  answers in a plain action, which runs after the record: the answer needs a second one
-//   floor   no entity: spawned machines that answer after their state is in a map, by its key
 import { setTimeout as wait } from 'node:timers/promises';
-import { pack } from 'msgpackr';
 import { assign, setup } from 'xstate';
 import { entities, memoryStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
@@ -22,18 +20,9 @@ function machineOf(target, hit) {
     const answer = answerTo(args);
     args.event.replyTo?.send(answer);
   };
-  const stored = new Map();
-  const write = async (key, record) => void stored.set(key, record);
   const actions = {
     add: assign({ asks: ({ context }) => context.asks + 1 }),
-    answer: {
-      reply: reply(answerTo),
-      action: send,
-      floor: (args) => {
-        const record = pack([args.self.getSnapshot().value, args.context]);
-        void write(args.event.key, record).then(() => send(args));
-      },
-    }[target],
+    answer: target === 'reply' ? reply(answerTo) : send,
   };
   return setup({ actions }).createMachine({
     context: { asks: 0 },
@@ -45,34 +34,27 @@ async function startNode(nodeName, seeds) {
   const ports = { ...systemPorts(), allowPortZero: true };
   const cluster = new LocalCluster(ports);
   await cluster.start({ nodeName, host: '127.0.0.1', port: 0, seeds });
-  return { cluster, actors: ports.actors };
+  return cluster;
 }
 
 await duel({
   async serve({ target }, hit) {
-    const { cluster, actors } = await startNode('server', []);
+    const cluster = await startNode('server', []);
     const machine = machineOf(target, hit);
-    if (target === 'floor') actors.behaviors.register(target, machine);
-    else await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
+    await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
     return cluster.getLocalNodeId();
   },
 
-  async connect(id, { target }) {
-    const { cluster, actors } = await startNode('client', [id]);
+  async connect(id) {
+    const cluster = await startNode('client', [id]);
     while (!cluster.isNodeConnected(id)) await wait(5);
     const orders = entities(cluster, { name: 'orders' });
-    const refs =
-      target === 'floor'
-        ? await Promise.all(KEYS.map(() => actors.spawn(target, { on: id })))
-        : KEYS.map((key) => orders.get(key));
+    const refs = KEYS.map((key) => orders.get(key));
     let asked = 0;
     return {
       ask(value) {
         asked += 1;
-        const at = asked % KEYS.length;
-        // The request of an entity carries its key, too.
-        const key = target === 'floor' ? KEYS[at] : undefined;
-        return refs[at].ask(key ? { type: 'ask', value, key } : { type: 'ask', value });
+        return refs[asked % KEYS.length].ask({ type: 'ask', value });
       },
     };
   },

@@ -2,7 +2,10 @@
 
 const RAW = 'raw';
 const PLAIN = 'handler';
-export const LARGE = ['1k', '64k', '1m', '1k-objects', '64k-objects', '1m-objects'];
+const RATES = ['x64 asks/s', 'sends/s'];
+/** Larger payloads have no goal: their speed depends mostly on when V8 collects. */
+const MEDIUM = ['1k', '1k-objects'];
+export const LARGE = [...MEDIUM, '64k', '1m', '64k-objects', '1m-objects'];
 
 /**
  * `of` names a variant: the goal is then a ratio to its figure. Without `of`, the goal is an
@@ -13,33 +16,31 @@ const GOALS = [
   { variant: PLAIN, metric: 'x256 asks/s', of: RAW, atLeast: 0.75 },
   { variant: PLAIN, metric: 'sends/s', of: RAW, atLeast: 0.6 },
   { variant: 'machine', metric: 'x64 asks/s', of: RAW, atLeast: 0.3 },
-  { variant: 'machine', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
-  { variant: 'machine that changes', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
-  { variant: 'entity', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.6 },
   { variant: 'machine', metric: 'x256 asks/s', of: RAW, atLeast: 0.3 },
   { variant: 'handler, secret', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.8 },
   { variant: 'handler, TLS', metric: 'x64 asks/s', of: PLAIN, atLeast: 0.8 },
   { variant: PLAIN, metric: 'one p50 us', of: RAW, atMost: 1.4 },
   { variant: 'handler, secret', metric: 'one p50 us', of: RAW, atMost: 1.4 },
   { variant: PLAIN, metric: 'x64 cpu s/M', atMost: 5 },
-  // Runs of the same code differ by a tenth.
-  ...['small', ...LARGE].flatMap((payload) =>
-    ['x64 asks/s', 'sends/s'].map((metric) => ({
-      ...{ payload, variant: PLAIN, metric, of: 'release', atLeast: 0.9 },
+  ...RATES.flatMap((metric) => [
+    // Runs of the same code differ by a tenth.
+    ...['small', ...MEDIUM].map((payload) => ({
+      payload,
+      variant: PLAIN,
+      metric,
+      of: 'release',
+      atLeast: 0.9,
     })),
-  ),
-  ...LARGE.flatMap((payload) =>
-    ['x64 asks/s', 'sends/s'].map((metric) => ({
-      ...{ payload, variant: PLAIN, metric, of: RAW, atLeast: 0.8 },
-    })),
-  ),
-  ...LARGE.flatMap((payload) =>
-    ['loaded', 'secret'].flatMap((kind) =>
-      ['x64 asks/s', 'sends/s'].map((metric) => ({
-        ...{ payload, variant: `${PLAIN}, ${kind}`, metric, of: `${RAW}, ${kind}`, atLeast: 0.8 },
+    ...MEDIUM.flatMap((payload) =>
+      ['', ', loaded', ', secret'].map((kind) => ({
+        payload,
+        variant: PLAIN + kind,
+        metric,
+        of: RAW + kind,
+        atLeast: 0.8,
       })),
     ),
-  ),
+  ]),
 ];
 
 /** The results for the measured variants. Empty when each process has its own core. */

@@ -31,7 +31,7 @@ const entity = {
   phases: ['one', '64'],
   firstWarmUpSeconds: 6,
 };
-const NO_COLLECTIONS = { collectGarbage: false, only: ['64k', '1m'] };
+const COLLECTIONS = { collectGarbage: true, flags: ['--expose-gc'], only: ['64k', '1m'] };
 const isWanted = ({ name }) =>
   name.startsWith('raw') || values.only.split(',').some((start) => name.startsWith(start));
 const TODAY = [
@@ -41,14 +41,13 @@ const TODAY = [
   { name: 'handler', ...ours, target: 'handler' },
   { name: 'handler, secret', ...ours, target: 'handler', secret: true },
   { name: 'handler, loaded', ...ours, target: 'handler', isLoaded: true, only: LARGE },
-  { name: 'handler, no collections', ...ours, target: 'handler', ...NO_COLLECTIONS },
+  { name: 'handler, collections', ...ours, target: 'handler', ...COLLECTIONS },
   { name: 'handler, TLS', ...ours, target: 'handler', tls: certificates(), only: SMALL },
   { name: 'fromTransition', ...ours, target: 'transition', only: SMALL },
   { name: 'machine', ...ours, target: 'machine', only: SMALL },
   { name: 'machine that changes', ...ours, target: 'changing', only: SMALL },
   { name: 'entity', ...entity, target: 'reply' },
   { name: 'entity, answer in an action', ...entity, target: 'action' },
-  { name: 'entity, floor', ...entity, target: 'floor' },
 ];
 const RELEASE = [
   { name: 'release', ...ours, target: 'handler' },

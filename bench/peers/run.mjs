@@ -1,9 +1,9 @@
 // Compares requests and sends with other messaging packages, the raw connection and release
 // 1a1867f, with both processes on one core.
 //   node bench/peers/run.mjs [--rounds 5] [--ms 1000] [--unpinned] [--payloads small,1k,64k,1m]
-//     [--only nats] [--json file]
-import { writeFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
+//     [--only nats] [--beside folder] [--json file]
+import { existsSync, writeFileSync } from 'node:fs';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { machine } from '../support/machine.mjs';
 import { natsServerVersion } from '../support/nats-server.mjs';
@@ -20,24 +20,32 @@ const values = readOptions({
   ),
   /** Selects the packages whose name begins with this text. */
   only: text('', 'the beginning of a name', () => true),
+  /** Another commit, which then takes the place of release 1a1867f. */
+  beside: text(undefined, 'the folder of a built checkout', (path) =>
+    existsSync(`${path}/dist/parts.js`),
+  ),
   json: text(undefined, 'the name of a file', (name) => name !== ''),
 });
 
 /** The least ratio of chartmesh's rate to the rate of each package. */
 const goalOf = (payload, metric) => (payload === 'small' && metric === 'x64 asks/s' ? 5 : 1);
+/** Larger payloads have no goal: their speed depends mostly on when V8 collects. */
+const JUDGED_PAYLOADS = ['small', '1k'];
+/** The least share of the small asks of an earlier commit. Runs of one code differ by a tenth. */
+const SHARE_OF_EARLIER = 0.9;
 const JUDGED = ['x64 asks/s', 'sends/s'];
 const METRICS = ['one p50 us', 'x64 asks/s', 'sends/s', 'x64 cpu s/M'];
 const PHASES = ['one', '64', 'sends'];
 const file = (name) => fileURLToPath(new URL(name, import.meta.url));
 
 const ours = file('../messaging/chartmesh.mjs');
-const LARGE = ['64k', '1m'];
-const WITH_NODE = { hasNode: true, only: LARGE };
+const earlier = { name: 'earlier', file: ours, target: 'handler' };
 const OURS = [
   { name: 'raw', file: file('../messaging/raw.mjs') },
   { name: 'chartmesh', file: ours, target: 'handler' },
-  { name: 'floor', file: file('floor.mjs'), ...WITH_NODE },
-  ...ofRelease([{ name: 'release', file: ours, target: 'handler' }]),
+  ...(values.beside === undefined
+    ? ofRelease([earlier])
+    : [{ ...earlier, parts: pathToFileURL(`${values.beside}/dist/parts.js`).href }]),
 ];
 const PEERS = [
   { name: 'moleculer', needs: ['moleculer'] },
@@ -61,13 +69,7 @@ function skipped({ needs, server }) {
 
 const { rounds, ms, unpinned, json } = values;
 const payloads = values.payloads.split(',');
-const others = present.flatMap(({ name }) => [
-  { name, file: file(`${name}.mjs`) },
-  // Its processes are the fastest, and so small that V8 never marks their heap.
-  ...(name === 'zeromq'
-    ? [{ name: 'zeromq, with a node', file: file('zeromq.mjs'), ...WITH_NODE }]
-    : []),
-]);
+const others = present.map(({ name }) => ({ name, file: file(`${name}.mjs`) }));
 const found = await duels([...OURS, ...others], {
   rounds,
   isPinned: !unpinned,
@@ -104,14 +106,18 @@ for (const { name } of present.filter(({ server }) => server)) {
   console.log(`${name}: its processor time leaves out the server in between`);
 }
 
-const goals = rows
-  .filter(({ variant }) => present.some(({ name }) => name === variant))
-  .flatMap(({ payload, variant, ratios }) =>
-    JUDGED.map((metric) => {
-      const [measured, goal] = [gain(metric, ratios[metric]), goalOf(payload, metric)];
-      return { peer: variant, payload, metric, goal, measured, ok: measured >= goal };
-    }),
-  );
+const judge = ({ payload, variant, ratios }, metric, goal) => {
+  const measured = gain(metric, ratios[metric]);
+  return { peer: variant, payload, metric, goal, measured, ok: measured >= goal };
+};
+const goals = rows.flatMap((row) => {
+  const { payload, variant } = row;
+  if (variant === 'earlier' && payload === 'small')
+    return judge(row, 'x64 asks/s', SHARE_OF_EARLIER);
+  const isPeer = present.some(({ name }) => name === variant);
+  if (!isPeer || !JUDGED_PAYLOADS.includes(payload)) return [];
+  return JUDGED.map((metric) => judge(row, metric, goalOf(payload, metric)));
+});
 for (const { peer, payload, metric, goal, measured, ok } of goals) {
   const says = `${payload}, ${metric}: ${measured.toFixed(2)} x ${peer}, goal ${goal} x`;
   console.log(`${ok ? 'ok' : 'MISSED'}: ${says}`);
@@ -131,7 +137,8 @@ const results = {
   ms,
   goals,
   rows: rows.map(({ payload, variant, medians, ratios, spreads }) => ({
-    ...{ payload, variant },
+    payload,
+    variant,
     ...Object.fromEntries(
       Object.entries({ medians, ratios, spreads }).map(([name, of]) => [name, chosen(of)]),
     ),

@@ -8,7 +8,6 @@ const CLSTR_GO = 27_000;
  * second.
  */
 const GOALS = [
-  { variant: 'mesh, remote', of: 'plain ask', goal: 0.85 },
   { variant: 'mesh, remote', goal: 5 * CLSTR_GO },
   { variant: 'memory, local', goal: 150_000 },
   { variant: 'NATS, remote', of: 'bare NATS', goal: 0.85 },

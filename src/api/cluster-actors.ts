@@ -1,5 +1,5 @@
 /** `cluster.actors`: the public methods for actors. */
-import { Observable } from 'rxjs/internal/Observable';
+import { Observable } from 'rxjs';
 import type { AnyActorRef } from 'xstate';
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors, SpawnOptions } from '../actors/actors.ts';
@@ -31,7 +31,6 @@ import {
 } from './config/arguments.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
 import { Group } from './group.ts';
-import { defineLate } from './late-fields.ts';
 import {
   callOf,
   type DownHandler,
@@ -77,19 +76,19 @@ export class ClusterActors extends ActorsOwner {
    * Actors of this node that lost their name. Two unconnected nodes can give the same name. Once
    * connected, all nodes keep the older registration.
    */
-  declare readonly nameLost$: Observable<NameLost>;
+  readonly nameLost$: Observable<NameLost>;
   /**
    * Dead letters: messages without a receiver, reported by the node that notices the loss. A failed
    * ask rejects instead. Dead letters from a subscriber's own call are counted, but not reported.
    */
-  declare readonly deadLetters$: Observable<DeadLetter>;
+  readonly deadLetters$: Observable<DeadLetter>;
   /**
    * Nodes with a long queue of messages: the busy nodes at once, then every change. A node becomes
    * busy when more than half of `limits.maxDataQueueBytes` waits for it, or when a call throws
    * OverloadedError. The node stays busy until at most an eighth of the limit waits. Changes are
    * reported at the end of a turn. A node without a connection is not busy.
    */
-  declare readonly busy$: Observable<NodeBusy>;
+  readonly busy$: Observable<NodeBusy>;
   readonly #actors: Actors;
   readonly #naming: Naming;
   readonly #counters: Counters;
@@ -102,20 +101,16 @@ export class ClusterActors extends ActorsOwner {
     this.#naming = new Naming(actors);
     this.#counters = counters;
     this.#failed = failed;
-    // A program without observables does not load RxJS.
-    defineLate<ClusterActors>(this, {
-      nameLost$: () => eventsOf((listener) => actors.directoryWatch.nameLost.add(listener)),
-      deadLetters$: () => eventsOf((listener) => actors.deadLetters.add(listener)),
-      busy$: () =>
-        new Observable((subscriber) => {
-          const present = [...actors.busyNodes];
-          // Subscribed first: a subscriber that acts on the first values must see the next change.
-          const end = actors.busyChanges.add((change) => subscriber.next(change));
-          for (const nodeId of present) {
-            if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
-          }
-          return end;
-        }),
+    this.nameLost$ = eventsOf((listener) => actors.directoryWatch.nameLost.add(listener));
+    this.deadLetters$ = eventsOf((listener) => actors.deadLetters.add(listener));
+    this.busy$ = new Observable((subscriber) => {
+      const present = [...actors.busyNodes];
+      // Subscribed first: a subscriber that acts on the first values must see the next change.
+      const end = actors.busyChanges.add((change) => subscriber.next(change));
+      for (const nodeId of present) {
+        if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
+      }
+      return end;
     });
   }
 

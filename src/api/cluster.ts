@@ -1,7 +1,5 @@
 /** The facade: promises and observables around one node. */
-import type { Observable } from 'rxjs';
-import { distinctUntilChanged } from 'rxjs/internal/operators/distinctUntilChanged';
-import { map } from 'rxjs/internal/operators/map';
+import { distinctUntilChanged, map, type Observable } from 'rxjs';
 import type { ClusterEvent } from '../inspect/events.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type {
@@ -20,7 +18,6 @@ import type { ClusterPorts } from './config/cluster-ports.ts';
 import { type ClusterConfig, parseSecrets, type Secret } from './config/config.ts';
 import { parseCertificates, type TlsOptions } from './config/tls-config.ts';
 import { weakSecrets } from './config/warnings.ts';
-import { defineLate } from './late-fields.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
 import { type Readiness, readinessOf } from './readiness.ts';
 import { Reports } from './reports/reports.ts';
@@ -29,17 +26,17 @@ import type { NodeDown } from './reports/streams.ts';
 /** A node of a cluster. A stopped node can start again; observables and callbacks continue. */
 export class LocalCluster {
   /** The status of this node: the current status at once, then every change. */
-  declare readonly status$: Observable<ClusterStatus>;
+  readonly status$: Observable<ClusterStatus>;
   /** All other known nodes: the list at once, and again whenever a node or its info changes. */
-  declare readonly nodes$: Observable<readonly NodeInfo[]>;
+  readonly nodes$: Observable<readonly NodeInfo[]>;
   /** The connected nodes: the list at once, and again whenever a node connects or disconnects. */
-  declare readonly connectedNodes$: Observable<readonly NodeInfo[]>;
+  readonly connectedNodes$: Observable<readonly NodeInfo[]>;
   /** Each node that connects. */
-  declare readonly nodeUp$: Observable<NodeInfo>;
+  readonly nodeUp$: Observable<NodeInfo>;
   /** Each node that disconnects, and why. */
-  declare readonly nodeDown$: Observable<NodeDown>;
+  readonly nodeDown$: Observable<NodeDown>;
   /** Every event worth a line in a log. */
-  declare readonly events$: Observable<ClusterEvent>;
+  readonly events$: Observable<ClusterEvent>;
   /** The actor of the lifecycle chart. Its children are the charts of peers and seeds. */
   readonly actor: Lifecycle;
   /** Actors on all nodes. */
@@ -54,15 +51,13 @@ export class LocalCluster {
     this.#serving = ports.actors.serving;
     this.#reports = new Reports(ports, () => this.#lifecycle.node?.nodes);
     this.actors = new ClusterActors(ports, this.#reports.failureOf('monitor'));
-    // A program without observables does not load RxJS.
-    defineLate<LocalCluster>(this, {
-      status$: () => this.#reports.streams.status$,
-      nodes$: () => this.#reports.streams.nodes$,
-      connectedNodes$: () => this.#reports.streams.connectedNodes$,
-      nodeUp$: () => this.#reports.streams.nodeUp$,
-      nodeDown$: () => this.#reports.streams.nodeDown$,
-      events$: () => this.#reports.streams.events$,
-    });
+    const { streams } = this.#reports;
+    this.status$ = streams.status$;
+    this.nodes$ = streams.nodes$;
+    this.connectedNodes$ = streams.connectedNodes$;
+    this.nodeUp$ = streams.nodeUp$;
+    this.nodeDown$ = streams.nodeDown$;
+    this.events$ = streams.events$;
     this.#lifecycle = new NodeLifecycle(ports, this.#reports, () => this.#calls.rejectAll());
     this.#calls = new Calls(this.#lifecycle, this.#reports);
     this.actor = this.#lifecycle.chart;

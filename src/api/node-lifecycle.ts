@@ -121,7 +121,7 @@ export class NodeLifecycle {
     });
     this.chart.send({ type: 'start', options: startOptions(resolved, this.#ports.random) });
     // A callback may stop the node during a warning, so the node must have begun by then.
-    this.#reports.warn(warningsFor(resolved));
+    this.#reports.warn(warningsFor(resolved, this.#ports.collector !== undefined));
     return started;
   }
 

@@ -36,7 +36,6 @@ export interface Heap {
 
 export class YoungCollector implements Collector {
   readonly #heap: Heap;
-  #hasFailed = false;
   #unseenBytes = 0;
   /** The least external memory since the last collection. V8 frees arrays a little later. */
   #lowBytes = Number.POSITIVE_INFINITY;
@@ -53,15 +52,10 @@ export class YoungCollector implements Collector {
 
   received(bytes: number): void {
     this.#unseenBytes += bytes;
-    if (this.#unseenBytes < LOOK_BYTES || this.#hasFailed) return;
+    if (this.#unseenBytes < LOOK_BYTES) return;
     this.#bytesWithStep += this.#unseenBytes;
     this.#unseenBytes = 0;
-    try {
-      this.#look();
-    } catch {
-      // This runtime allows no collections. V8 goes on at its own pace, which only costs time.
-      this.#hasFailed = true;
-    }
+    this.#look();
   }
 
   #look(): void {

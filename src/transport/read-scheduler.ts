@@ -38,11 +38,6 @@ export function mayReadNow(reader: ScheduledReader): boolean {
   return !(reader.isStranger || isOver() || members.length > 0 || areStrangersDue);
 }
 
-/** Whether a read which began at `since` may go on. */
-export function hasTimeLeft(since: number): boolean {
-  return readMs + performance.now() - since < LONG_MS;
-}
-
 /** Counts the time of a read which began at `since`. */
 export function countRead(since: number): void {
   const tookMs = performance.now() - since;

@@ -1,4 +1,4 @@
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
 import type { Dialled, SocketAddress } from '../ports.ts';
 import { type MakeLink, tcpLink } from './tcp-link.ts';
 
@@ -9,6 +9,7 @@ export function tcpDial(
   to: SocketAddress,
   done: (result: Dialled) => void,
   makeLink: MakeLink = tcpLink,
+  open: (options: TcpNetConnectOpts) => Socket = connect,
 ): () => void {
   let answered = false;
   const answer = (result: Dialled) => {
@@ -24,7 +25,7 @@ export function tcpDial(
     };
   }
 
-  const socket = connect({ host: to.host, port: to.port, noDelay: true, keepAlive: true });
+  const socket = open({ host: to.host, port: to.port, noDelay: true, keepAlive: true });
   const onError = (error: Error) => answer(failed(error));
   // This listener stays, since an aborted socket may still fail.
   socket.on('error', onError);

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Bytes, Link, LinkHandlers, SocketAddress } from '../ports.ts';
+import { lasting, READ_BYTES } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';
 
 // Taken at import, so fake timers installed later do not stop it.
@@ -28,6 +29,7 @@ class TcpLink implements Link {
   readonly #reader: SocketReader;
   #handlers: LinkHandlers | null = null;
   #error: Error | null = null;
+  #isKept = false;
   #destroyed = false;
   #closed = false;
 
@@ -78,8 +80,9 @@ class TcpLink implements Link {
 
   #read(chunk: Uint8Array): void {
     if (this.#destroyed) return;
-    this.#handlers?.data(chunk);
-    if (chunk.length >= this.#reader.fullBytes) this.#reader.yieldTurn();
+    this.#handlers?.data(this.#isKept ? chunk : lasting(chunk));
+    // After a full read more data waits.
+    if (chunk.length >= READ_BYTES) this.#reader.yieldTurn();
   }
 
   get hasUnread(): boolean {
@@ -88,7 +91,7 @@ class TcpLink implements Link {
 
   keep(): void {
     this.#reader.isStranger = false;
-    this.#reader.shareBuffer(() => this.#handlers?.room?.() ?? null);
+    this.#isKept = true;
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true);
   }

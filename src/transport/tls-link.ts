@@ -4,7 +4,8 @@ import type { TLSSocket } from 'node:tls';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
 import { lengthOf, piecesOf } from '../wire/payload/bytes.ts';
 import { currentTurn } from './read-scheduler.ts';
-import { FULL_TURN_BYTES, SocketReader } from './socket-reader.ts';
+import { READ_BYTES } from './shared-buffer.ts';
+import { SocketReader } from './socket-reader.ts';
 import { resetSocket, writeTo } from './tcp-link.ts';
 
 // Taken at import, so fake timers installed later do not stop it.
@@ -188,7 +189,7 @@ export class TlsLink implements Link, TlsEnd {
     if (turn !== this.#turn) this.#turnBytes = 0;
     this.#turn = turn;
     this.#turnBytes += length;
-    return this.#turnBytes >= FULL_TURN_BYTES;
+    return this.#turnBytes >= READ_BYTES;
   }
 
   #drained(): void {

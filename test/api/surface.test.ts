@@ -88,6 +88,14 @@ describe('the behavior registry', () => {
     expect(BehaviorRegistry.has('z')).toBe(false);
   });
 
+  it('counts what is registered now', () => {
+    expect(BehaviorRegistry.getStats()).toEqual({ count: 0, names: [] });
+    const own = createBehaviors();
+    for (const name of ['z', 'gone', 'a']) own.register(name, one);
+    own.unregister('gone');
+    expect(own.getStats()).toEqual({ count: 2, names: ['a', 'z'] });
+  });
+
   it('refuses a name twice until it is free again', () => {
     const own = createBehaviors();
     own.register('counter', one);

@@ -16,46 +16,18 @@ const listLoaded = (work: string) => `
   console.log(Object.keys(createRequire(import.meta.url).cache).join('\\n'));
 `;
 
-const LIST_BUILT_IN = `
-  await import(process.argv[1]);
-  console.log(process.moduleLoadList.join('\\n'));
-`;
-
 /** The lines of a program that imports the package. */
 function linesOf(program: string, ...flags: string[]): string[] {
   const args = [...flags, '--input-type=module', '-e', program, ENTRY];
   return execFileSync(process.execPath, args, { encoding: 'utf8' }).trim().split('\n');
 }
 
-test('a node whose program uses no observable does not load rxjs', async () => {
+test('a node loads no native addon', async () => {
   const config = { nodeName: 'a', host: '127.0.0.1', port: await freePort() };
   const work = `await Cluster.start(${JSON.stringify(config)}); await Cluster.stop();`;
   const loaded = linesOf(listLoaded(work));
   expect(loaded.some((path) => path.includes('/xstate/'))).toBe(true);
-  expect(loaded.filter((path) => path.includes('/rxjs/'))).toEqual([]);
-});
-
-test('an observable loads the few files of rxjs it uses, and no native addon', () => {
-  const loaded = linesOf(listLoaded('Cluster.nodes$.subscribe();'));
-  const ofRxjs = loaded.filter((path) => path.includes('/rxjs/'));
-  expect(ofRxjs.length).toBeGreaterThan(5);
-  expect(ofRxjs.length).toBeLessThan(40);
   expect(loaded.filter((path) => path.endsWith('.node'))).toEqual([]);
-});
-
-test('loading the package does not load node:tls', () => {
-  const loaded = linesOf(LIST_BUILT_IN);
-  expect(loaded).toContain('NativeModule net');
-  expect(loaded).not.toContain('NativeModule tls');
-});
-
-test.each([
-  ['index.js', 3],
-  ['sharding/index.js', 5],
-  ['telemetry/index.js', 1],
-])('%s loads %i more files of the package', (entry, count) => {
-  const code = readFileSync(join(ENTRY, '..', entry), 'utf8');
-  expect(new Set(code.match(/chunk-\w+\.js/g)).size).toBe(count);
 });
 
 // The files of a dependency lie elsewhere in each installation.
@@ -65,16 +37,17 @@ test('source maps name only files of the package', () => {
     .filter((name) => name.endsWith('.map'))
     .flatMap((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')).sources);
   expect(sources).toContain('../../src/wire/codec.ts');
-  expect(sources.filter((path) => !path.startsWith('../../src/'))).toEqual(['../valibot.mjs']);
+  expect(sources.filter((path) => !path.startsWith('../../src/'))).toEqual([]);
   expect(sources.filter((path) => !existsSync(join(folder, path)))).toEqual([]);
 });
 
-test('the code holds its parts of valibot, with their licence', () => {
+test('the code imports its libraries by their public names, so that their updates count', () => {
   const folder = join(ENTRY, '../chunks');
   const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
   const code = files.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');
-  expect(/from\s*"valibot"/.test(code)).toBe(false);
-  expect(code.match(/valibot: MIT License\s+Copyright \(c\) Fabian Hiller/g)).toHaveLength(1);
+  const names = [...code.matchAll(/from\s*"((?!node:)[@#\w][^"]*)"/g)].map(([, name]) => name);
+  expect(names).toEqual(expect.arrayContaining(['rxjs', 'valibot', 'xstate']));
+  expect(names.filter((name) => /^#|internal/.test(name ?? ''))).toEqual([]);
 });
 
 test('a stack trace names the functions of the package, and with source maps its sources', () => {

@@ -30,14 +30,7 @@ describe('the tarball', () => {
     ]);
     expect(
       tarball.files.filter((file) => !/\.(?:js|js\.map|ts|md|json|svg|png|css|html)$/.test(file)),
-    ).toEqual([
-      'LICENSE',
-      ...FONT,
-      'dist/libraries.cjs',
-      'dist/libraries.mjs',
-      'dist/valibot.mjs',
-      'sql/postgres.sql',
-    ]);
+    ).toEqual(['LICENSE', ...FONT, 'sql/postgres.sql']);
   });
 
   test('holds the page once, with its font', () => {

@@ -37,31 +37,30 @@ const PROGRAM = `
 `;
 
 const UNCHANGED = { bytes: 52_428_800, gc: ['undefined', 'undefined'], hasSameFlags: true };
+const EXPOSED = { ...UNCHANGED, gc: ['function', 'function'] };
 
 async function run(flags: readonly string[], options: string): Promise<unknown> {
   const cwd = fileURLToPath(new URL('../..', import.meta.url));
   const program = new Program([...flags, '--input-type=module', '-e', PROGRAM, options], { cwd });
   onTestFinished(() => program.dispose());
-  expect([await program.exit(), program.stderr]).toEqual([0, '']);
-  return JSON.parse(program.stdout);
+  expect(await program.exit(), program.log).toBe(0);
+  return { ...JSON.parse(program.stdout), warnings: program.stderr.match(/CHARTMESH_\w+/g) ?? [] };
 }
 
-test('large messages cause young collections, and leave flags and globals as they were', async () => {
-  expect(await run([], '{}')).toEqual({ ...UNCHANGED, forced: ['young'] });
+test('by default a node changes no flag and starts no collection', async () => {
+  expect(await run([], '{}')).toEqual({ ...UNCHANGED, forced: [], warnings: [] });
 });
 
-test('a program that was started with `--expose-gc` keeps the flag', async () => {
-  const gc = ['function', 'function'];
-  expect(await run(['--expose-gc'], '{}')).toEqual({ ...UNCHANGED, gc, forced: ['young'] });
+test('an exposed `gc` is not used unless the option says so', async () => {
+  expect(await run(['--expose-gc'], '{}')).toEqual({ ...EXPOSED, forced: [], warnings: [] });
 });
 
-test('with `collectGarbage: false` a node starts no collection', async () => {
-  expect(await run([], '{"collectGarbage":false}')).toEqual({ ...UNCHANGED, forced: [] });
+test('with `collectGarbage` and an exposed `gc`, large messages cause young collections', async () => {
+  const seen = await run(['--expose-gc'], '{"collectGarbage":true}');
+  expect(seen).toEqual({ ...EXPOSED, forced: ['young'], warnings: [] });
 });
 
-test.each(['--freeze-flags-after-init', '--expose-gc-as=collect'])(
-  'with %s a node changes no flag, and its messages arrive',
-  async (flag) => {
-    expect(await run([flag], '{}')).toEqual({ ...UNCHANGED, forced: [] });
-  },
-);
+test('with `collectGarbage` and no `gc`, each node warns, and changes no flag', async () => {
+  const warnings = ['CHARTMESH_NO_GC', 'CHARTMESH_NO_GC'];
+  expect(await run([], '{"collectGarbage":true}')).toEqual({ ...UNCHANGED, forced: [], warnings });
+});

@@ -1,12 +1,23 @@
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import {
+  type AddressInfo,
+  connect,
+  createServer,
+  type Socket,
+  type TcpNetConnectOpts,
+} from 'node:net';
 import { onTestFinished } from 'vitest';
 
 /** Both ends of a connection over loopback, until the test ends. */
-export async function sockets(): Promise<{ near: Socket; far: Socket }> {
+export async function sockets(
+  open: (options: TcpNetConnectOpts) => Socket = connect,
+): Promise<{ near: Socket; far: Socket }> {
   const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const far = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
+  const far = open({
+    port: (server.address() as AddressInfo).port,
+    host: '127.0.0.1',
+  }).setNoDelay();
   const [[near]] = await Promise.all([once(server, 'connection'), once(far, 'connect')]);
   server.close();
   onTestFinished(() => {

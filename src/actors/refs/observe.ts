@@ -1,4 +1,4 @@
-import { Observable } from 'rxjs/internal/Observable';
+import { Observable } from 'rxjs';
 
 // The path avoids the index of `rxjs`, which would double the load time of this package.
 

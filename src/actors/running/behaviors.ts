@@ -20,6 +20,8 @@ export interface Behaviors {
   unregister(name: string): boolean;
   /** The registered names, sorted. */
   getNames(): readonly string[];
+  /** How many behaviors are registered, and their names, sorted. */
+  getStats(): { readonly count: number; readonly names: readonly string[] };
 }
 
 /** A class throws when it is called with a message. */
@@ -29,6 +31,7 @@ function isClass(value: unknown): boolean {
 
 export function createBehaviors(): Behaviors {
   const behaviors = new Map<string, { readonly behavior: unknown; readonly known: KnownOptions }>();
+  const getNames = () => [...behaviors.keys()].sort();
   return {
     register: (name, behavior, options = {}) => {
       if (typeof name !== 'string' || name === '')
@@ -43,7 +46,8 @@ export function createBehaviors(): Behaviors {
     getOptions: (name) => behaviors.get(name)?.known,
     has: (name) => behaviors.has(name),
     unregister: (name) => behaviors.delete(name),
-    getNames: () => [...behaviors.keys()].sort(),
+    getNames,
+    getStats: () => ({ count: behaviors.size, names: getNames() }),
   };
 }
 

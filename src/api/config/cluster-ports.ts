@@ -11,7 +11,7 @@ import {
 import { systemClock } from '../../system/clock.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
-import { systemHeap } from '../../system/heap.ts';
+import { canCollect, systemHeap } from '../../system/heap.ts';
 import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
@@ -85,7 +85,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     secure: (plain, tls) => (plain === network ? apart(tlsNetwork(tls)) : null),
     counters: createCounters(),
     faults: noFaults,
-    collector,
+    collector: canCollect() ? collector : undefined,
     advertise: systemAdvertise,
     warn: (message, code) => process.emitWarning(message, { code }),
     allowPortZero: false,

@@ -214,7 +214,7 @@ export const CONFIG_SCHEMA = {
   flapDamping: v.optional(v.boolean('must be true or false'), true),
   phiAccrual: v.optional(phiAccrual, false),
   guestsMayManage: v.optional(v.boolean('must be true or false'), false),
-  collectGarbage: v.optional(v.boolean('must be true or false'), true),
+  collectGarbage: v.optional(v.boolean('must be true or false'), false),
   secretNames: v.optional(v.array(v.string(), 'must be an array of strings'), []),
   logger: v.optional(logger),
   inspect: v.optional(inspect),

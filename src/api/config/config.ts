@@ -80,9 +80,9 @@ export interface ClusterConfig {
    */
   readonly guestsMayManage?: boolean | undefined;
   /**
-   * Default true. After each received MiB, the node collects V8's young generation if the memory
-   * outside of the heap has grown by 4 to 32 MiB. That speeds up large messages. To get the
-   * function `gc`, the node sets the flag `--expose-gc` once, for a moment.
+   * Default false. With true, the node collects V8's young generation whenever the memory outside
+   * of the heap has grown by 4 to 32 MiB. That speeds up large messages. The process must have been
+   * started with `--expose-gc`; otherwise the node warns, and collects nothing.
    */
   readonly collectGarbage?: boolean | undefined;
   /**

@@ -4,7 +4,7 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { ResolvedConfig } from './config.ts';
 
 /** Options that are valid but probably a mistake. */
-export function warningsFor(config: ResolvedConfig): Warning[] {
+export function warningsFor(config: ResolvedConfig, canCollect: boolean): Warning[] {
   const warnings: Warning[] = [];
   const isOpen = config.secrets.length === 0 && config.tls?.kind !== 'certificates';
   if (isOpen && !config.isGuest && !isLoopback(config.host)) {
@@ -25,6 +25,13 @@ export function warningsFor(config: ResolvedConfig): Warning[] {
     warnings.push({
       code: 'CHARTMESH_THRESHOLD_ONE',
       message: 'heartbeatMissThreshold is 1: one late heartbeat takes a node down',
+    });
+  }
+  if (config.collectGarbage && !canCollect) {
+    warnings.push({
+      code: 'CHARTMESH_NO_GC',
+      message:
+        'collectGarbage is true, but the node has no function gc, and collects nothing. Start Node.js with --expose-gc, or leave the option out',
     });
   }
   return warnings;

@@ -31,15 +31,13 @@ export class Reports implements CoreOwner {
   readonly onDown = new Callbacks<[NodeId, NodeDownReason]>(this.failureOf('onNodeDown'));
   readonly onStatus = new Callbacks<[ClusterStatus]>(this.failureOf('onStatusChange'));
 
+  readonly streams: Streams;
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
   readonly news: News;
   /** Refreshes once at the end of the turn, for all changes of the turn. */
   readonly changed: () => void;
   readonly #ports: ReportPorts;
-  readonly #lists: NodeLists;
-  #streams: Streams | null = null;
-  #status: ClusterStatus = 'stopped';
   #alarms: Alarms;
   #logger: Logger | undefined;
   /** Waiting announcements, in order. */
@@ -50,19 +48,13 @@ export class Reports implements CoreOwner {
 
   constructor(ports: ReportPorts, lists: NodeLists) {
     this.#ports = ports;
-    this.#lists = lists;
+    this.streams = new Streams(() => (this.#isMuted ? undefined : lists()));
     this.changed = oncePerTurn(ports.clock, () => this.refresh());
     this.troubles = new Troubles(ports.clock);
     this.#alarms = new Alarms(ports.warn);
     this.news = new News(ports.clock);
     const prefix = `${Buffer.from(ports.random.bytes(4)).toString('hex')}/`;
     this.inspector = new InspectorBridge(prefix, this.failureOf('inspect'));
-  }
-
-  /** Made at first use, so that a program without observables does not load RxJS. */
-  get streams(): Streams {
-    this.#streams ??= new Streams(this.#status, () => (this.#isMuted ? undefined : this.#lists()));
-    return this.#streams;
   }
 
   /** Begins a life of the node: announcements wait until `release`. The inspector sees `chart`. */
@@ -87,13 +79,12 @@ export class Reports implements CoreOwner {
     this.#isMuted = true;
     this.#isHeld = false;
     this.#queue = [];
-    this.#streams?.connectedChanged.notify();
-    this.#streams?.nodesChanged.notify();
+    this.streams.connectedChanged.notify();
+    this.streams.nodesChanged.notify();
   }
 
   status(status: ClusterStatus): void {
-    this.#status = status;
-    this.#streams?.status.next(status);
+    this.streams.status.next(status);
     this.onStatus.call(status);
   }
 
@@ -101,7 +92,7 @@ export class Reports implements CoreOwner {
     if (this.#isMuted) return;
     this.refresh();
     this.announce(() => {
-      this.#streams?.nodeUp.next(info);
+      this.streams.nodeUp.next(info);
       this.onUp.call(info);
     });
   }
@@ -110,7 +101,7 @@ export class Reports implements CoreOwner {
     if (this.#isMuted) return;
     this.refresh();
     this.announce(() => {
-      this.#streams?.nodeDown.next({ nodeId, reason });
+      this.streams.nodeDown.next({ nodeId, reason });
       this.onDown.call(nodeId, reason);
     });
   }
@@ -120,7 +111,7 @@ export class Reports implements CoreOwner {
     this.#alarms.check(event);
     this.troubles.note(event);
     this.news.add(event);
-    this.#streams?.events.next(event);
+    this.streams.events.next(event);
   }
 
   /** Reports each warning as an event, and as a warning of the process. */
@@ -142,8 +133,8 @@ export class Reports implements CoreOwner {
   /** Makes the observables of state emit the lists of the queries, if these have changed. */
   refresh(): void {
     if (this.#isMuted) return;
-    this.#streams?.nodesChanged.notify();
-    this.#streams?.connectedChanged.notify();
+    this.streams.nodesChanged.notify();
+    this.streams.connectedChanged.notify();
   }
 
   /** Calls back after all announcements of earlier changes. */

@@ -1,9 +1,6 @@
 /** The observables of a Cluster object, and their sources. */
 import { isDeepStrictEqual } from 'node:util';
-import { BehaviorSubject } from 'rxjs/internal/BehaviorSubject';
-import type { Observable } from 'rxjs/internal/Observable';
-import { distinctUntilChanged } from 'rxjs/internal/operators/distinctUntilChanged';
-import { Subject } from 'rxjs/internal/Subject';
+import { BehaviorSubject, distinctUntilChanged, type Observable, Subject } from 'rxjs';
 import { Listeners } from '../../actors/association/listeners.ts';
 import { currentAndChanges } from '../../actors/refs/observe.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
@@ -20,23 +17,21 @@ export interface NodeDown {
 export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others'> | undefined;
 
 export class Streams {
-  readonly status: BehaviorSubject<ClusterStatus>;
+  readonly status = new BehaviorSubject<ClusterStatus>('stopped');
   readonly nodeUp = new Subject<NodeInfo>();
   readonly nodeDown = new Subject<NodeDown>();
   readonly events = new Subject<ClusterEvent>();
   readonly nodesChanged = new Listeners<void>();
   readonly connectedChanged = new Listeners<void>();
 
-  readonly status$: Observable<ClusterStatus>;
+  readonly status$ = this.status.asObservable();
   readonly nodeUp$ = this.nodeUp.asObservable();
   readonly nodeDown$ = this.nodeDown.asObservable();
   readonly events$ = this.events.asObservable();
   readonly nodes$: Observable<readonly NodeInfo[]>;
   readonly connectedNodes$: Observable<readonly NodeInfo[]>;
 
-  constructor(status: ClusterStatus, lists: NodeLists) {
-    this.status = new BehaviorSubject(status);
-    this.status$ = this.status.asObservable();
+  constructor(lists: NodeLists) {
     this.nodes$ = listOf(() => lists()?.others(), this.nodesChanged, isDeepStrictEqual);
     this.connectedNodes$ = listOf(
       () => lists()?.connected(),

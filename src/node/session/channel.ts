@@ -75,10 +75,6 @@ export class Channel implements LinkHandlers {
     if (this.#isHandedOver) this.#host.collector?.received(chunk.length);
   }
 
-  room(): Uint8Array | null {
-    return this.#isClosed ? null : this.#reader.room();
-  }
-
   drain(): void {
     if (!this.#isClosed) this.#owner.drain?.();
   }

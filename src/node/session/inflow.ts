@@ -74,16 +74,9 @@ export class Inflow {
   add(piece: Uint8Array): void {
     const from = this.#unsearchedBytes > 0 ? this.#search(piece) : 0;
     const to = Math.min(piece.length, from + this.#long.length - this.#filledBytes);
-    const isElsewhere = to > from && piece.buffer !== this.#long.buffer;
-    if (isElsewhere) this.#long.set(cut(piece, from, to), this.#filledBytes);
+    if (to > from) this.#long.set(cut(piece, from, to), this.#filledBytes);
     this.#filledBytes += to - from;
     if (to < piece.length) this.#around.add(cut(piece, to, piece.length), this.#maxBytes);
-  }
-
-  /** The place of the next bytes in the long byte string. `add` copies no piece from there. */
-  room(maxBytes: number): Uint8Array | null {
-    if (this.#filledBytes === this.#long.length) return null;
-    return this.#long.subarray(this.#filledBytes, this.#filledBytes + maxBytes);
   }
 
   /**

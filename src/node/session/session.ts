@@ -168,7 +168,6 @@ export class Session {
             this.#opener.add(piece);
             this.#inflow.add(piece);
           },
-          room: (maxBytes) => this.#inflow.room(maxBytes),
         },
         broken: () => this.#fail('tampered'),
         drain: () => this.#drained(),

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { LocalCluster } from '../../api/cluster.ts';
-import { catchingSubscribers } from '../../api/reports/subscriber-errors.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { TestClock } from '../clock/clock.ts';
 import { SimulationError, type SimulationReason } from '../clock/simulation-error.ts';
 import { problemOf, type Rules } from '../clock/simulation-schema.ts';
+import { catchingSubscribers } from './subscriber-errors.ts';
 
 const ERROR_TRACE_LINES = 20;
 /** Characters that are hashed at once. A call for each line would cost more than the hash. */

@@ -53,8 +53,6 @@ export interface Shortcut {
   claim(type: number, length: number): number;
   /** The piece is valid only during the call. */
   take(piece: Uint8Array): void;
-  /** The memory in which the next bytes belong, at most `maxBytes`. Null: any memory will do. */
-  room(maxBytes: number): Uint8Array | null;
 }
 
 /** Reads frames from chunks, and keeps no chunk. Incomplete frames go to a copy or shortcut. */
@@ -79,11 +77,6 @@ export class FrameReader {
   /** Buffered bytes of an incomplete frame, without those that the shortcut took. */
   get bufferedBytes(): number {
     return this.#headerBytes + this.#body.length;
-  }
-
-  /** The memory in which the next bytes of the stream belong, or null. */
-  room(): Uint8Array | null {
-    return (this.#claimedBytes > 0 && this.shortcut?.room(this.#claimedBytes)) || null;
   }
 
   /**

@@ -38,7 +38,7 @@ it('fills in every default', () => {
     phiAccrual: null,
     isGuest: false,
     guestsMayManage: false,
-    collectGarbage: true,
+    collectGarbage: false,
     secretNames: [],
     logger: undefined,
     inspect: undefined,

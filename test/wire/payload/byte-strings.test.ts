@@ -11,12 +11,14 @@ test.each([0, 1, 32, 33, 64, 65, 1_000, 2_047, 2_048, 4_000])('%i bytes are copi
   }
 });
 
-test('what is written into one shows in no other', () => {
-  const [first, second] = [copyOf(source, 0, 100), copyOf(source, 0, 100)];
-  first?.fill(255);
-  expect(second?.[99]).toBe(99);
-  expect(source[99]).toBe(99);
-});
+test.each([1, 65, 100, 2_047, 2_048])(
+  'the transfer of %i bytes empties no other copy',
+  (length) => {
+    const [first, second] = [copyOf(source, 0, length), copyOf(source, 0, length)];
+    structuredClone(second, { transfer: [second.buffer as ArrayBuffer] });
+    expect([first.length, first.buffer.byteLength, second.length]).toEqual([length, length, 0]);
+  },
+);
 
 test('a few bytes that are kept hold nothing else', () => {
   expect(kept(copyOf(source, 0, 100)).buffer.byteLength).toBe(100);

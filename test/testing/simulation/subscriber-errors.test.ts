@@ -1,7 +1,7 @@
 import { Subject } from 'rxjs';
 import { timeoutProvider } from 'rxjs/internal/scheduler/timeoutProvider';
 import { describe, expect, it } from 'vitest';
-import { catchingSubscribers } from '../../../src/api/reports/subscriber-errors.ts';
+import { catchingSubscribers } from '../../../src/testing/simulation/subscriber-errors.ts';
 
 const cause = new Error('expected something else');
 

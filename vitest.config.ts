@@ -33,7 +33,6 @@ const short = [
   'test/sharding/partition.test.ts',
   'test/testing/packets.test.ts',
   'test/wire/{codec,handshake-attacks,payload}.test.ts',
-  'test/xstate/quick-steps.test.ts',
 ];
 
 /** Those without a limit on speed: there is nothing more to see when they run alone. */

@@ -2,13 +2,7 @@
  * The function to which XState tells each step. The public `inspect` copies some five events for a
  * step, which takes as long as the step itself.
  */
-import type {
-  ActorRefLike,
-  AnyActorScope,
-  AnyTransitionDefinition,
-  EventObject,
-  InspectionEvent,
-} from 'xstate';
+import type { ActorRefLike, AnyTransitionDefinition, EventObject, InspectionEvent } from 'xstate';
 import type { System } from './systems.ts';
 
 /** An event for inspectors, before it is copied. */
@@ -27,8 +21,6 @@ export type Tell = (told: Told) => void;
 
 const TELL = '_sendInspectionEvent';
 
-type Telling = System & { readonly [TELL]?: Tell };
-
 /**
  * Puts the function in place of XState's own, which is returned. Null: a version of XState without
  * it, so that `inspect` tells the function.
@@ -45,15 +37,4 @@ export function replaceTell(system: System, hear: Tell): Tell | null {
 
 export function edgesIn({ _transitions }: Told): readonly AnyTransitionDefinition[] {
   return _transitions ?? [];
-}
-
-/** Tells inspectors of a step that XState has not taken itself. */
-export function tellMicrostep(
-  { self, system }: AnyActorScope,
-  event: EventObject,
-  snapshot: unknown,
-  transitions: readonly AnyTransitionDefinition[],
-): void {
-  const { [TELL]: tell }: Telling = system;
-  tell?.({ type: '@xstate.microstep', actorRef: self, event, snapshot, _transitions: transitions });
 }

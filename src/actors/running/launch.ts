@@ -1,7 +1,6 @@
 /** Starts an actor from its behavior. */
 import { type AnyActor, createActor, type InspectionEvent } from 'xstate';
 import type { ChartClock } from '../../node/charts/chart-clock.ts';
-import { quicken } from '../../xstate/quick-check.ts';
 import type { ActorHost, LocalActor } from '../association/actor-table.ts';
 import type { SortedBehavior } from '../refs/behavior.ts';
 import { HandlerActor } from './handler-actor.ts';
@@ -40,7 +39,6 @@ export function launchOf(sorted: SortedBehavior, options: LaunchOptions): Launch
           ...(id === undefined ? {} : { id }),
           ...(inspect ? { inspect } : {}),
         });
-        quicken(actor);
         options.introduce(actor);
         const localActor = new LogicActor(actor, host);
         if (localActor.start()) ready(localActor);

@@ -5,6 +5,7 @@ import type { Actors } from '../actors/actors.ts';
 import type { EntityRef } from '../actors/refs/entity-ref.ts';
 import type { MessageOf } from '../actors/refs/messages.ts';
 import { DURABLE, FIXED } from '../limits.ts';
+import { checkXState } from '../xstate/probe.ts';
 import { prepareMachine } from './executor/logic/prepare-machine.ts';
 import { EntityService } from './mesh/entity-service.ts';
 import { checkEntityOptions, checkKey, type EntityOptions } from './options.ts';
@@ -45,7 +46,7 @@ const services = new WeakMap<Actors, EntityService>();
  * Entities of a kind. Each entity runs on exactly one node, and gets events from any node, by its
  * key.
  *
- * @throws InvalidEntityOptionError, UnstorableMachineError
+ * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
 export function entities<TMachine extends AnyActorLogic>(
   cluster: EntityCluster,
@@ -53,6 +54,7 @@ export function entities<TMachine extends AnyActorLogic>(
 ): Entities<TMachine> {
   const internals = checkEntityOptions(ActorsOwner.internals(cluster?.actors), options);
   const { name, machine, store } = options;
+  if (machine !== undefined) checkXState();
   const service = serviceOf(cluster, internals);
   const started =
     machine === undefined || store === undefined

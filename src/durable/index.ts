@@ -14,6 +14,7 @@ export {
 } from '../errors/durable.ts';
 export { MissingPackageError } from '../errors/sharding.ts';
 export { StoreError, StoreSetupError, UnstorableTextError } from '../errors/stores.ts';
+export { UnsupportedXStateError } from '../errors/xstate.ts';
 export {
   type Entities,
   type EntityCluster,

@@ -1,3 +1,5 @@
+import { UnsupportedXStateError } from '../errors/xstate.ts';
+
 export function unsupported(what: string): Error {
-  return new Error(`This version of XState is not supported by chartmesh/durable: ${what}`);
+  return new UnsupportedXStateError(what);
 }

@@ -1,0 +1,109 @@
+import { spawnSync } from 'node:child_process';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import type { AnyActor } from 'xstate';
+import { probe, type XState } from '../../src/xstate/probe.ts';
+import { versions } from './versions.ts';
+
+/** An XState whose root actors differ in a private part. */
+function withActors(xstate: XState, change: (actor: AnyActor) => unknown): XState {
+  const createActor: XState['createActor'] = (...args) => {
+    const actor = xstate.createActor(...args);
+    change(actor);
+    return actor;
+  };
+  return { ...xstate, createActor };
+}
+
+/** An XState whose machines differ in a private part. */
+function withMachines(xstate: XState, change: (machine: object) => unknown): XState {
+  const createMachine: XState['createMachine'] = (...args) => {
+    const machine = xstate.createMachine(...args);
+    change(machine);
+    return machine;
+  };
+  return { ...xstate, createMachine };
+}
+
+describe.each(versions)('the %s version', (_, xstate) => {
+  test('passes, without a timer or a printed line', () => {
+    const spies = [
+      vi.spyOn(globalThis, 'setTimeout'),
+      vi.spyOn(console, 'warn'),
+      vi.spyOn(console, 'log'),
+    ];
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(probe(xstate)).toBe(null);
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0]);
+  });
+
+  test.each<readonly [string, XState]>([
+    [
+      'the fields of machines',
+      withMachines(xstate, (machine) => Reflect.deleteProperty(machine, 'implementations')),
+    ],
+    [
+      'the marks of promises, observables and callbacks',
+      { ...xstate, fromPromise: () => xstate.fromCallback(() => {}) as never },
+    ],
+    ['the hooks for actions', { ...xstate, emit: () => xstate.assign({}) as never }],
+    ['the parameters of built-in actions', { ...xstate, raise: () => xstate.cancel('x') as never }],
+    [
+      'the reports of steps and of new actors',
+      withActors(xstate, ({ system }) =>
+        Object.defineProperty(system, '_sendInspectionEvent', { value: () => {}, writable: false }),
+      ),
+    ],
+    [
+      'events between actors',
+      withActors(xstate, (actor) => Object.assign(actor, { stop: () => actor })),
+    ],
+    [
+      'the listeners and delays of an actor that ends',
+      withActors(xstate, ({ system }) => Object.freeze(system.scheduler)),
+    ],
+    [
+      'stored snapshots',
+      withActors(xstate, (actor) => {
+        const persist = actor.getPersistedSnapshot.bind(actor);
+        actor.getPersistedSnapshot = () => ({ ...persist(), added: 1 });
+      }),
+    ],
+  ])('is refused if %s differ', (part, changed) => {
+    expect(probe(changed)).toMatchObject({
+      code: 'UNSUPPORTED_XSTATE',
+      message: `This version of XState is not supported by chartmesh/durable: ${part} work differently`,
+    });
+  });
+});
+
+test('`entities` refuses such a version before it uses the store, and callers need no probe', () => {
+  const program = `
+    import { createCluster } from 'chartmesh';
+    import { entities, memoryStore, UnsupportedXStateError } from 'chartmesh/durable';
+    import { Actor, createMachine } from 'xstate';
+    const cluster = createCluster();
+    const calls = [];
+    const store = memoryStore();
+    const watched = new Proxy(store, {
+      get: (_, name) => typeof store[name] !== 'function' ? store[name] : (...args) => {
+        calls.push(name);
+        return store[name](...args);
+      },
+    });
+    Actor.prototype.getPersistedSnapshot = () => ({ format: 'new' });
+    entities(cluster, { name: 'elsewhere' });
+    for (const name of ['first', 'second']) {
+      try {
+        entities(cluster, { name, machine: createMachine({}), store: watched });
+      } catch (error) {
+        console.log(error instanceof UnsupportedXStateError, error.reason, calls.length);
+      }
+    }
+  `;
+  const args = ['--input-type=module', '-e', program];
+  const { stdout, stderr } = spawnSync(process.execPath, args, {
+    encoding: 'utf8',
+    timeout: 60_000,
+  });
+  expect([stderr, stdout]).toEqual(['', 'true stored snapshots work differently 0\n'.repeat(2)]);
+});

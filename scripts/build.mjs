@@ -21,6 +21,7 @@ import { build } from 'esbuild';
 
 const ENTRIES = {
   index: 'src/index.ts',
+  machine: 'src/machine.ts',
   'testing/index': 'src/testing/index.ts',
   'sharding/index': 'src/sharding/index.ts',
   'durable/index': 'src/durable/index.ts',

@@ -34,7 +34,7 @@ function isOf(specifier: string, name: string): boolean {
 
 function mayUseRxjs(path: string): boolean {
   const part = partOf(path);
-  if (part === 'api' || part === 'inspect') return true;
+  if (part === 'api' || part === 'inspect' || path.endsWith('/subscriber-errors.ts')) return true;
   return ['actors', 'sharding', 'durable'].includes(part) && path.endsWith('/observe.ts');
 }
 

@@ -57,6 +57,7 @@ describe('the tarball', () => {
       'dist/cli/main.js',
       'dist/durable/index.js',
       'dist/index.js',
+      'dist/machine.js',
       'dist/sharding/index.js',
       'dist/telemetry/index.js',
       'dist/testing/index.js',

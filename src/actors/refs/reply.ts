@@ -48,7 +48,7 @@ type Answering = { answer(args: Args<unknown, unknown>): unknown }['answer'];
 
 const answers = new WeakMap<object, Answering>();
 
-/** The function behind an action of `reply`. Entities store its answer together with their state. */
+/** The function behind an action of `reply`. Entities store its answer with their state. */
 export function answerOf(action: object): Answering | undefined {
   return answers.get(action);
 }

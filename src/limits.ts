@@ -329,7 +329,7 @@ export const DURABLE = {
   maxRecordBytes: 20_971_520,
   /** The values in that state. An object takes ten times its stored bytes in memory. */
   maxRecordValues: 4_194_304,
-  /** Microsteps that follow from one event. So many take about a second, and mean an endless loop. */
+  /** Microsteps that follow from one event. More take over a second, and mean an endless loop. */
   maxSteps: 120_000,
   /** The messages of one entity in a read. The first one may have any size. */
   maxInboxBytes: 1_048_576,

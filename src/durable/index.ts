@@ -12,6 +12,7 @@ export {
   UnreadableRecordError,
   UnstorableMachineError,
 } from '../errors/durable.ts';
+export { ActionRejectedError, EndlessLoopError, NotDurableError } from '../errors/machines.ts';
 export { MissingPackageError } from '../errors/sharding.ts';
 export { StoreError, StoreSetupError, UnstorableTextError } from '../errors/stores.ts';
 export { UnsupportedXStateError } from '../errors/xstate.ts';

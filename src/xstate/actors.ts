@@ -48,8 +48,8 @@ export function logicOf(actor: AnyActorRef): AnyActorLogic | undefined {
 }
 
 /**
- * Gives an actor other logic, and the name under which its parent stores it. XState tells inspectors
- * of a new actor before it first uses the logic, and this must be called then.
+ * Gives an actor other logic, and the name under which its parent stores it. Call this when XState
+ * tells inspectors of the new actor, which is before it first uses the logic.
  */
 export function replaceLogic(actor: AnyActorRef, logic: AnyActorLogic, src: string): void {
   Object.assign(actor, { logic, src });

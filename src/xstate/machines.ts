@@ -34,8 +34,8 @@ export function limitsItsSteps(machine: AnyStateMachine): boolean {
 
 /** The release of XState that has made the logic, if chartmesh cannot run it; else null. */
 export function otherReleaseOf(logic: AnyActorLogic): string | null {
-  // In XState 6 all logic has `initialTransition`, which returns the effects beside the snapshot.
-  if ('initialTransition' in logic) return 'XState 6';
+  // All logic of XState 6 has the first field; its earliest machines have only the second.
+  if ('initialTransition' in logic || 'internalEventDescriptors' in logic) return 'XState 6';
   if (!('__xstatenode' in logic)) return null;
   if (!('root' in logic)) return 'XState 4';
   // Machines have had `options` for a shorter time than they hand their actions to the actor.

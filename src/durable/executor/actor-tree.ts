@@ -2,8 +2,9 @@ import type { AnyActorRef } from 'xstate';
 import { parentOf } from '../../xstate/actors.ts';
 import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorPath } from '../record/entity-record.ts';
+import { hostOf } from './logic/hosts.ts';
 import { isInvokedCode, isInvokedPromise } from './logic/invoked-logic.ts';
-import { type ActorPlace, endedActor, isEndedActor } from './logic/places.ts';
+import { type ActorPlace, endedActor, keptStateOf, withActors } from './logic/places.ts';
 
 /** The actors of one entity: its root machine, the children, and theirs. */
 export class ActorTree {
@@ -20,8 +21,15 @@ export class ActorTree {
   }
 
   /** The actor of a stored value. An actor that has ended gets a stand-in, which drops events. */
-  readonly at = ({ path, id }: ActorPlace): AnyActorRef =>
-    (path && this.find(path)) ?? endedActor(id);
+  readonly at = (place: ActorPlace): AnyActorRef =>
+    (place.path && this.find(place.path)) ?? endedActor(place, this.warn);
+
+  readonly warn = (error: unknown): void => hostOf(this.root).warn(error);
+
+  /** A stored value as the machine gets it: with its actors in their places. */
+  restored<T>(value: T): T {
+    return withActors(value, this.at, this.warn);
+  }
 
   /** Null for an actor that has left the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null {
@@ -38,7 +46,8 @@ export class ActorTree {
   /** Where a stored value has the actor; null for an actor that never belonged to the entity. */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);
-    const isOwn = path !== null || actor.system === this.root.system || isEndedActor(actor);
+    const isOwn =
+      path !== null || actor.system === this.root.system || keptStateOf(actor) !== undefined;
     return isOwn ? { path } : null;
   }
 

@@ -21,8 +21,8 @@ import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
 import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
-import { ActorPlace, withActors } from './logic/places.ts';
-import { storableCopy } from './storable.ts';
+import { ActorPlace, endedPlace, withActors } from './logic/places.ts';
+import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
 /** The first part of a stored reference. */
 const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
@@ -101,11 +101,14 @@ export class RecordForm {
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
     }
-    const isKnown = (value: object) => this.#toParts(value) !== null;
-    const keep = <T>(value: T): T =>
-      this.#codec.faultOf(value) === null ? value : storableCopy(value, isKnown);
+    const storage: Storage = {
+      faultOf: (value) => this.#codec.faultOf(value),
+      isKnown: (value) => this.#toParts(value) !== null,
+    };
+    const root = trimmedChildren(record.root, storage);
+    const effects = record.effects.map((effect) => trimmedEffect(effect, storage));
     try {
-      return this.#write(trimmed(record, keep), places, limits);
+      return this.#write({ ...record, root, effects }, places, limits);
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
       throw new NotStorableError(error.path.replace(/^root\./, ''), error.reason);
@@ -209,7 +212,7 @@ export class RecordForm {
     }
     const place = isActor(value) ? this.#places.placeOf(value) : null;
     if (place && isActor(value)) {
-      return place.path ? [KIND.actor, ...place.path] : [KIND.ended, value.id];
+      return place.path ? [KIND.actor, ...place.path] : [KIND.ended, value.id, endedStateOf(value)];
     }
     const parts = this.#foreign.toParts(value);
     return parts && [KIND.outside, ...parts];
@@ -224,43 +227,12 @@ export class RecordForm {
         ? this.#places.replyTo({ id, from, timeoutMs, back: addressIn(back) })
         : undefined;
     }
+    if (kind === KIND.ended) return endedPlace(parts);
     if (!parts.every((part) => typeof part === 'string')) return undefined;
-    return new ActorPlace(kind === KIND.actor ? parts : null, parts.at(-1) ?? '');
+    return new ActorPlace(parts, parts.at(-1) ?? '');
   }
 }
 
 function askParts({ id, print, answer, until, isLent, back }: StoredAsk): AskParts {
   return [id, print, answer, until, isLent, back && addressParts(back)];
-}
-
-type Keep = <T>(value: T) => T;
-
-/** `keep` removes what no record can hold. */
-function trimmed(record: Unwritten, keep: Keep): Unwritten {
-  return {
-    ...record,
-    root: trimActor(record.root, keep),
-    delays: record.delays.map((delay) => ({ ...delay, event: keep(delay.event) })),
-    effects: record.effects.map((effect) => trimEffect(effect, keep)),
-  };
-}
-
-/** Keeps contexts and inputs: they are the state, which is stored whole or refused. */
-function trimActor(actor: StoredActor, keep: Keep): StoredActor {
-  const { output, error, children = {} } = actor;
-  const kept = Object.entries(children).map(([id, child]) => [
-    id,
-    { ...child, snapshot: trimActor(child.snapshot, keep) },
-  ]);
-  return {
-    ...{ ...actor, output: keep(output), error: keep(error) },
-    children: Object.fromEntries(kept),
-  };
-}
-
-function trimEffect(effect: EntityRecord['effects'][number], keep: Keep): typeof effect {
-  if (effect.kind === 'start') return effect;
-  if (effect.kind !== 'action') return { ...effect, event: keep(effect.event) };
-  const { event, params, context } = effect;
-  return { ...effect, event: keep(event), params: keep(params), context: keep(context) };
 }

@@ -8,7 +8,7 @@ import type { ActorTree } from './actor-tree.ts';
 import type { Delay } from './delays.ts';
 import type { ActionNames } from './logic/action-names.ts';
 import type { Effect, EffectHost } from './logic/effects.ts';
-import { withActors } from './logic/places.ts';
+import { isMarked, repeatedWithout, unmarked } from './logic/trimmed.ts';
 
 const VALUES = ['context', 'input', 'output', 'error'] as const;
 
@@ -20,7 +20,12 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     throw new UnreadableRecordError(`'${actor.id}' does not fit the machine`, { cause });
   }
   for (const key of VALUES) {
-    if (stored[key] !== undefined) snapshot[key] = withActors(stored[key], tree.at);
+    if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
+  }
+  if (isMarked(stored.output) || isMarked(stored.error)) {
+    // The actor has ended. XState persists its own snapshot, so the mark stays in later records.
+    const view = unmarked(snapshot, actor.id, tree.warn);
+    actor.getSnapshot = () => view;
   }
   for (const [id, child] of Object.entries(stored.children ?? {})) {
     const restored: AnyActorRef | undefined = snapshot.children?.[id];
@@ -38,7 +43,7 @@ export function restoredDelays(stored: readonly StoredDelay[], tree: ActorTree):
     if (source === undefined || !isTarget(target)) {
       throw new UnreadableRecordError(`the actor of the delayed event '${event.type}' is missing`);
     }
-    return { ...delay, from: source, to: target, event: withActors(event, tree.at) };
+    return { ...delay, from: source, to: target, event: tree.restored(event) };
   });
   const lost = delays.filter(({ from, event: { type } }) => {
     const isAfter = type.startsWith(AFTER_PREFIX);
@@ -121,6 +126,10 @@ export function effectOf(
   stored: StoredEffect,
   { host, actions, tree, held }: Repeating,
 ): Effect | null {
+  if ('trimmed' in stored) {
+    const what = stored.kind === 'action' ? `The action '${stored.name}'` : 'An event';
+    host.warn(repeatedWithout(what, String(stored.trimmed)));
+  }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
   const self = tree.find(stored.at);
@@ -128,7 +137,7 @@ export function effectOf(
   if (stored.kind === 'start') {
     return held.find((effect) => effect.kind === 'start' && effect.self === self) ?? null;
   }
-  const event = withActors(stored.event, tree.at);
+  const event = tree.restored(stored.event);
   return { self, step: null, kind: 'other', run: () => self.send(event), store: () => stored };
 }
 

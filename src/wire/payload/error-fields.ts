@@ -37,15 +37,20 @@ export const ERROR_CLASSES = [
 /** Deeper data in a field of an error is taken for a cycle, as in a request and its response. */
 const MAX_FIELD_DEPTH = 16;
 
+/** The names of the fields that an error had before it was stored, and that were no plain data. */
+export const leftOutFields = new WeakMap<Error, readonly string[]>();
+
 /**
- * What a store keeps behind `ErrorFields`: the own fields that are plain data, and the built-in
- * class. Nothing for an error that has neither. Earlier releases pass over these parts.
+ * What a store keeps behind `ErrorFields`: the own fields that are plain data, the built-in class,
+ * and the names of the other fields. Nothing for an error without all these. Earlier releases pass
+ * over these parts.
  */
 export function storedErrorParts(error: Error): readonly unknown[] {
-  const fields = plainFieldsOf(error);
+  const fields = Object.fromEntries(plainFieldsOf(error));
+  const names = [...ownFieldsOf(error).map(([key]) => key), ...(leftOutFields.get(error) ?? [])];
   const builtIn = ERROR_CLASSES.find((each) => error instanceof each);
-  if (builtIn === undefined && fields.length === 0) return [];
-  return [Object.fromEntries(fields), builtIn?.name];
+  if (builtIn === undefined && names.length === 0) return [];
+  return [fields, builtIn?.name, [...new Set(names)].filter((key) => !Object.hasOwn(fields, key))];
 }
 
 /** Errors of libraries hold sockets and functions, which must not keep an error from its store. */
@@ -55,7 +60,7 @@ export function plainFieldsOf(error: Error): readonly (readonly [string, unknown
 }
 
 /** The fields that `ErrorFields` lacks. Getters do not run. */
-export function ownFieldsOf(error: Error): readonly (readonly [string, unknown])[] {
+function ownFieldsOf(error: Error): readonly (readonly [string, unknown])[] {
   const known = ['name', 'message', 'stack', 'cause', '__proto__'];
   if (errorFields(error).code !== undefined) known.push('code');
   return Object.entries(Object.getOwnPropertyDescriptors(error))

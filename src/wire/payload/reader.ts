@@ -63,7 +63,7 @@ export class Reader {
     this.#collections.begin();
   }
 
-  /** As `begin`, for bytes of a store: they may hold any number of values, and errors with fields. */
+  /** As `begin`, for bytes of a store: with any number of values, and errors with fields. */
   beginStored(bytes: Uint8Array): void {
     this.begin(bytes);
     // Each value takes at least one byte.

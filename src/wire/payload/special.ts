@@ -1,5 +1,5 @@
 /** Builds values which MessagePack does not know from their parts. */
-import { ERROR_CLASSES, ERROR_FIELDS } from './error-fields.ts';
+import { ERROR_CLASSES, ERROR_FIELDS, leftOutFields } from './error-fields.ts';
 import { MalformedError } from './malformed.ts';
 
 /** A BigInt above 64 bits. */
@@ -23,9 +23,10 @@ export function errorOf([name, message, code, cause]: readonly unknown[]): Error
 /** An error of a store, which may have its own fields and its built-in class behind its parts. */
 export function storedErrorOf(parts: readonly unknown[]): Error {
   const error = errorOf(parts);
-  const [fields, className] = parts.slice(ERROR_FIELDS);
+  const [fields, className, leftOut] = parts.slice(ERROR_FIELDS);
   const builtIn = ERROR_CLASSES.find(({ name }) => name === className);
   if (builtIn) Object.setPrototypeOf(error, builtIn.prototype);
+  if (Array.isArray(leftOut) && leftOut.length > 0) leftOutFields.set(error, leftOut.map(String));
   if (typeof fields !== 'object' || fields === null) return error;
   for (const [key, value] of Object.entries(fields)) {
     const enumerable = key !== 'errors' || builtIn !== AggregateError;

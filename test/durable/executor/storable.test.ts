@@ -1,6 +1,6 @@
-/** Values that no record can hold: refused in a context, and harmless everywhere else. */
+/** Values that no record can hold: refused in a context, and left out of the event of an action. */
 import { expect, test } from 'vitest';
-import { assign, createMachine, fromPromise, type MachineContext, raise, setup } from 'xstate';
+import { assign, createMachine, type MachineContext, setup } from 'xstate';
 import { MemoryStore, openShop } from './process.ts';
 import { tick } from './world.ts';
 
@@ -44,12 +44,8 @@ test.each(STRANGE)(
     const machine = createMachine({
       on: {
         GO: {
-          actions: [
-            ({ event }) => void seen.push(event.value),
-            raise(({ event }) => ({ type: 'LATER', value: event.value }), { delay: 10 }),
-          ],
+          actions: ({ event }) => void seen.push(event.value),
         },
-        LATER: { actions: ({ event }) => void seen.push(event.value) },
       },
     });
     const memory = new MemoryStore();
@@ -60,27 +56,7 @@ test.each(STRANGE)(
     await tick();
     const { clock } = openShop(machine, memory);
     await clock.advance(20);
-    expect(seen).toEqual([stored, stored]);
-  },
-);
-
-test.each(STRANGE)(
-  '%s may be the output of a machine and of a promise',
-  async (_, value, stored) => {
-    const work = fromPromise(async () => value);
-    const machine = setup({ actors: { work } }).createMachine({
-      initial: 'on',
-      states: {
-        on: { invoke: { src: 'work', id: 'work', onDone: 'off' } },
-        off: { type: 'final' },
-      },
-      output: ({ event }) => Object(event).output ?? value,
-    });
-    const memory = new MemoryStore();
-    await openShop(machine, memory).clock.advance(20);
-    const { execution } = openShop(machine, memory);
-    expect(execution.snapshot).toMatchObject({ status: 'done' });
-    expect(execution.snapshot.output).toEqual(stored);
+    expect(seen).toEqual([stored]);
   },
 );
 

@@ -83,12 +83,11 @@ export class ActionNames {
     // The machine of the action may not have been wrapped yet.
     if (!this.#names.has(exec)) this.#names.set(exec, name);
     const self = actorAt(new ActorPlace(at, id));
-    const event = withActors(stored.event, actorAt);
-    const context = stored.context
-      ? withActors(stored.context.value, actorAt)
-      : self.getSnapshot().context;
+    const restored = <T>(value: T) => withActors(value, actorAt, (error) => host.warn(error));
+    const event = restored(stored.event);
+    const context = stored.context ? restored(stored.context.value) : self.getSnapshot().context;
     const info = { context, event, self, system: self.system };
-    const params = withActors(stored.params, actorAt);
+    const params = restored(stored.params);
     return this.effect(exec, { host, self, step, info, params, key });
   }
 

@@ -1,6 +1,6 @@
 /**
- * Which execution runs the actors of a system, and what these actors do at this moment. XState tells
- * inspectors of each new actor, event and microstep, and gives logic no other way to learn of them.
+ * Which execution runs the actors of a system, and what these actors do at this moment. XState
+ * tells inspectors of each new actor, event and microstep: logic has no other way to learn of them.
  */
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
@@ -43,7 +43,7 @@ export class HostedSystem {
     };
   }
 
-  /** True for an event of `send`, as long as no actor has been made or sent anything because of it. */
+  /** True for an event of `send`, until it has led to a new actor or to another event. */
   isUntouched(event: EventObject): boolean {
     return this.#untouched === event;
   }

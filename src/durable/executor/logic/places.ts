@@ -1,43 +1,82 @@
-import { type AnyActorRef, createEmptyActor } from 'xstate';
+import { type AnyActorRef, createEmptyActor, matchesState, type StateValue } from 'xstate';
 import type { ActorPath } from '../../record/entity-record.ts';
+import { unmarked, type Warn, watchLeftOut } from './trimmed.ts';
+
+/** The last snapshot of an actor that has left the entity, as plain data. */
+export interface EndedState {
+  readonly status: string;
+  readonly value?: StateValue;
+  readonly tags?: ReadonlySet<string>;
+}
+
+/** Records of format 1 keep nothing of an ended actor but its id. */
+const STOPPED: EndedState = { status: 'stopped' };
 
 /** An actor of the entity in a stored value, until the actor itself has been restored. */
 export class ActorPlace {
   /** Null for an actor that had ended when the record was written. */
   readonly path: ActorPath | null;
   readonly id: string;
+  /** For the stand-in, if the actor has ended. */
+  readonly state: EndedState;
 
-  constructor(path: ActorPath | null, id: string) {
+  constructor(path: ActorPath | null, id: string, state = STOPPED) {
+    this.state = state;
     this.path = path;
     this.id = id;
   }
 }
 
-const ended = new WeakSet<object>();
+/** The place of the stored parts `[id]` or `[id, state]`; undefined for other parts. */
+export function endedPlace([id, state]: readonly unknown[]): ActorPlace | undefined {
+  if (typeof id !== 'string') return undefined;
+  const isState = typeof state === 'object' && state !== null && 'status' in state;
+  return new ActorPlace(null, id, isState ? (state as EndedState) : STOPPED);
+}
 
-/** A stand-in for an actor that has ended. Events for the stand-in are lost. */
-export function endedActor(id: string): AnyActorRef {
-  const actor = createEmptyActor();
+const ended = new WeakMap<object, EndedState>();
+
+/** A stand-in for an actor that has ended, with its last snapshot. It drops all events. */
+export function endedActor({ id, state }: ActorPlace, warn: Warn): AnyActorRef {
+  const actor: AnyActorRef = createEmptyActor();
   actor.id = id;
   actor.start();
   actor.stop();
-  ended.add(actor);
+  const { value, tags } = state;
+  const methods = value !== undefined && {
+    matches: (parent: StateValue) => matchesState(parent, value),
+    hasTag: (tag: string) => tags?.has(tag) ?? false,
+  };
+  const snapshot = unmarked(
+    withActors({ ...state, ...methods }, () => undefined, warn),
+    id,
+    warn,
+  );
+  actor.getSnapshot = () => snapshot;
+  ended.set(actor, state);
   return actor;
 }
 
-export function isEndedActor(actor: object): boolean {
-  return ended.has(actor);
+/** The stored state of a stand-in; undefined for a real actor. */
+export function keptStateOf(actor: object): EndedState | undefined {
+  return ended.get(actor);
 }
 
-/** Puts actors in their places. Returns the same value if the value holds no place. */
-export function withActors<T>(value: T, actorAt: (place: ActorPlace) => unknown): T {
-  return replaced(value, actorAt) as T;
+type ActorAt = (place: ActorPlace) => unknown;
+
+/**
+ * Puts actors in their places. Returns the same value if the value holds no place. `warn` hears
+ * when the machine reads a field that a stored error has lost.
+ */
+export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
+  return replaced(value, actorAt, warn) as T;
 }
 
-function replaced(value: unknown, actorAt: (place: ActorPlace) => unknown): unknown {
+function replaced(value: unknown, actorAt: ActorAt, warn: Warn | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (value instanceof ActorPlace) return actorAt(value);
-  const inside = (part: unknown) => replaced(part, actorAt);
+  if (warn && value instanceof Error) watchLeftOut(value, warn);
+  const inside = (part: unknown) => replaced(part, actorAt, warn);
   if (Array.isArray(value)) {
     const next = value.map(inside);
     return value.every((part, at) => part === next[at]) ? value : next;

@@ -1,0 +1,71 @@
+/** Values that were stored without some of their parts: whoever reads one later is told so. */
+import { NotDurableError } from '../../../errors/machines.ts';
+import { leftOutFields } from '../../../wire/payload/error-fields.ts';
+
+export type Warn = (error: unknown) => void;
+
+const MARK = 'chartmesh.trimmed';
+const REMEDY = 'Copy the data that the machine needs later into its context, as plain values.';
+
+interface Marked {
+  /** Why the whole value could not be stored. */
+  readonly [MARK]: string;
+  readonly value: unknown;
+}
+
+export function marked(value: unknown, fault: string): Marked {
+  return { [MARK]: fault, value };
+}
+
+export function isMarked(value: unknown): value is Marked {
+  return typeof value === 'object' && value !== null && MARK in value;
+}
+
+const originals = new WeakMap<object, object>();
+
+/** The snapshot behind a result of `unmarked`, which can be read without a warning. */
+export function withMarks<T extends object>(snapshot: T): T {
+  return (originals.get(snapshot) as T | undefined) ?? snapshot;
+}
+
+/** The snapshot for the machine's code: a marked field gives its trimmed value, and warns once. */
+export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn): T {
+  const view = { ...snapshot };
+  for (const [key, field] of Object.entries(snapshot)) {
+    if (!isMarked(field)) continue;
+    const what = `The ${key} of the ended child '${id}' is read, but only a part of it was stored (${field[MARK]})`;
+    Object.defineProperty(view, key, { get: warning(field.value, what, warn) });
+  }
+  originals.set(view, snapshot);
+  return view;
+}
+
+/** Makes a restored error and its causes warn when a field is read that was no plain data. */
+export function watchLeftOut(error: Error, warn: Warn): void {
+  for (const key of leftOutFields.get(error) ?? []) {
+    const what = `The field '${key}' of a stored ${error.name} is read, but it was no plain data and is gone`;
+    const set = (value: unknown) =>
+      Object.defineProperty(error, key, { value, enumerable: true, writable: true });
+    Object.defineProperty(error, key, {
+      get: warning(undefined, what, warn),
+      set,
+      configurable: true,
+    });
+  }
+  if (error.cause instanceof Error) watchLeftOut(error.cause, warn);
+}
+
+/** `fault` says why the values of the effect were trimmed. */
+export function repeatedWithout(effect: string, fault: string): NotDurableError {
+  const what = `${effect} is repeated after a crash, but only a part of its values was stored (${fault})`;
+  return new NotDurableError(what, REMEDY);
+}
+
+function warning(value: unknown, what: string, warn: Warn): () => unknown {
+  let isTold = false;
+  return () => {
+    if (!isTold) warn(new NotDurableError(what, REMEDY));
+    isTold = true;
+    return value;
+  };
+}

@@ -1,0 +1,156 @@
+/** What the wrapped logic asks of its host. */
+import { describe, expect, test } from 'vitest';
+import {
+  type AnyActorLogic,
+  assign,
+  createActor,
+  createMachine,
+  emit,
+  fromPromise,
+  fromTransition,
+  raise,
+  sendTo,
+  setup,
+  spawnChild,
+  stopChild,
+} from 'xstate';
+import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
+import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
+import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+
+const GO = { type: 'go' };
+
+/** A started root whose host refuses what it may, and notes all other calls. */
+function hosted(machine: AnyActorLogic, watchesContext = false) {
+  const calls: string[] = [];
+  const effects: Effect[] = [];
+  const warnings: string[] = [];
+  const note = (call: string) => () => String(calls.push(call));
+  const host: EffectHost = {
+    isRestoring: false,
+    isDeaf: false,
+    watchesContext,
+    step: 0,
+    nextKey: note('nextKey'),
+    nextActorId: note('nextActorId'),
+    touch: note('touch'),
+    schedule: note('schedule'),
+    cancel: note('cancel'),
+    cancelAll: note('cancelAll'),
+    sendOut: note('sendOut'),
+    refuses: () => calls.push('refuses') > 0,
+    warn: (error) => void warnings.push(String(error)),
+    hold: (effect) => void effects.push(effect),
+    pathOf: () => [],
+  };
+  const prepared = prepareMachine(machine, 'shop');
+  const root = createRoot(host, () => createActor(prepared.logic));
+  root.subscribe({ error: () => {} });
+  root.start();
+  calls.length = 0;
+  effects.length = 0;
+  return { root, calls, effects, warnings, host, actions: prepared.actions };
+}
+
+const fail = assign(() => {
+  throw new Error('bad event');
+});
+
+describe('a root that throws', () => {
+  const actors = { work: fromPromise(() => new Promise(() => {})), kid: createMachine({}) };
+  const throwingAfter = (actions: readonly unknown[]) =>
+    setup({ actors }).createMachine({
+      entry: spawnChild('kid', { id: 'kid', systemId: 'kid' }),
+      initial: 'busy',
+      states: {
+        busy: {
+          invoke: { id: 'work', src: 'work' },
+          after: { 100: 'over' },
+          on: { go: { target: 'over', actions: [...actions, fail] as never }, fine: 'over' },
+        },
+        over: {},
+      },
+    });
+
+  test('leaves nothing of a refused event, and its promise runs on', () => {
+    const actions = [() => {}, emit(GO), raise(GO, { delay: 5 }), sendTo('kid', GO)];
+    const { root, calls, effects } = hosted(throwingAfter(actions));
+    const before = root.getSnapshot();
+    root.send(GO);
+    expect(root.getSnapshot()).toBe(before);
+    expect([calls, effects]).toEqual([['refuses'], []]);
+    expect(before.children.work.getSnapshot().status).toBe('active');
+    root.send({ type: 'fine' });
+    expect(effects.map(({ kind }) => kind)).toEqual(['stop']);
+  });
+
+  test.each([
+    ['has made an actor', spawnChild('kid')],
+    ['has unregistered an actor', stopChild('kid')],
+    ['has sent an event at once', assign(({ system }) => system.get('kid').send(GO) ?? {})],
+  ])('fails when the event %s', (_, action) => {
+    const { root, calls } = hosted(throwingAfter([action]));
+    root.send(GO);
+    expect(root.getSnapshot().status).toBe('error');
+    expect(calls).not.toContain('refuses');
+  });
+
+  test('fails for an event that follows from another one', () => {
+    const { root, calls } = hosted(
+      createMachine({
+        on: { first: { actions: sendTo('#_internal', GO) }, go: { actions: fail } },
+      }),
+    );
+    root.send({ type: 'first' });
+    expect(root.getSnapshot().status).toBe('error');
+    expect(calls).not.toContain('refuses');
+  });
+
+  test('is also refused when it is a function', () => {
+    const { root, calls, effects } = hosted(
+      fromTransition((_state, _event, scope) => {
+        scope.emit(GO);
+        throw new Error('bad event');
+      }, 0),
+    );
+    root.send(GO);
+    expect([root.getSnapshot().status, calls, effects]).toEqual(['active', ['refuses'], []]);
+  });
+});
+
+test.each([true, false])('with watchesContext %s, changes in place are told once', (isWatched) => {
+  const machine = setup({
+    types: { context: {} as { readonly lines: number[] } },
+    actions: { push: ({ context }) => void context.lines.push(1), read: () => {} },
+  }).createMachine({
+    context: () => ({ lines: [] }),
+    on: {
+      go: { actions: ['read', 'push'] },
+      clean: { actions: assign({ lines: ({ context }) => [...context.lines, 1] }) },
+      dirty: {
+        actions: assign({ lines: ({ context }) => context.lines.fill(context.lines.push(2)) }),
+      },
+    },
+  });
+  const { root, effects, warnings } = hosted(machine, isWatched);
+  for (const type of ['go', 'go', 'clean', 'dirty', 'dirty']) root.send({ type });
+  for (const effect of effects) effect.run();
+  const told = ["A step of 'shop' for 'dirty' changes", "The action 'shop:push' changes"];
+  expect(warnings).toEqual(isWatched ? told.map((text) => expect.stringContaining(text)) : []);
+});
+
+test('a stored action is found by each way to its machine', () => {
+  const ran: string[] = [];
+  const kid = setup({ actions: { mail: () => void ran.push('mail') } }).createMachine({});
+  const machine = setup({ actors: { one: kid, two: kid } }).createMachine({
+    initial: 'a',
+    states: { a: { invoke: { src: kid as never } } },
+  });
+  const { actions, host, root } = hosted(machine);
+  const stored = { kind: 'action', key: 'k', step: 0, event: GO, at: [], id: 'x' } as const;
+  const again = (name: string) =>
+    actions.again({ ...stored, name, params: undefined, context: null }, host, () => root);
+  for (const name of ['shop/one:mail', 'shop/two:mail', 'shop.a/invoke:mail']) again(name).run();
+  expect(ran).toEqual(['mail', 'mail', 'mail']);
+  expect(() => again('shop:mail')).toThrow("no action 'shop:mail'");
+});

@@ -11,6 +11,7 @@ export declare class PostgresServer {
   readonly options: { readonly host: string; readonly user: string; readonly database: string };
   static start(): Promise<PostgresServer>;
   tool(name: string, args: readonly string[], variables?: Record<string, string>): Promise<string>;
+  shell(script: string, variables?: Record<string, string>): Promise<string>;
   startStandby(): Promise<PostgresServer>;
   promote(): Promise<void>;
   restart(): Promise<void>;

@@ -90,11 +90,21 @@ export class PostgresServer {
    * Runs a program of PostgreSQL, such as `psql` or `pg_dump`, as the superuser of this server, and
    * returns what it prints. It may write files to the folder in `options.host`, where it runs.
    */
-  async tool(name, args, variables = {}) {
+  tool(name, args, variables) {
+    return this.#run(`${this.#programs}/${name}`, args, variables);
+  }
+
+  /** The same for commands of a shell, which end at the first failure. */
+  shell(script, variables) {
+    return this.#run('/bin/sh', ['-ec', script], variables);
+  }
+
+  async #run(program, args, variables = {}) {
     const { host, user, database } = this.options;
-    const env = { ...process.env, PGHOST: host, PGUSER: user, PGDATABASE: database, ...variables };
-    const ran = await run(`${this.#programs}/${name}`, args, { ...this.#spawnOptions, env });
-    if (ran.status !== 0) throw new Error(`${name} has failed:\n${ran.stdout}${ran.stderr}`);
+    const own = { PGHOST: host, PGPORT: '5432', PGUSER: user, PGDATABASE: database };
+    const env = { PATH: `${this.#programs}:${process.env.PATH}`, ...own, ...variables };
+    const ran = await run(program, args, { ...this.#spawnOptions, env });
+    if (ran.status !== 0) throw new Error(`${program} has failed:\n${ran.stdout}${ran.stderr}`);
     return ran.stdout;
   }
 

@@ -7,7 +7,7 @@ export type StoreOutcome = 'undone' | 'unknown';
 
 const STORE_ADVICE = {
   hints: {
-    timeout: 'The store is slow, or something holds a lock on the tables chartmesh_*.',
+    timeout: 'The store is slow, a table chartmesh_* is locked, or a synchronous standby is away.',
     unreachable: 'See `cause`: start the store, or correct how it is reached.',
     connection_lost: 'The store has restarted or the network failed: repeated by itself.',
     read_only: 'Connect to the primary server: a replica cannot judge what is newest.',

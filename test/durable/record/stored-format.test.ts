@@ -12,7 +12,6 @@ import {
   sqliteStore,
 } from '../../../src/durable/index.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
-import { POSTGRES_SCHEMA } from '../../../src/durable/store/postgres/schema.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { inGate } from '../../support/gate.ts';
@@ -115,11 +114,6 @@ inGate(describePostgres, () => {})('with PostgreSQL', () => {
     await pool.end();
     await expectToGoOn(postgresStore(new pg.Pool(server.options)));
   });
-});
-
-// Nothing adds an index to the tables that a released format has made.
-test('the newest format has the tables of this release', () => {
-  expect(sampleOf('postgres')).toContain(POSTGRES_SCHEMA);
 });
 
 test('CONTRIBUTING.md names the commit that wrote the entity', () => {

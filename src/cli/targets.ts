@@ -87,7 +87,8 @@ export async function findEntity(guest: LocalCluster, text: string) {
   const service = await entitiesOf(guest, kind);
   return {
     ref: service.refTo(kind, key),
-    deliver: (event: unknown, options: AskOptions) => service.router.deliver(kind, key, event, options),
+    deliver: (event: unknown, options: AskOptions) =>
+      service.router.deliver(kind, key, event, options),
     retry: () => service.router.order(kind, key, 'retry'),
   };
 }

@@ -86,6 +86,9 @@ test('docs/durable.md has every reason of an EntityError', () => {
     timeout: true,
     cancelled: true,
     stopped: true,
+    finished: true,
+    too_large: true,
+    overloaded: true,
   };
   const rows = tableRows(section(read('docs/durable.md'), 'Errors'));
   expect(rows.flatMap(([cell = '']) => backticked(cell)).sort()).toEqual(
@@ -109,6 +112,7 @@ test('docs/durable.md has every option of entities, with its default', () => {
     forgetAfterMs: 'never',
     onceForMs: 'a day',
     handOverMs: DURABLE.handOverMs.toLocaleString('en'),
+    maxAwake: 'no limit',
     keepAwake: 'none',
   };
   expect(rows.slice(-Object.keys(options).length)).toEqual(Object.entries(options));

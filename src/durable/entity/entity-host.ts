@@ -5,7 +5,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
-import type { Life, SentRow, StoreSession } from '../store/entity-store.ts';
+import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
 import type { Kind } from './kind.ts';
 import type { Probation } from './probation.ts';
 
@@ -23,7 +23,7 @@ export interface EntityPlace {
 export interface EntityHost {
   readonly node: NodeId;
   readonly store: StoreSession;
-  readonly isSimulated: boolean;
+  readonly simulation: SimulationHooks | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;

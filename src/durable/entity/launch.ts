@@ -31,7 +31,7 @@ export function launch(
     form,
     node,
     lentMs: kind.onceForMs,
-    watchesContext: host.isSimulated,
+    watchesContext: host.simulation !== undefined,
     wake,
     lent,
     answered,

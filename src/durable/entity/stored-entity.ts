@@ -127,8 +127,13 @@ export class StoredEntity {
   }
 
   /** Stores the record of an execution. */
-  async save({ body, due, snapshot }: Written, life: string, attempts: number, parts: Parts) {
-    const { version, forgetAfterMs } = this.#place.kind;
+  async save(written: Written, life: string, attempts: number, parts: Parts) {
+    const { body, due, nextDelay, snapshot } = written;
+    const { name, version, forgetAfterMs } = this.#place.kind;
+    this.#host.simulation?.planned(
+      `${name}/${this.#place.key}`,
+      due === nextDelay ? null : nextDelay,
+    );
     const before = this.envelope;
     const state = textOf(snapshot);
     const since = state === before?.state ? before.since : this.#host.clock.wallNow();

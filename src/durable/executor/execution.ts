@@ -64,6 +64,8 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   /** When the entity has work without being asked, in milliseconds since 1970; null: never. */
   readonly due: number | null;
+  /** When its next delay ends. */
+  readonly nextDelay: number | null;
   /** Of the root machine. */
   readonly snapshot: { readonly status: string; readonly value?: unknown };
   readonly messages: readonly Outgoing[];
@@ -236,8 +238,17 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.isDirty = false;
     this.isUnsettled = false;
     const isBusy = effects.length > 0 || tree.hasRunningCode;
-    const due = isBusy ? AT_ONCE : (this.#actors.delays.all[0]?.due ?? null);
-    return { body, due, snapshot: tree.root.getSnapshot(), messages, answered, receipts };
+    const nextDelay = this.#actors.delays.all[0]?.due ?? null;
+    const due = isBusy ? AT_ONCE : nextDelay;
+    return {
+      body,
+      due,
+      nextDelay,
+      snapshot: tree.root.getSnapshot(),
+      messages,
+      answered,
+      receipts,
+    };
   }
 
   /** Runs the effects of the last record, which is stored. Returns the questions that end so. */

@@ -84,7 +84,7 @@ export class EntityServer {
   #stopped: Promise<void> | null = null;
 
   constructor(
-    { name, isSimulated }: EntityStore,
+    { name, simulation }: EntityStore,
     opened: StoreSession,
     life: Life,
     host: ServerHost,
@@ -109,7 +109,7 @@ export class EntityServer {
       {
         node: nodeId,
         store,
-        isSimulated: isSimulated === true,
+        simulation,
         clock,
         random,
         counters,

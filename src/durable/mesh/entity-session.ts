@@ -69,7 +69,12 @@ export class EntitySession {
       announced: () => this.#each(({ table }) => table.poll.soon()),
       heard: (message, from) => this.#each(({ ownership }) => ownership.heard(message, from)),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
-      nodeGone: (node, isGuest) => this.#each(({ ownership }) => ownership.peerGone(node, isGuest)),
+      nodeGone: (node, isGuest) =>
+        this.#each(({ ownership, table }) => {
+          ownership.peerGone(node, isGuest);
+          // The node may have died between a write and its nudges.
+          if (!isGuest) table.poll.soon();
+        }),
       routed: host.routed,
       stopped: () => {
         this.#isLeaving = true;

@@ -270,11 +270,19 @@ export interface EntityRow extends EntityColumns {
   readonly due: number | null;
 }
 
+export interface SimulationHooks {
+  /**
+   * When the next delay of the entity ends, or null. The `due` of an entity with running code does
+   * not say that, and time must not be skipped beyond it.
+   */
+  planned(entity: string, at: number | null): void;
+}
+
 export interface EntityStore {
   /** For messages: `postgres`, `sqlite` or `memory`. */
   readonly name: string;
-  /** Entities then look for mistakes that would take too long in a service. */
-  readonly isSimulated?: boolean;
+  /** Only in simulations. Entities then look for mistakes that would take too long in a service. */
+  readonly simulation?: SimulationHooks;
   /**
    * Opens the part of a cluster. Creates missing tables.
    *

@@ -1,4 +1,8 @@
-import type { EntityStore, StoreSession } from '../../durable/store/entity-store.ts';
+import type {
+  EntityStore,
+  SimulationHooks,
+  StoreSession,
+} from '../../durable/store/entity-store.ts';
 import type { StatementFate } from '../../durable/store/memory/memory-session.ts';
 import { MemoryStore } from '../../durable/store/memory/memory-store.ts';
 import { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
@@ -46,7 +50,13 @@ export interface StoreEnvironment {
  */
 export class SimulatedStore implements EntityStore {
   readonly name = 'memory';
-  readonly isSimulated = true;
+  /** Called by entities. */
+  readonly simulation: SimulationHooks = {
+    planned: (entity, at) =>
+      void (at === null ? this.#planned.delete(entity) : this.#planned.set(entity, at)),
+  };
+  /** The next delays of entities with running code. */
+  readonly #planned = new Map<string, number>();
   readonly #environment: StoreEnvironment;
   readonly #original: StoreConditions;
   readonly #store: MemoryStore;
@@ -135,10 +145,15 @@ export class SimulatedStore implements EntityStore {
     return this.#lastWriteAtMs;
   }
 
-  /** For `Simulation.skip`: how long no entity has to run by any of these dates. */
-  idleMs(dates: readonly number[]): number {
-    const due = this.#store.nextDue(Math.min(...dates));
-    return due === null ? Number.POSITIVE_INFINITY : due - Math.max(...dates);
+  /**
+   * For `Simulation.skip`: how long no entity has to run by any of these dates. Work that became due
+   * within the last `graceMs` counts, since it may not have begun.
+   */
+  idleMs(dates: readonly number[], graceMs = 0): number {
+    const after = Math.min(...dates) - graceMs;
+    let due = this.#store.nextDue(after) ?? Number.POSITIVE_INFINITY;
+    for (const at of this.#planned.values()) if (at > after) due = Math.min(due, at);
+    return due - Math.max(...dates);
   }
 
   #fateFor(name: string): StatementFate {

@@ -78,7 +78,8 @@ export class Simulation extends SimulatedWorld {
       await this.advance(Math.min(AWAKE_MS, leftMs));
       const machines = this.machines.awake();
       const dates = machines.map(({ clock }) => clock.wallNow());
-      const idleMs = Math.min(this.store.idleMs(dates), endMs - this.clock.now()) - AWAKE_MS;
+      const idleMs =
+        Math.min(this.store.idleMs(dates, AWAKE_MS), endMs - this.clock.now()) - AWAKE_MS;
       const isAtWork = this.clock.now() - this.store.lastWriteAtMs < AWAKE_MS;
       if (isAtWork || idleMs <= 0) continue;
       this.note(`skip ${idleMs} ms`);

@@ -85,11 +85,11 @@ test.each([
     expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
     await simulation.advance(1_000);
 
-    // The machine loads again after each failure, and each of the others then runs alone.
+    // After a record that cannot be stored, each of its events runs alone.
     isSlow = true;
     const bad = counter.ask({ type: 'spoil' }).catch((error) => error);
     const before = counter.ask({ type }).catch((error) => error.reason);
-    const late = counter.ask({ type: 'add' }, { timeoutMs: 800 }).catch((error) => error.reason);
+    const late = counter.ask({ type: 'add' }, { timeoutMs: 500 }).catch((error) => error.reason);
     expect(await simulation.settle(bad)).toMatchObject({ reason: 'not_storable' });
     expect(await simulation.settle(late)).toBe('timeout');
     await simulation.settle(before);

@@ -79,15 +79,15 @@ test.each<Case>([
     (ref) => ref.ask(NOTE, { signal: AbortSignal.abort() }),
   ],
   [
-    'that is cancelled on its way',
+    'that is cancelled after its write',
     'cancelled',
-    'maybe',
+    'yes',
     (ref) => {
       const patience = new AbortController();
       return during(ref.ask(KEEP, { signal: patience.signal }), () => patience.abort());
     },
   ],
-  ['without an answer', 'timeout', 'maybe', (ref) => ref.ask(KEEP, { timeoutMs: 100 })],
+  ['without an answer', 'timeout', 'yes', (ref) => ref.ask(KEEP, { timeoutMs: 100 })],
   [
     'whose record the store does not permit',
     'store',
@@ -145,7 +145,7 @@ test.each<Case>([
   if (delivered === 'no') expect(await simulation.settle(ref.snapshot())).toBeUndefined();
 });
 
-test('the dead letter of a message between entities says that its event has run', async () => {
+test('a passed question fails as forgotten when its receiver is, and is no dead letter', async () => {
   const { simulation } = service;
   const errors: unknown[] = [];
   const letters = simulation.node('n1').cluster.actors.deadLetters$;
@@ -153,6 +153,9 @@ test('the dead letter of a message between entities says that its event has run'
   const asked = during(service.of('porters').get('p').ask(KEEP), () =>
     service.of('desks').forget('of the porter'),
   );
-  await expect(simulation.settle(asked)).rejects.toMatchObject({ code: 'ENTITY_FAILED' });
-  expect(errors).toMatchObject([{ reason: 'forgotten', delivered: 'yes' }]);
+  await expect(simulation.settle(asked)).rejects.toMatchObject({
+    reason: 'forgotten',
+    delivered: 'yes',
+  });
+  expect(errors).toEqual([]);
 });

@@ -34,8 +34,8 @@ async function statementsWith(sleepers: number): Promise<Readonly<Record<string,
   return counts;
 }
 
-test('an idle cluster costs the store a statement per node and second, however many sleep', async () => {
+test('an idle cluster costs the store little more than a statement per node and second, however many sleep', async () => {
   const counts = await statementsWith(200);
-  expect(counts).toEqual({ renew: 360, shards: 12, due: 6, clean: 6 });
+  expect(counts).toEqual({ renew: 360, shards: 12, due: 6, clean: 6, waitingKinds: 24 });
   expect(await statementsWith(1)).toEqual(counts);
 });

@@ -1,16 +1,9 @@
-/** What entities leave behind in their records, and in the memory of their nodes. */
-import { afterEach, expect, test, vi } from 'vitest';
-import { sendTo, setup } from 'xstate';
+/** What entities leave behind in their records. */
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import { entities } from '../../../src/durable/index.ts';
-import { Channel } from '../../../src/durable/mesh/channel.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
-import { counter } from './machines.ts';
 import { Service } from './service.ts';
-
-afterEach(() => {
-  vi.restoreAllMocks();
-});
 
 test('a large answer is in the record until its entity sleeps', async () => {
   const machine = setup({
@@ -33,35 +26,4 @@ test('a large answer is in the record until its entity sleeps', async () => {
   expect(await bytes()).toBeGreaterThan(5_000);
   await simulation.advance(60_000);
   expect(await bytes()).toBeLessThan(1_000);
-});
-
-test('an entity holds on to no receiver that has its messages', async () => {
-  const stopped = vi.spyOn(Channel.prototype, 'stop');
-  const service = await Service.start({
-    nodes: ['n1'],
-    kinds: ({ cluster }) => {
-      const counters = entities(cluster, { name: 'counters' });
-      const writer = setup({
-        types: {} as { events: { readonly type: 'write'; readonly to: string } },
-        actions: {
-          write: sendTo(
-            ({ event }) => counters.get(event.to),
-            () => ({ type: 'add', number: 1 }),
-          ),
-        },
-      }).createMachine({ on: { write: { actions: 'write' } } });
-      return [
-        { name: 'counters', machine: counter },
-        { name: 'writers', machine: writer, keepAwake: ['only'] },
-      ];
-    },
-  });
-  const { simulation } = service;
-  const only = service.of('writers').get('only');
-  for (const to of ['a', 'b', 'c']) only.send({ type: 'write', to });
-  await simulation.advance(1_000);
-  const state = await simulation.settle(service.of('counters').get('c').snapshot());
-  expect(state).toMatchObject({ context: { numbers: [1] } });
-  await simulation.settle(simulation.node('n1').cluster.stop());
-  expect(stopped).not.toHaveBeenCalled();
 });

@@ -22,9 +22,11 @@ test('an event whose write had no reply before its node left may have been deliv
     .ask({ type: 'add', number: 2 }, { timeoutMs: 5_000 })
     .catch((error) => error);
   await sim.advance(10);
+  sim.store.cut('n1');
   sim.stop('n1');
   expect(await sim.settle(failed)).toMatchObject({ delivered: 'maybe' });
 
+  sim.store.heal();
   sim.start('n1');
   // The other node may look for this one only after a while.
   const state = await sim.settle(counters.get('a').snapshot({ timeoutMs: 120_000 }));

@@ -2,8 +2,8 @@
 import { firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
-import type { EntityOptions } from '../../../src/durable/index.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import type { EntityOptions } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 
 const LATE_MS = 3_000;
@@ -103,7 +103,11 @@ test.each<[string, Partial<EntityOptions>, object]>([
     { migrate: toEuros },
     { value: 'waiting', context: { euros: 4.2 } },
   ],
-  ['as it is without a migration', {}, { value: 'open', context: { cents: 420 } }],
+  [
+    'as it is without a migration',
+    {},
+    { value: 'open', context: { cents: 420 }, halted: expect.stringContaining('no migration') },
+  ],
 ])('a stored state of another version is shown %s', async (_, options, shown) => {
   const releases = [{ machine: first }, { machine: other, version: 2, ...options }];
   const service = await Service.start({

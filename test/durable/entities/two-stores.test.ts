@@ -45,12 +45,12 @@ describe.each([
     return { ...service, statements, simulation: service.simulation, slowest };
   }
 
-  test('nodes at rest only renew their lives', async () => {
+  test('nodes at rest only renew their lives, and look into the inbox', async () => {
     const { simulation, statements } = await started();
     statements.length = 0;
     await simulation.advance(20_000);
-    expect(statements.filter((statement) => statement !== 'renew')).toEqual([]);
-    expect(statements.length).toBeLessThanOrEqual(84);
+    expect(new Set(statements)).toEqual(new Set(['renew', 'waitingKinds']));
+    expect(statements.length).toBeLessThanOrEqual(96);
   });
 
   test('a process that starts ends no life of its own', async () => {

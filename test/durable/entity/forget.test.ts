@@ -36,7 +36,7 @@ test('it is forgotten in time, although it would sleep much later', async () => 
   expect(await simulation.settle(order.snapshot())).toBeUndefined();
 });
 
-test('a repeated event gets its answer, and begins the forgotten entity no more', async () => {
+test('a repeated event runs nothing after a forget, which has erased its answer', async () => {
   const service = await Service.start({ kinds: () => [{ name: 'counters', machine: counter }] });
   const { simulation } = service;
   const counters = service.of<typeof counter>('counters');
@@ -45,7 +45,7 @@ test('a repeated event gets its answer, and begins the forgotten entity no more'
   expect(await simulation.settle(order.ask({ type: 'add', number: 0 }))).toBe(1);
   expect(await pay()).toBe(2);
   await simulation.settle(counters.forget('o-17'));
-  expect(await pay()).toBe(2);
+  expect(await pay()).toBeUndefined();
   await simulation.advance(1_000);
   expect(await simulation.settle(order.snapshot())).toBeUndefined();
   expect(await simulation.settle(order.ask({ type: 'add', number: 2 }, { once: 'new' }))).toBe(1);

@@ -1,0 +1,211 @@
+/** Messages between entities are rows of the store: they arrive once and in order, or are told. */
+import { afterEach, expect, test } from 'vitest';
+import { assign, createMachine, sendTo } from 'xstate';
+import { entities, memoryStore } from '../../../src/durable/index.ts';
+import { adds, bug, type Life, list, Site, sender, upTo } from './site.ts';
+
+const kinds = (life: Life) => [
+  { name: 'lists', machine: list },
+  { name: 'senders', machine: sender(life, 'lists') },
+];
+const tell = (site: Site, events: readonly object[], from = 's') =>
+  site.outcome(site.get('senders', from).ask({ type: 'tell', to: 'a', events }));
+
+afterEach(() => {
+  bug.isThere = false;
+});
+
+test('messages keep their order between events that throw', async () => {
+  const site = await Site.start(kinds, 3);
+  for (let at = 0; at < 40; at += 4) {
+    site
+      .get('senders', 's')
+      .send({ type: 'tell', to: 'a', events: adds(at, at + 1, at + 2, at + 3) });
+    await site.sim.advance(at % 3);
+    site.get('lists', 'a', 'n2').send({ type: 'bad' });
+    void site.get('lists', 'a', 'n3').ask({ type: 'look' }, { once: `look ${at}` });
+  }
+  await site.sim.advance(2_000);
+  expect(await site.context('lists', 'a')).toEqual({ seen: upTo(40) });
+});
+
+test('a refused message is a stored dead letter, and stays refused after a crash', async () => {
+  const site = await Site.start(kinds);
+  await tell(site, [
+    ...adds(1),
+    { type: 'bad' },
+    { type: 'typo' },
+    { type: 'xstate.done.actor.x' },
+    ...adds(2),
+  ]);
+  await site.sim.advance(100);
+  await site.crash('n1', 20_000);
+  expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2] });
+  expect(site.letters).toEqual([
+    'lists/a bad threw',
+    'lists/a typo no_transition',
+    'lists/a xstate.done.actor.x not_an_event',
+  ]);
+  expect((await site.deadRows('lists')).toSorted()).toEqual([
+    expect.stringMatching(/^a no_transition .*no transition for "typo"/),
+    expect.stringMatching(/^a not_an_event .*only the machine itself/),
+    'a threw Error: a bad event',
+  ]);
+});
+
+test('a message whose nudge dies with its node arrives within two seconds', async () => {
+  const site = await Site.start(
+    (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
+    2,
+  );
+  await site.sim.advance(120_000);
+  site.sim.store.loseReply('n1');
+  site.get('senders', 's').send({ type: 'tell', to: 'a', events: adds(1) });
+  await site.sim.advance(100);
+  site.sim.kill('n1', { power: false });
+  await site.sim.advance(2_000);
+  expect(await site.context('lists', 'a', 'n2')).toEqual({ seen: [1] });
+});
+
+test.each(['sender', 'receiver'])(
+  'a lost reply to the write of the %s doubles nothing',
+  async (who) => {
+    const site = await Site.start(
+      (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
+      2,
+    );
+    site.sim.store.loseReply(who === 'sender' ? 'n1' : 'n2');
+    await tell(site, adds(1, 2));
+    await site.sim.advance(5_000);
+    expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2] });
+  },
+);
+
+test('messages wait for a kind that nobody serves, which is told once, and outlive their sender', async () => {
+  const site = await Site.start((life) => kinds(life).slice(1));
+  await tell(site, adds(...upTo(1_000)));
+  await site.sim.settle(site.of('senders').forget('s'));
+  await site.sim.advance(120_000);
+  expect(site.told).toEqual([
+    'entity.troubled lists: MessagesWaitError: Messages for the kind "lists" wait in the store: no node serves it',
+  ]);
+  entities(site.sim.node('n1').cluster, { name: 'lists', machine: list, store: site.sim.store });
+  await site.sim.advance(2_000);
+  expect(await site.context('lists', 'a')).toEqual({ seen: upTo(1_000) });
+});
+
+test('messages wait for a halted receiver, and come before what is asked after its retry', async () => {
+  const site = await Site.start(kinds);
+  bug.isThere = true;
+  await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
+  await site.sim.advance(100);
+  await tell(site, adds(1, 2));
+  await site.sim.advance(200_000);
+  await tell(site, adds(3));
+  bug.isThere = false;
+  const retried = site.of('lists').retry('a');
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toEqual([1, 2, 3]);
+  expect(await retried).toBeUndefined();
+  expect(site.letters).toEqual([]);
+});
+
+test('messages reach a kind in another store once and in order, through crashes', async () => {
+  const other = memoryStore();
+  const site = await Site.start(
+    (life) => [
+      life.name === 'n2'
+        ? { name: 'lists', machine: list, store: other }
+        : { name: 'senders', machine: sender(life, 'lists') },
+    ],
+    2,
+  );
+  for (let at = 0; at < 1_200; at += 200) {
+    await tell(site, adds(...upTo(200).map((n) => at + n)));
+    await site.sim.advance(at / 100);
+    await site.crash(at % 400 === 0 ? 'n1' : 'n2', 3_000);
+  }
+  await site.sim.advance(20_000);
+  expect(await site.context('lists', 'a')).toEqual({ seen: upTo(1_200) });
+  const passed = site.get('senders', 's').ask({ type: 'pass', to: 'a', as: 'look' });
+  expect(await site.outcome(passed)).toEqual(upTo(1_200));
+});
+
+test('a message that is larger than a link takes reaches another store in parts', async () => {
+  const sizes = createMachine({
+    context: { length: 0 },
+    on: { text: { actions: assign({ length: ({ event }) => event.text.length }) } },
+  });
+  const other = memoryStore();
+  const site = await Site.start(({ to }) => {
+    const send = sendTo(() => to('sizes', 'a'), { type: 'text', text: 'x'.repeat(3_000_000) });
+    return [
+      { name: 'sizes', machine: sizes, store: other },
+      { name: 'writers', machine: createMachine({ on: { write: { actions: send } } }) },
+    ];
+  });
+  await site.outcome(site.get('writers', 'w').ask({ type: 'write' }));
+  await site.sim.advance(2_000);
+  expect(await site.context('sizes', 'a')).toEqual({ length: 3_000_000 });
+});
+
+test('a passed question is answered by its receiver, or fails with the true reason', async () => {
+  const site = await Site.start(kinds, 3);
+  const pass = (as: string) =>
+    site.outcome(site.get('senders', 's').ask({ type: 'pass', to: 'a', as }));
+  expect(await pass('typo')).toMatchObject({
+    reason: 'no_transition',
+    delivered: 'yes',
+    retryable: false,
+  });
+  expect(await site.context('lists', 'a')).toBeUndefined();
+  expect(await pass('look')).toEqual([]);
+  expect(await pass('bad')).toMatchObject({ reason: 'threw', delivered: 'yes' });
+  expect(await pass('close')).toBeUndefined();
+});
+
+test('a question inside a message is answered days later, and not by an entity that only saw it', async () => {
+  const site = await Site.start(({ to }) => {
+    const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
+    const desk = createMachine({
+      on: {
+        apply: {
+          actions: [sendTo(to('audits', 'a'), wrapped), sendTo(to('bosses', 'b'), wrapped)],
+        },
+      },
+    });
+    const boss = createMachine({
+      context: { asker: null },
+      on: {
+        note: { actions: assign({ asker: ({ event }) => event.request.replyTo }) },
+        sign: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'signed' }) },
+      },
+    });
+    return [
+      { name: 'desks', machine: desk },
+      { name: 'audits', machine: createMachine({ on: { note: {} } }) },
+      { name: 'bosses', machine: boss },
+    ];
+  });
+  const apply = () =>
+    site.outcome(site.get('desks', 'd').ask({ type: 'apply' }, { once: 'first' }));
+  expect(await apply()).toMatchObject({ reason: 'timeout', delivered: 'yes', retryable: true });
+  await site.crash();
+  await site.sim.skip(3 * 86_400_000);
+  await site.outcome(site.get('bosses', 'b').ask({ type: 'sign' }));
+  expect(await apply()).toEqual({ type: 'signed' });
+});
+
+test('messages for a finished entity are dead letters, and an ask gets its output', async () => {
+  const site = await Site.start(kinds);
+  await site.outcome(site.get('lists', 'a').ask({ type: 'close' }));
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toBeUndefined();
+  site.get('lists', 'a').send({ type: 'bad' });
+  await tell(site, adds(1));
+  await site.sim.advance(100);
+  expect(site.letters).toEqual([
+    'lists/a look finished',
+    'lists/a bad finished',
+    'lists/a add finished',
+  ]);
+  expect(await site.deadRows('lists')).toEqual(['a finished finished']);
+});

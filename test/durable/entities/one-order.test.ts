@@ -1,0 +1,273 @@
+/** Asks, sends, `retry` and `forget` stand in one queue, and a failure is the trouble of one event. */
+import { afterEach, expect, test } from 'vitest';
+import { assign, createMachine, fromPromise, sendTo, setup } from 'xstate';
+import { bug, fail, list, Site } from './site.ts';
+
+const lists = () => [{ name: 'lists', machine: list }];
+
+afterEach(() => {
+  bug.isThere = false;
+});
+
+test.each([true, false])(
+  'event, forget, event leaves the last event; awake: %s',
+  async (isAwake) => {
+    const site = await Site.start(lists, 2);
+    const ref = site.get('lists', 'a');
+    if (isAwake) await site.outcome(ref.ask({ type: 'add', n: 0 }));
+    ref.send({ type: 'add', n: 1 });
+    const forgotten = site.of('lists').forget('a');
+    await site.outcome(ref.ask({ type: 'add', n: 2 }));
+    expect(await forgotten).toBeUndefined();
+    expect(await site.context('lists', 'a')).toEqual({ seen: [2] });
+  },
+);
+
+test.each([
+  ['a forget', (site: Site) => site.of('lists', 'n2').forget('a'), ['new']],
+  [
+    'an ask before a forget',
+    (site: Site) => site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'late' }),
+    ['new'],
+  ],
+])('%s whose answer is lost does not run again in the next life', async (_, call, seen) => {
+  const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
+  await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
+  site.sim.cut('n1', 'n2', { oneWay: true });
+  const called = call(site);
+  await site.sim.advance(200);
+  await site.outcome(site.of('lists').forget('a'));
+  await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 'new' }));
+  site.sim.heal();
+  site.sim.resetLinks('n1', 'n2');
+  expect(await site.outcome(called)).toBeUndefined();
+  expect(await site.context('lists', 'a')).toEqual({ seen });
+});
+
+test('watchers hear of a forget, also when the next life has begun by then', async () => {
+  const site = await Site.start(lists, 2);
+  const ref = site.get('lists', 'a');
+  const heard: unknown[] = [];
+  await site.outcome(ref.ask({ type: 'add', n: 1 }));
+  ref.snapshots$.subscribe({
+    next: (state) => heard.push(Reflect.get(state ?? {}, 'context')),
+    complete: () => heard.push('complete'),
+  });
+  await site.sim.advance(100);
+  void site.of('lists').forget('a');
+  ref.send({ type: 'add', n: 2 });
+  await site.sim.advance(100);
+  expect(heard).toEqual([{ seen: [1] }, 'complete']);
+});
+
+test('events that throw neither restart nor starve a running promise', async () => {
+  let starts = 0;
+  const site: Site = await Site.start(() => {
+    const charge = fromPromise(() => {
+      starts += 1;
+      return new Promise((resolve) => site.sim.clock.setTimeout(() => resolve('paid'), 1_000));
+    });
+    const machine = setup({ actors: { charge } }).createMachine({
+      on: { bad: { actions: fail } },
+      initial: 'charging',
+      states: { charging: { invoke: { src: 'charge', onDone: 'paid' } }, paid: {} },
+    });
+    return [{ name: 'orders', machine }];
+  });
+  const order = site.get('orders', 'o');
+  order.send({ type: 'begin' });
+  for (let left = 15; left > 0; left -= 1) {
+    await site.sim.advance(100);
+    expect(await site.outcome(order.ask({ type: 'bad' }))).toMatchObject({ reason: 'threw' });
+  }
+  expect(await site.outcome(order.snapshot())).toMatchObject({ value: 'paid' });
+  expect(starts).toBe(1);
+});
+
+test('an event that changes the context in place before it throws leaves no trace', async () => {
+  const spoil = assign(({ context }) => {
+    context.seen.push('half');
+    throw new Error('a bad event');
+  });
+  const machine = createMachine({
+    context: () => ({ seen: [] }),
+    on: { touch: {}, spoil: { actions: spoil } },
+  });
+  const site = await Site.start(() => [{ name: 'lists', machine }]);
+  for (const type of ['touch', 'spoil', 'touch'])
+    await site.outcome(site.get('lists', 'a').ask({ type }));
+  expect(await site.context('lists', 'a')).toEqual({ seen: [] });
+});
+
+test.each(['ask', 'forget'])(
+  'a delay ends in time after an outage in which a %s has failed',
+  async (call) => {
+    const rang: number[] = [];
+    const site: Site = await Site.start(() => {
+      const machine = createMachine({
+        on: { hold: {} },
+        after: { 40000: { actions: () => rang.push(site.sim.clock.now()) } },
+      });
+      return [{ name: 'seats', machine, idleMs: 3_600_000 }];
+    });
+    await site.outcome(site.get('seats', 's').ask({ type: 'hold' }));
+    const due = site.sim.clock.now() + 40_000;
+    await site.crash('n1', 2_000);
+    site.sim.store.cut();
+    const called =
+      call === 'ask' ? site.get('seats', 's').ask({ type: 'hold' }) : site.of('seats').forget('s');
+    expect(await site.outcome(called)).toMatchObject({
+      reason: 'timeout',
+      cause: { code: 'STORE_FAILED' },
+    });
+    await site.sim.advance(5_000);
+    site.sim.store.heal();
+    await site.sim.advance(30_000);
+    expect(rang.map((at) => Math.round(Math.abs(at - due) / 1_000))).toEqual([0]);
+  },
+);
+
+test('an overdue delay answers a kept question with an object', async () => {
+  const machine = createMachine({
+    context: { asker: null },
+    on: { request: { actions: assign({ asker: ({ event }) => event.replyTo }) } },
+    after: {
+      300000: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'declined' }) },
+    },
+  });
+  const site = await Site.start(() => [{ name: 'approvals', machine }]);
+  const request = () =>
+    site.outcome(site.get('approvals', 'a').ask({ type: 'request' }, { once: 'r' }));
+  await request();
+  await site.sim.advance(400_000);
+  expect(await request()).toEqual({ type: 'declined' });
+});
+
+test.each([
+  [Number.NaN, 'rang'],
+  [-5, 'rang'],
+  [Number.POSITIVE_INFINITY, 'waiting'],
+])('after a delay of %d ms the entity is %s, and its neighbour is served', async (ms, value) => {
+  const machine = setup({ delays: { odd: ms } }).createMachine({
+    on: { go: {} },
+    initial: 'waiting',
+    states: { waiting: { after: { odd: 'rang' } }, rang: {} },
+  });
+  const site = await Site.start(() => [...lists(), { name: 'waits', machine }]);
+  const asks = [
+    site.get('waits', 'w').ask({ type: 'go' }),
+    site.get('lists', 'a').ask({ type: 'look' }),
+  ];
+  expect(await site.outcome(Promise.all(asks))).toEqual([undefined, []]);
+  await site.sim.advance(100);
+  expect(await site.outcome(site.get('waits', 'w').snapshot())).toMatchObject({ value });
+});
+
+test('a halt is stored and told once through restarts, whatever its text, and snapshots have it', async () => {
+  let calls = 0;
+  const charge = fromPromise(async () => {
+    calls += 1;
+    throw new Error('no \0 \ud83e');
+  });
+  const machine = setup({ actors: { charge } }).createMachine({ invoke: { src: 'charge' } });
+  const site = await Site.start(() => [{ name: 'orders', machine }]);
+  site.get('orders', 'o').send({ type: 'begin' });
+  await site.sim.advance(3_000);
+  await site.crash();
+  const order = site.get('orders', 'o');
+  expect(await site.outcome(order.ask({ type: 'look' }))).toMatchObject({ reason: 'halted' });
+  expect(await site.outcome(order.snapshot())).toMatchObject({
+    status: 'active',
+    halted: 'no \ufffd \ufffd',
+  });
+  expect([calls, site.told.length]).toEqual([1, 1]);
+});
+
+test('an unreadable entity is marked and told once, and goes on by itself with a migration', async () => {
+  let rang = 0;
+  const machine = createMachine({ on: { hold: {} }, after: { 5000: { actions: () => rang++ } } });
+  const site = await Site.start(({ lives }) => {
+    const migrate = lives > 3 ? { 1: (old: { value: unknown; context: unknown }) => old } : {};
+    return [{ name: 'seats', machine, version: Math.min(lives, 2), migrate, idleMs: 100 }];
+  });
+  await site.outcome(site.get('seats', 's').ask({ type: 'hold' }));
+  await site.crash('n1', 200_000);
+  await site.crash('n1', 200_000);
+  expect(site.told).toEqual([
+    expect.stringMatching(/^entity.halted seats\/s: UnreadableRecordError/),
+  ]);
+  await site.crash();
+  expect(rang).toBe(1);
+  expect(await site.outcome(site.get('seats', 's').snapshot())).not.toHaveProperty('halted');
+});
+
+test.each([
+  [
+    'an event of XState',
+    { type: 'xstate.after.10.(machine).breaking' },
+    'not_an_event',
+    /machine itself/,
+  ],
+  [
+    'a replyTo of its own',
+    { type: 'add', replyTo: 'desk@example.org' },
+    'not_an_event',
+    /rename the field/,
+  ],
+  ['no transition', { type: 'typo' }, 'no_transition', /typo/],
+  ['a throw', { type: 'bad' }, 'threw', /a bad event/],
+])('an ask with %s is refused, and begins no entity', async (_, event, reason, text) => {
+  const site = await Site.start(lists);
+  expect(await site.outcome(site.get('lists', 'a').ask(event))).toMatchObject({
+    reason,
+    delivered: 'no',
+    cause: { message: expect.stringMatching(text) },
+  });
+  await site.sim.advance(1_000);
+  expect(await site.context('lists', 'a')).toBeUndefined();
+});
+
+test('a stored event without an answer is not retryable, and its error says where replyTo is', async () => {
+  const machine = createMachine({
+    on: { submit: { actions: assign(({ event }) => ({ form: event })) } },
+  });
+  const site = await Site.start(() => [{ name: 'forms', machine }], 2);
+  expect(await site.outcome(site.get('forms', 'f').ask({ type: 'submit' }))).toMatchObject({
+    reason: 'timeout',
+    delivered: 'yes',
+    retryable: false,
+    cause: { message: expect.stringContaining('keeps its replyTo at context.form.replyTo') },
+  });
+});
+
+test.each([false, true])(
+  'skip ends each delay at its time; with running code: %s',
+  async (hasCode) => {
+    const DAY = 86_400_000;
+    const rang: number[] = [];
+    const site: Site = await Site.start(() => {
+      const listen = fromPromise(() => new Promise(() => {}));
+      const machine = setup({ actors: { listen } }).createMachine({
+        invoke: hasCode ? [{ src: 'listen' }] : [],
+        on: { go: {} },
+        initial: 'day',
+        states: {
+          day: {
+            after: {
+              [DAY]: {
+                target: 'day',
+                reenter: true,
+                actions: () => rang.push(site.sim.clock.now()),
+              },
+            },
+          },
+        },
+      });
+      return [{ name: 'days', machine }];
+    });
+    await site.outcome(site.get('days', 'd').ask({ type: 'go' }));
+    const begun = site.sim.clock.now();
+    await site.sim.skip(3.5 * DAY);
+    expect(rang.map((at) => Math.round((at - begun) / 1_000))).toEqual([86_400, 172_800, 259_200]);
+  },
+);

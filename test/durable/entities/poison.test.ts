@@ -1,0 +1,112 @@
+/** Work that ends its process is set aside, and no other work is. */
+import { expect, test } from 'vitest';
+import { assign, createMachine, fromCallback, sendTo, setup } from 'xstate';
+import { type Life, Site, upTo } from './site.ts';
+
+/** Keys that begin with `bad` ask the test to kill their process. */
+async function startJobs() {
+  const running = new Set<string>();
+  const state = { isDying: false, isCured: false, deaths: 0 };
+  const poison = (key: string) => {
+    state.isDying ||= key.startsWith('bad') && !state.isCured;
+    // A process that dies here sends no further write.
+    if (state.isDying) site.sim.store.cut();
+    return true;
+  };
+  const work = fromCallback<{ type: string }, string>(({ input: key }) => {
+    running.add(key);
+    site.sim.clock.setTimeout(() => running.has(key) && poison(key), 200);
+    return () => running.delete(key);
+  });
+  const jobs = setup({ actors: { work } }).createMachine({
+    context: ({ input }) => input as { key: string },
+    invoke: { src: 'work', input: ({ context }) => context.key },
+  });
+  const desks = createMachine({
+    context: { seen: '' },
+    on: {
+      note: {
+        guard: ({ event }) => poison(event.text),
+        actions: assign({ seen: ({ context, event }) => `${context.seen} ${event.text}` }),
+      },
+    },
+  });
+  const site: Site = await Site.start(({ to }: Life) => [
+    { name: 'jobs', machine: jobs },
+    { name: 'desks', machine: desks },
+    {
+      name: 'writers',
+      machine: createMachine({
+        on: {
+          write: {
+            actions: sendTo(to('desks', 'd'), ({ event }) => ({ type: 'note', text: event.text })),
+          },
+        },
+      }),
+    },
+  ]);
+  const crash = () => {
+    site.sim.kill('n1', { power: false });
+    running.clear();
+    site.sim.store.heal();
+    site.sim.start('n1');
+  };
+  /** Lets the time pass, and ends the process whenever poison has run. */
+  const live = async (ms: number) => {
+    for (const end = site.sim.clock.now() + ms; site.sim.clock.now() < end; ) {
+      await site.sim.until(() => state.isDying, { withinMs: 1_000 }).catch(() => {});
+      if (!state.isDying) continue;
+      state.isDying = false;
+      state.deaths += 1;
+      crash();
+    }
+  };
+  return { site, running, state, live, crash };
+}
+
+test('of many invocations that always run, the one that kills is halted, and retry runs it again', async () => {
+  const { site, running, state, live } = await startJobs();
+  for (const key of [...upTo(40).map(String), 'bad']) site.get('jobs', key).send({ type: 'begin' });
+  await live(150_000);
+  expect(state.deaths).toBe(7);
+  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/bad: PoisonError/)]);
+  expect(running.size).toBe(40);
+  state.isCured = true;
+  await site.sim.settle(site.of('jobs').retry('bad'));
+  expect(running.size).toBe(41);
+});
+
+test('kills from outside halt nothing when each process has lived through a probation', async () => {
+  const { site, running, crash } = await startJobs();
+  for (const key of upTo(5)) site.get('jobs', `${key}`).send({ type: 'begin' });
+  for (let kills = 0; kills < 20; kills += 1) {
+    await site.sim.advance(kills % 4 === 0 ? 4_500 : 1_000);
+    crash();
+  }
+  await site.sim.advance(5_000);
+  expect([site.told, running.size]).toEqual([[], 5]);
+});
+
+test('deploys that follow each other quickly count as no attempts', async () => {
+  const { site, running } = await startJobs();
+  site.get('jobs', 'good').send({ type: 'begin' });
+  for (let deploys = 0; deploys < 10; deploys += 1) {
+    await site.sim.advance(1_000);
+    site.sim.stop('n1');
+    await site.sim.advance(1_000);
+    site.sim.kill('n1', { power: false });
+    site.sim.start('n1');
+  }
+  await site.sim.advance(1_000);
+  expect([site.told, running.size]).toEqual([[], 1]);
+});
+
+test('a message that kills its process becomes a dead letter, and its neighbours arrive', async () => {
+  const { site, live } = await startJobs();
+  for (const text of ['first', 'bad', 'last'])
+    site.get('writers', 'w').send({ type: 'write', text });
+  await live(60_000);
+  expect(await site.context('desks', 'd')).toEqual({ seen: ' first last' });
+  expect(site.letters).toEqual(['desks/d note halted']);
+  expect(await site.deadRows('desks')).toEqual([expect.stringMatching(/^d halted PoisonError/)]);
+});

@@ -1,0 +1,148 @@
+/** Simulated nodes on the simulation's own store, and all that they tell. */
+import { onTestFinished } from 'vitest';
+import { type AnyActorLogic, assign, createMachine, enqueueActions } from 'xstate';
+import { reply } from '../../../src/actors/refs/reply.ts';
+import {
+  type Entities,
+  type EntityOptions,
+  type EntityRef,
+  entities,
+} from '../../../src/durable/index.ts';
+import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
+
+/** Tests here use events that no type declares. */
+type Ref = Omit<EntityRef<{ type: string; [field: string]: unknown }>, 'ask'> & {
+  ask(event: { type: string; [field: string]: unknown }, options?: object): Promise<unknown>;
+};
+
+export interface Life {
+  readonly name: string;
+  /** Counts the starts of the node, from 1. */
+  readonly lives: number;
+  to(kind: string, key: string): EntityRef;
+}
+
+export class Site {
+  readonly sim: Simulation;
+  /** As `target type reason`. */
+  readonly letters: string[] = [];
+  /** Events of entities and stores, as `type entity: error`. */
+  readonly told: string[] = [];
+
+  private constructor(nodes: number, kinds: (life: Life) => readonly EntityOptions[]) {
+    this.sim = createSimulation({
+      seed: 1,
+      nodes,
+      onLife: ({ name, lives, cluster }) => {
+        const to = (kind: string, key: string) => entities(cluster, { name: kind }).get(key);
+        // A node without kinds asks.
+        entities(cluster, { name: 'any' });
+        for (const kind of kinds({ name, lives, to })) {
+          entities(cluster, { store: this.sim.store, ...kind });
+        }
+        cluster.actors.deadLetters$.subscribe(({ target, message, error }) => {
+          this.letters.push(`${target} ${message} ${Reflect.get(error ?? {}, 'reason')}`);
+        });
+        cluster.events$.subscribe((event) => {
+          if ('entity' in event) this.told.push(`${event.type} ${event.entity}: ${event.error}`);
+          else if (event.type.startsWith('store.')) this.told.push(event.type);
+        });
+      },
+    });
+  }
+
+  static async start(kinds: (life: Life) => readonly EntityOptions[], nodes = 1): Promise<Site> {
+    const site = new Site(nodes, kinds);
+    onTestFinished(() => site.sim.dispose());
+    site.sim.start();
+    await site.sim.waitForConvergence();
+    await site.sim.advance(2_000);
+    return site;
+  }
+
+  of(name: string, node = 'n1'): Entities {
+    return entities(this.sim.node(node).cluster, { name });
+  }
+
+  get(name: string, key: string, node = 'n1'): Ref {
+    return this.of(name, node).get(key) as Ref;
+  }
+
+  /** The value or the error of the promise. */
+  outcome(promise: Promise<unknown>): Promise<unknown> {
+    return this.sim.settle(
+      promise.catch((error) => error),
+      { withinMs: 120_000 },
+    );
+  }
+
+  async context(name: string, key: string, node = 'n1'): Promise<unknown> {
+    const state = await this.sim.settle(this.get(name, key, node).snapshot());
+    return state ? Reflect.get(state, 'context') : undefined;
+  }
+
+  /** Kills the process, and starts the next one. */
+  async crash(node = 'n1', runsMs = 1_000): Promise<void> {
+    this.sim.kill(node, { power: false });
+    this.sim.start(node);
+    await this.sim.advance(runsMs);
+  }
+
+  async deadRows(kind: string): Promise<readonly string[]> {
+    const session = await this.sim.store.open('default', this.sim.clock);
+    const rows = await this.sim.settle(session.deadLetters(kind, 100));
+    return rows.map(({ key, reason, error }) => `${key} ${reason} ${error}`);
+  }
+}
+
+export const fail = assign(() => {
+  throw new Error('a bad event');
+});
+
+/** Lists the `n` of its events. */
+export const list = createMachine({
+  context: { seen: [] as unknown[] },
+  initial: 'open',
+  states: {
+    open: {
+      on: {
+        add: { actions: assign({ seen: ({ context, event }) => [...context.seen, event.n] }) },
+        look: { actions: reply(({ context }) => context.seen) },
+        bad: { actions: fail },
+        close: 'closed',
+        break: 'breaking',
+      },
+    },
+    breaking: { after: { 10: { target: 'open', guard: () => breaks() } } },
+    closed: { type: 'final' },
+  },
+});
+
+/** While set, the own work of a `list` throws. */
+export const bug = { isThere: false };
+
+function breaks(): boolean {
+  if (bug.isThere) throw new Error('a bug');
+  return true;
+}
+
+/** Sends `event.events` to the entity `event.to` of the kind. */
+export function sender({ to }: Life, kind: string): AnyActorLogic {
+  return createMachine({
+    on: {
+      tell: {
+        actions: enqueueActions(({ enqueue, event }) => {
+          for (const each of event.events) enqueue.sendTo(to(kind, event.to), each);
+        }),
+      },
+      pass: {
+        actions: enqueueActions(({ enqueue, event }) => {
+          enqueue.sendTo(to(kind, event.to), { type: event.as, replyTo: event.replyTo });
+        }),
+      },
+    },
+  });
+}
+
+export const adds = (...numbers: readonly number[]) => numbers.map((n) => ({ type: 'add', n }));
+export const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);

@@ -36,7 +36,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
   full: 'has no space left',
   overloaded: 'has too many requests waiting',
   closed: 'is closed',
-  file_changed: 'has stopped, as its files were changed behind it',
+  file_changed: 'has stopped until a restart, as a program or a second SQLite changed its files',
   failed: 'reports an error',
 };
 

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { expectWithin, inGate } from '../support/gate.ts';
 import { Program } from '../support/program.ts';
-import { missingSqlite } from '../support/sqlite.ts';
+import { ONLY_LIBSQL } from '../support/without-sqlite.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const programs: Program[] = [];
@@ -48,24 +48,18 @@ test('the demo shows three processes meeting, one dying and returning, one leavi
   expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
 });
 
-const DURABLE = 'with %s an order outlives its service, or the demo names the missing package';
+const DURABLE = 'with %s an order outlives its service, on what `npm install` has brought';
 test.each(inGate(['--durable'], []))(DURABLE, async (option) => {
-  const demo = run(['scripts/demo.mjs', option]);
+  const demo = run(['scripts/demo.mjs', option], ONLY_LIBSQL);
   expect(await demo.exit(), demo.log).toBe(0);
   expect(demo.stderr).toBe('');
   const { stdout } = demo;
   expect(stdout.split('\n')[0]).toBe(
     'chartmesh demo: an order outlives the process of its service.',
   );
-  if (missingSqlite) {
-    expect(stdout).toMatch(
-      / s {2}This Node\.js has no SQLite\. Run `npm install better-sqlite3@12`\.\n$/,
-    );
-  } else {
-    expect(stdout).toMatch(/ s {2}the service was killed\n/);
-    expect(stdout).toMatch(/ s {2}order o-17 is "complete"\n/);
-    expect(stdout).toMatch(/ s {2}the bank has taken 420 cents\n$/);
-  }
+  expect(stdout).toMatch(/ s {2}the service was killed\n/);
+  expect(stdout).toMatch(/ s {2}order o-17 is "complete"\n/);
+  expect(stdout).toMatch(/ s {2}the bank has taken 420 cents\n$/);
   expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
 });
 

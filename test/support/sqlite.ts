@@ -13,7 +13,7 @@ const problem = await openDatabase(':memory:').then(
 );
 
 /** What is thrown where neither Node nor a package has SQLite. */
-export const missingSqlite = problem ?? null;
+const missingSqlite = problem ?? null;
 
 /** Without SQLite skipped with the reason; in CI that is a failure. */
 export function describeSqlite(name: string, tests: () => void): void {

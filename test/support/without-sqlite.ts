@@ -1,15 +1,20 @@
-/** Hides SQLite from a program and its children: that of Node.js, and the packages. */
-const RESOLVE = `export function resolve(name, context, next) {
-  if (name === 'better-sqlite3' || name === 'libsql') throw new Error('hidden');
-  return next(name, context);
-}`;
+/** Variables of the environment that hide SQLite from a program and its children. */
+export const WITHOUT_SQLITE = hiding(['better-sqlite3', 'libsql']);
 
-const PROGRAM = `import { register } from 'node:module';
-process.getBuiltinModule = undefined;
-register(${JSON.stringify(moduleOf(RESOLVE))});`;
+/** The same, as after `npm install` on Node.js 20. */
+export const ONLY_LIBSQL = hiding(['better-sqlite3']);
 
-/** Variables of the environment. */
-export const WITHOUT_SQLITE = { NODE_OPTIONS: `--import=${moduleOf(PROGRAM)}` };
+/** Hides the SQLite of Node.js, and these packages. */
+function hiding(packages: readonly string[]) {
+  const resolve = `export function resolve(name, context, next) {
+    if (${JSON.stringify(packages)}.includes(name)) throw new Error('hidden');
+    return next(name, context);
+  }`;
+  const program = `import { register } from 'node:module';
+    process.getBuiltinModule = undefined;
+    register(${JSON.stringify(moduleOf(resolve))});`;
+  return { NODE_OPTIONS: `--import=${moduleOf(program)}` };
+}
 
 function moduleOf(code: string): string {
   return `data:text/javascript,${encodeURIComponent(code)}`;

@@ -26,6 +26,7 @@ type Code = keyof typeof CODES;
 
 const REASONS: Partial<Record<Code, StoreErrorReason>> = {
   SQLITE_READONLY: 'permission',
+  SQLITE_FULL: 'full',
   SQLITE_TOOBIG: 'refused',
   SQLITE_CONSTRAINT: 'refused',
   SQLITE_MISMATCH: 'refused',

@@ -6,8 +6,8 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { entities, memoryStore } from '../../../../src/durable/index.ts';
 import { shardOf } from '../../../../src/durable/entity/shard-of.ts';
+import { entities, memoryStore } from '../../../../src/durable/index.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { createTestCluster } from '../../../../src/testing/index.ts';
 import { orderMachine } from './order.ts';

@@ -165,6 +165,17 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect((await read).tag).toBe(record.tag);
   });
 
+  test('tells of a full disk, and goes on when there is space', async () => {
+    const { database, store } = application();
+    const session = await ownerOf(store);
+    database.exec('pragma max_page_count = 100');
+    const record = newRecord(LIFE, 'a', { body: new Uint8Array(1_000_000) });
+    const full = { reason: 'full', outcome: 'undone', retryable: true };
+    await expect(session.write(record)).rejects.toMatchObject(full);
+    database.exec('pragma max_page_count = 1000');
+    expect(await session.write(record)).toBe(true);
+  });
+
   test('refuses a database that does not wait for the disk', async () => {
     const { database, store } = application();
     database.exec('pragma synchronous = off');

@@ -19,6 +19,7 @@ export const COMMANDS = {
     'hostile-insider': 'campaigns/hostile/insider.mjs',
     'hostile-load': 'campaigns/hostile/load.mjs',
     'hostile-replay': 'campaigns/hostile/replay.mjs',
+    model: 'campaigns/model/run.mjs',
     networks: 'campaigns/networks/run.mjs',
     'networks-loss': 'campaigns/networks/run.mjs --loss',
     races: 'campaigns/races/run.mjs',

@@ -1,0 +1,60 @@
+// All that a user of the cluster could observe during one run. Times are virtual milliseconds.
+
+/** An event is computed again after each failed write, and after each neighbour that throws. */
+const MAX_TRIES = 200;
+
+export class Diary {
+  /** Each step that a machine has computed, stored or not. Its number is its index. */
+  steps = [];
+  /** `{ step, at }`: something that names the step has left the entity. */
+  sightings = [];
+  /** The calls that were made, with `process`, `endedAt`, and `value` or `error`. */
+  calls = [];
+  /** `{ id, step, key, at }` for each run of an action or a promise. */
+  effects = [];
+  /** `{ entity, id, error, at }` for each dead letter. */
+  letters = [];
+  /** `{ entity, at }`: a delayed event has thrown. */
+  fuses = [];
+  /** `{ entity, error, at }`: a node has told of a halt. */
+  halts = [];
+  /** `{ type, from, to }` for each fault. */
+  faults = [];
+  /** `{ process, at, isKilled }` for each process that has ended. */
+  exits = [];
+  /** The last call of `snapshot()` for each entity, after all has come to rest. */
+  last = new Map();
+  /** `{ isStuck, text }` if the simulation could not be played to its end. */
+  breakdown = null;
+  clockEvents = 0;
+  /** When the nodes were told to stop. */
+  endedAt;
+  traceHash;
+  /** The first step whose event has been computed more often than any fault explains. */
+  endless = null;
+  now;
+  #tries = new Map();
+
+  constructor(now) {
+    this.now = now;
+  }
+
+  step(step) {
+    const number = this.steps.length;
+    this.steps.push({ ...step, number, at: this.now() });
+    this.saw(step.cause);
+    const tries = (this.#tries.get(step.id) ?? 0) + 1;
+    if (step.id !== undefined) this.#tries.set(step.id, tries);
+    if (tries > MAX_TRIES) this.endless ??= step;
+    return number;
+  }
+
+  effect(effect) {
+    this.effects.push({ ...effect, at: this.now() });
+    this.saw(effect.step);
+  }
+
+  saw(step) {
+    if (step !== undefined) this.sightings.push({ step, at: this.now() });
+  }
+}

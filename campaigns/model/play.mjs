@@ -1,0 +1,310 @@
+// Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
+import { Diary } from './diary.mjs';
+import { machineOf, named } from './machine.mjs';
+import { exceedsMessage } from './model.mjs';
+import { LONGEST_DELAY_MS } from './plan.mjs';
+
+/** Longer than the hand-over of entities and the leaving of a node together. */
+const STOP_MS = 12_000;
+/** Chains of messages and delays end long before so many silences have been awaited. */
+const MAX_WAITS = 20;
+/** A run that takes more events of the clock than this repeats something without a pause. */
+const BUDGET = { forAll: 150_000, perEvent: 30 };
+const STUCK = ['clock_stuck', 'not_in_time'];
+/** The last reads go in groups, so that they are no burst of their own. */
+const READS_AT_ONCE = 500;
+
+/** Each function starts a fault, and returns the function that ends it. */
+const FAULTS = {
+  kill: (stage, { node }) => stage.kill(node, { power: true }),
+  power: (stage, { node }) => stage.kill(node, { power: false }),
+  freeze({ sim }, { node }) {
+    sim.freeze(node);
+    return () => sim.thaw(node);
+  },
+  deploy(stage, { node }) {
+    stage.sim.stop(node);
+    return () => stage.kill(node, { power: true })();
+  },
+  handOver(stage, { node, kind }) {
+    const process = stage.processes.get(node);
+    const stopped = process.served.get(kind)?.stop();
+    return () => stopped?.then(() => process.serve(kind));
+  },
+  reset({ sim }, { node, others }) {
+    if (others.length > 0) sim.resetLinks(node, others);
+  },
+  cut({ sim }, { node, others, isOneWay }) {
+    if (others.length === 0) return undefined;
+    sim.cut(node, others, { oneWay: isOneWay });
+    return () => {
+      sim.heal(node, others);
+      if (isOneWay) sim.resetLinks(node, others);
+    };
+  },
+  slow({ sim }, { node, others, isOneWay }) {
+    if (others.length === 0) return undefined;
+    const conditions = { bytesPerSecond: 20_000, latencyMs: { min: 100, max: 900 } };
+    sim.degrade(conditions, node, others, { oneWay: isOneWay });
+    return () => sim.degrade({}, node, others);
+  },
+  storeCut({ sim }, { node }) {
+    sim.store.cut(node);
+    return () => sim.store.heal(node);
+  },
+  outage({ sim }, { forMs }) {
+    sim.store.restart({ downMs: forMs });
+  },
+  lostReply({ sim }, { node }) {
+    sim.store.loseReply(node);
+    // The node may have written nothing meanwhile, and a later write must not meet the fault.
+    return () => sim.store.restore();
+  },
+  badStore({ sim }) {
+    const latencyMs = { min: 1, max: 40 };
+    sim.store.degrade({ latencyMs, lostRequests: 0.05, lateRequests: 0.05, lostReplies: 0.1 });
+    return () => sim.store.degrade({});
+  },
+};
+
+/** Resolves to the diary. */
+export async function play(chartmesh, plan, seed) {
+  const stage = new Stage(chartmesh, plan, seed);
+  const { sim, diary } = stage;
+  const budget = BUDGET.forAll + BUDGET.perEvent * eventsOf(plan).length;
+  sim.onEvent(() => {
+    diary.clockEvents += 1;
+    const { type, id, entity } = diary.endless ?? {};
+    if (id) throw new RangeError(`${entity} computes ${type} ${id} again and again`);
+    if (diary.clockEvents > budget) throw new RangeError(`more than ${budget} events of the clock`);
+  });
+  try {
+    await perform(stage, plan);
+    await close(stage, plan);
+    diary.endedAt = diary.now();
+    for (const { watchers } of stage.processes.values()) {
+      for (const watcher of watchers) watcher.unsubscribe();
+    }
+    await sim.dispose();
+  } catch (error) {
+    if (error.name !== 'SimulationError') throw error;
+    const isStuck = error.cause instanceof RangeError || STUCK.includes(error.reason);
+    diary.breakdown = {
+      isStuck,
+      text: `at ${diary.now()}: ${error.cause?.message ?? error.message.split('\n')[0]}`,
+    };
+  }
+  diary.traceHash = sim.traceHash;
+  return diary;
+}
+
+async function perform(stage, plan) {
+  const { sim } = stage;
+  sim.start();
+  const cues = [
+    ...plan.calls.map((call) => ({ at: call.at, run: () => stage.call(call) })),
+    ...plan.faults.flatMap((fault) => cuesOf(stage, fault)),
+    { at: plan.endsAt, run: () => {} },
+  ];
+  for (const { at, run } of cues.sort((a, b) => a.at - b.at)) {
+    if (at > sim.clock.now()) await sim.advance(at - sim.clock.now());
+    run();
+  }
+}
+
+function cuesOf(stage, fault) {
+  const { type, at, forMs } = fault;
+  const to = at + forMs + (type === 'deploy' ? STOP_MS : 0);
+  let end;
+  const begin = () => {
+    stage.diary.faults.push({ type, from: at, to });
+    end = FAULTS[type](stage, fault);
+  };
+  return [
+    { at, run: begin },
+    { at: to, run: () => end?.() },
+  ];
+}
+
+/** Lets halted entities go on, waits without a call until all are at rest, and reads them. */
+async function close(stage, plan) {
+  const { sim, diary } = stage;
+  const callEach = async (entities, how, more = () => ({})) => {
+    const calls = [...new Set(entities)].map((entity) => ({ node: 'n1', how, entity, ...more() }));
+    const made = [];
+    while (calls.length > 0) {
+      const group = calls.splice(0, READS_AT_ONCE).map((call) => stage.call(call));
+      made.push(...(await sim.settle(Promise.all(group))));
+    }
+    return made;
+  };
+  const entitiesOf = (list) => list.map(({ entity }) => entity);
+  await callEach(entitiesOf(diary.fuses), 'retry');
+  await rest(stage);
+  // A state has to fit into a message to be read.
+  const large = eventsOf(plan).filter(
+    ({ event }) => event.type === 'fill' && exceedsMessage(event.size),
+  );
+  const emptying = () => ({ event: { type: 'fill', id: `empty ${diary.calls.length}`, size: {} } });
+  for (const entity of new Set(entitiesOf(large))) await callEach([entity], 'ask', emptying);
+  if (large.length > 0) await rest(stage);
+  const reads = await callEach(entitiesOf([...diary.calls, ...diary.steps]), 'snapshot');
+  for (const read of reads) diary.last.set(read.entity, read);
+}
+
+/** Waits until no machine has computed anything, and no call was made, for the longest delay. */
+async function rest({ sim, diary }) {
+  for (let waits = 0; waits < MAX_WAITS; waits += 1) {
+    const latest = [diary.steps.at(-1), diary.calls.at(-1)].map((entry) => entry?.at ?? 0);
+    const leftMs = Math.max(...latest) + LONGEST_DELAY_MS + 1_000 - diary.now();
+    if (leftMs <= 0) return;
+    await sim.advance(Math.ceil(leftMs));
+  }
+}
+
+function eventsOf({ calls }) {
+  const within = ({ entity, to = entity, event }) =>
+    event ? [{ entity: to, event }, ...(event.messages ?? []).flatMap(within)] : [];
+  return calls.flatMap(within);
+}
+
+class Stage {
+  /** The present process of each node. */
+  processes = new Map();
+  sim;
+  diary;
+
+  constructor(chartmesh, { nodes, designs }, seed) {
+    const ownStore = chartmesh.memoryStore();
+    const storeOf = ({ hasOwnStore }) => (hasOwnStore ? ownStore : this.sim.store);
+    this.diary = new Diary(() => this.sim.clock.now());
+    this.sim = chartmesh.createSimulation({
+      seed,
+      nodes: nodes.map((name) => ({ name, seeds: nodes.filter((other) => other !== name) })),
+      // The default suits a few calls at a time, and a burst has more events in one moment.
+      maxEventsPerMoment: 1_000_000,
+      onLife: (node) => {
+        const process = new Process(chartmesh, node, { designs, storeOf, diary: this.diary });
+        this.processes.set(node.name, process);
+      },
+    });
+  }
+
+  kill(node, options) {
+    const isKilled = this.sim.node(node).status !== 'stopped';
+    this.diary.exits.push({
+      process: this.processes.get(node).name,
+      at: this.diary.now(),
+      isKilled,
+    });
+    this.sim.kill(node, options);
+    return () => this.sim.start(node);
+  }
+
+  /** Resolves to the entry in the diary. A node that does not run makes no call. */
+  call(planned) {
+    const { status, isFrozen } = this.sim.node(planned.node);
+    if (status !== 'running' || isFrozen) return undefined;
+    return this.processes.get(planned.node).call(planned);
+  }
+}
+
+/** The program of the user in one process. */
+class Process {
+  name;
+  served = new Map();
+  watchers = [];
+  #kinds = new Map();
+  #serve;
+  #diary;
+
+  constructor(chartmesh, { name, lives, cluster, clock }, { designs, storeOf, diary }) {
+    this.name = `${name}.${lives}`;
+    this.#diary = diary;
+    const host = { clock, diary, refTo: (entity) => this.#refTo(entity) };
+    this.#serve = (kind) => {
+      const design = designs.find((each) => each.name === kind);
+      const { idleMs, forgetAfterMs } = design;
+      const machine = machineOf(chartmesh, design, host);
+      const options = { name: kind, machine, store: storeOf(design), idleMs, forgetAfterMs };
+      return chartmesh.entities(cluster, options);
+    };
+    for (const design of designs) {
+      this.#kinds.set(design.name, chartmesh.entities(cluster, { name: design.name }));
+      if (design.servedBy.includes(name)) this.serve(design.name);
+    }
+    cluster.actors.deadLetters$.subscribe(({ target: entity, message, error }) => {
+      const id = message?.split('.')[1];
+      diary.letters.push({ entity, id, error: factsOf(error), at: diary.now() });
+    });
+    cluster.events$.subscribe(({ type, entity, error }) => {
+      if (type !== 'entity.halted') return;
+      diary.halts.push({ entity, error: factsOf(error), at: diary.now() });
+    });
+  }
+
+  serve(kind) {
+    this.served.set(kind, this.#serve(kind));
+  }
+
+  async call(planned) {
+    const diary = this.#diary;
+    const call = { ...planned, number: diary.calls.length, process: this.name, at: diary.now() };
+    diary.calls.push(call);
+    if (call.how === 'send') return this.#refTo(call.entity).send(named(call.event));
+    try {
+      call.value = await this.#perform(call);
+      diary.saw(call.value?.step);
+    } catch (error) {
+      call.error = factsOf(error);
+    }
+    call.endedAt = diary.now();
+    return call;
+  }
+
+  #perform(call) {
+    const { how, entity, event, once } = call;
+    const [kind, key] = entity.split('/');
+    const ref = this.#refTo(entity);
+    if (how === 'ask') return ref.ask(named(event), { once }).then(shortAnswer);
+    if (how === 'snapshot') return ref.snapshot().then(shortState);
+    if (how === 'watch') return this.#watch(ref, call);
+    return this.#kinds.get(kind)[how](key);
+  }
+
+  #watch(ref, call) {
+    call.states = [];
+    return new Promise((complete, error) => {
+      const next = (state) => {
+        call.states.push(shortState(state));
+        this.#diary.saw(state.context.step);
+      };
+      this.watchers.push(ref.snapshots$.subscribe({ next, error, complete }));
+    });
+  }
+
+  #refTo(entity) {
+    const [kind, key] = entity.split('/');
+    return this.#kinds.get(kind).get(key);
+  }
+}
+
+function shortAnswer(answer) {
+  if (answer?.padding === undefined) return answer;
+  const { padding, ...rest } = answer;
+  return { ...rest, size: padding.length };
+}
+
+function shortState(snapshot) {
+  if (snapshot === undefined) return undefined;
+  const { step, total, ballast } = snapshot.context;
+  return { step, state: snapshot.value, total, ballast: ballast.length };
+}
+
+function factsOf(error) {
+  const causes = [];
+  for (let each = error; each instanceof Error; each = each.cause) causes.push(each);
+  const { reason, delivered, retryable } = error ?? {};
+  const text = causes.map(({ message }) => message).join(': ');
+  return { reason, delivered, retryable, text, codes: causes.map(({ code }) => code) };
+}

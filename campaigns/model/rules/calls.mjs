@@ -1,0 +1,183 @@
+// Each call ends in time, with what the model gives, or with a failure that has a cause.
+import { isDeepStrictEqual } from 'node:util';
+import { latestEffect } from '../history.mjs';
+import { DONE, exceedsMessage } from '../model.mjs';
+import { WAY_MS } from '../weather.mjs';
+import { refusalsOf } from './events.mjs';
+import { describe, kindOf, SILENCES } from './failures.mjs';
+
+/** The default time limit of a call. */
+const TIMEOUT_MS = 10_000;
+
+export function judgeCall(facts, call) {
+  const { weather, history, find } = facts;
+  const { how, at, endedAt, error, process } = call;
+  if (how === 'send') return;
+  if (how === 'watch') return judgeWatcher(facts, call);
+  const what = describe(call);
+  if (endedAt === undefined) {
+    if (!weather.hasKill(at, weather.deadline(history.entity, at), process)) {
+      find('stalling', 'a call never ended', what);
+    }
+    return;
+  }
+  if (endedAt > at + TIMEOUT_MS + WAY_MS && !weather.hasFault(at, endedAt, ['freeze'])) {
+    find('stalling', 'a call outlasted its time limit', what);
+  }
+  if (how === 'ask') return judgeAsk(facts, call);
+  if (error === undefined) return how === 'snapshot' ? judgeRead(facts, call) : undefined;
+  if (isExcused(weather, history, call)) return;
+  if (how === 'snapshot' && isTooLarge(history, call)) return;
+  find(kindOf(error), `a ${how} failed without a cause`, what);
+}
+
+function isExcused(weather, { entity }, { at, endedAt, error }) {
+  if (error.reason === 'halted') return weather.mayBeHalted(entity, at, endedAt);
+  return SILENCES.includes(error.reason) && weather.hasFault(at, endedAt);
+}
+
+function isTooLarge({ steps }, { endedAt, error }) {
+  return (
+    !error.retryable && steps.some(({ at, ballast }) => at <= endedAt && exceedsMessage(ballast))
+  );
+}
+
+function judgeAsk(facts, call) {
+  const { offers, find } = facts;
+  const { error, once } = call;
+  // The way of the question: each entity but the last has passed it on.
+  const way = [offers.get(call.event.id)];
+  while (way.at(-1)?.event.type === 'pass' && way.at(-1).steps.length > 0) {
+    way.push(offers.get(way.at(-1).event.messages[0].event.id));
+  }
+  if (way.some((offer) => offer === undefined || offer.history.isBroken || offer.steps.length > 1))
+    return;
+  // An ask with `once` may have been refused, although a repetition has run.
+  const mayBeRefused = way[0].calls.length > 1 && way[0].steps[0]?.seenAt >= call.at;
+  const ways = mayBeRefused ? [way, [{ ...way[0], steps: [] }]] : [way];
+  if (error === undefined) {
+    if (!ways.some((each) => isRightAnswer(each, call)))
+      find('wrong', 'an answer differs from the model', describe(call));
+    const [{ steps, unsure, letters }] = way;
+    const isUntold =
+      steps.length + unsure.length + letters.length === 0 && call.value?.type === 'output';
+    if (isUntold && !facts.weather.hasKill(call.at, call.endedAt)) {
+      find('loss', 'an ask of a finished entity was no dead letter', describe(call));
+    }
+    return;
+  }
+  if (!ways.some((each) => isRightFailure(facts, each, call)))
+    find(kindOf(error), 'an ask failed without a cause', describe(call));
+  else if (error.delivered === 'yes' && error.retryable && once === undefined) {
+    find('doubling', 'the error of a stored event invites a repetition', describe(call));
+  }
+}
+
+/** After a removal the id of `once` is still known, but its answer is not. */
+function isErased({ calls, steps, unsure }, once) {
+  const ids = calls.filter((call) => call.once === once).map(({ event }) => event.id);
+  const erased = [...steps.filter(({ life }) => life.hasEnded), ...unsure];
+  return erased.some(({ id }) => ids.includes(id));
+}
+
+function isRightAnswer(way, { value, once, endedAt }) {
+  const { event, steps, unsure } = way.at(-1);
+  const [step] = steps;
+  if (value === undefined && once !== undefined && isErased(way[0].history, once)) return true;
+  const answer = step?.life.model.answers.get(event.id);
+  if (value?.type === 'output') {
+    // An entity that finishes answers its open questions with its output.
+    const open = answer === undefined ? way : way.slice(0, -1);
+    return open.some((offer) => {
+      const outputs = offer.steps[0]
+        ? [offer.steps[0].life.model.output]
+        : offer.history.outputsBy(endedAt);
+      const mayBeFinished = offer.steps[0] || refusalsOf(offer, endedAt).includes('finished');
+      return mayBeFinished && outputs.some((output) => isDeepStrictEqual(output, value));
+    });
+  }
+  if (step === undefined && unsure.length === 0) return false;
+  if (['get', 'keep', 'pass'].includes(event.type) && value === undefined) return false;
+  return isDeepStrictEqual(value, answer);
+}
+
+function isRightFailure({ weather }, way, call) {
+  const { at, endedAt, error, once } = call;
+  const last = way.at(-1);
+  const [step] = last.steps;
+  if (way.some(({ history }) => isExcused(weather, history, call))) return true;
+  // Nothing is known of the further way of a question that was passed on just before a `forget`.
+  if (last.event.type === 'pass' && last.unsure.length > 0) return true;
+  if (step && exceedsMessage(last.event.size) && last.event.type === 'get') {
+    if (!error.retryable && error.delivered !== 'no') return true;
+  }
+  switch (error.reason) {
+    case 'timeout': {
+      // A kept question is answered too late, and a passed one waits for a halted entity.
+      const isKeptLong =
+        last.event.type === 'keep' &&
+        (step ?? last.unsure[0])?.at + last.event.ms > endedAt - WAY_MS;
+      const waits = way.some(
+        ({ history, steps }) =>
+          (way.length > 1 || steps.length > 0) && weather.mayBeHalted(history.entity, at, endedAt),
+      );
+      return isKeptLong || waits;
+    }
+    case 'forgotten':
+      return way.some(({ history, at: offeredAt }) =>
+        history.calls.some(
+          (other) =>
+            other.how === 'forget' &&
+            other.at <= endedAt &&
+            latestEffect(other) >= offeredAt - WAY_MS,
+        ),
+      );
+    case 'once_conflict':
+      return way[0].history.calls.some(
+        (other) => other.once === once && other.event.id !== call.event.id,
+      );
+    default:
+      return step === undefined && refusalsOf(last, endedAt).includes(error.reason);
+  }
+}
+
+/** A read gives a stored state, and none older than what was known when the read began. */
+function judgeRead({ history, find }, call) {
+  const { value, at, endedAt } = call;
+  if (value === undefined) {
+    if (!history.mayBeAbsent(at, endedAt))
+      find('loss', 'a stored entity was not found', describe(call));
+    return;
+  }
+  const step = history.byNumber.get(value.step);
+  if (!isDeepStrictEqual(value, { step: step?.number, ...step?.after })) {
+    find('wrong', 'a snapshot differs from the model', describe(call));
+  } else if (history.steps[step.place + 1]?.seenAt < at) {
+    find('order', 'a snapshot was older than an earlier answer', describe(call));
+  }
+}
+
+/** A watcher never goes backwards, gets the last state, and completes with the life it watches. */
+function judgeWatcher({ diary, weather, history, find }, call) {
+  const { states, endedAt, error, process } = call;
+  const steps = states.map(({ step }) => history.byNumber.get(step));
+  const what = describe(call);
+  if (steps.some((step, index) => step.place < steps[index - 1]?.place)) {
+    find('order', 'a watcher went backwards', what);
+  }
+  if (weather.hasExited(process)) return;
+  const last = steps.at(-1);
+  const lastRead = diary.last.get(history.entity);
+  if (endedAt === undefined) {
+    if (steps.some(({ life }) => life.hasEnded))
+      find('stalling', 'a watcher missed a removal', what);
+    else if (lastRead.error === undefined && last?.number !== lastRead.value?.step) {
+      find('stalling', 'a watcher missed the last state', what);
+    }
+  } else if (error !== undefined) {
+    if (!isTooLarge(history, call)) find(kindOf(error), 'a watcher failed', what);
+  } else if (last?.after.state !== DONE) {
+    const mayBeRemoved = last ? last.life.hasEnded : history.mayBeAbsent(call.at, endedAt);
+    if (!mayBeRemoved) find('wrong', 'a watcher completed too early', what);
+  }
+}

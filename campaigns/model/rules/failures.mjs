@@ -1,0 +1,24 @@
+// Names the kind of fault behind an error that has no cause in the model, and describes its call.
+
+/** The reasons of calls that no entity has answered. */
+export const SILENCES = ['timeout', 'not_served', 'stopped', 'store'];
+
+export function isOverflow({ reason, codes }) {
+  return (
+    ['not_storable', 'too_large', 'overloaded'].includes(reason) ||
+    codes.some((code) => /NOT_STORABLE|OVERLOADED/.test(code))
+  );
+}
+
+export function kindOf(error) {
+  if (isOverflow(error)) return 'overflow';
+  return [...SILENCES, 'halted'].includes(error.reason) ? 'stalling' : 'wrong';
+}
+
+export function describe({ how, event, once, process, at, endedAt, value, error }) {
+  const call = [how, event?.type, event?.id, once && 'once'].filter(Boolean).join(' ');
+  const result = error
+    ? `${error.reason}/${error.delivered}: ${error.text}`
+    : JSON.stringify(value);
+  return `${call} from ${process} at ${at}, ended at ${endedAt}: ${result}`;
+}

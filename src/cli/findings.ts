@@ -41,6 +41,10 @@ const MISTAKES = {
     says: 'the entities of the node wait for their store',
     remedy: 'Start the store, or correct its address, its password or the network between them.',
   },
+  store_rewound: {
+    says: 'the store has lost commits, as after a restore or an asynchronous fail-over',
+    remedy: 'Compare recent entities with your other systems, and use a synchronous standby.',
+  },
   same_name: {
     says: 'two running nodes have one id',
     remedy: 'Give one of them another `nodeName` or `port`.',
@@ -83,6 +87,7 @@ const BY_EVENT: { readonly [T in Trouble['type']]?: Mistake } = {
   'name.conflict': 'same_name',
   'address.unreachable': 'address',
   'store.failed': 'store',
+  'store.rewound': 'store_rewound',
 };
 
 export function finding(mistake: Mistake, at: string, cause: string): Finding {

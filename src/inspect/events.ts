@@ -180,6 +180,11 @@ export type ClusterEvent =
     }
   /** The store answers again after `store.failed`: its entities go on. */
   | { readonly type: 'store.recovered'; readonly store: string }
+  /**
+   * The tables have gone back in time, as after a restore or an asynchronous fail-over. Entities go
+   * on from what the store has, which may lack answered events.
+   */
+  | { readonly type: 'store.rewound'; readonly store: string }
   /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
   | DeadLetterEvent
   /** This process was paused or busy. The lost time counts against no peer. */

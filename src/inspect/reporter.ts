@@ -158,6 +158,10 @@ export class Reporter {
     this.#emit({ type: 'store.recovered', store });
   }
 
+  storeRewound(store: string): void {
+    this.#emit({ type: 'store.rewound', store });
+  }
+
   nameConflict(nodeId: NodeId, address: string): void {
     if (this.#limiter.admit(`conflict ${nodeId}`) === null) return;
     this.#emit({ type: 'name.conflict', nodeId, address });

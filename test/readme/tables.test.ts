@@ -124,6 +124,7 @@ test('docs/observability.md has every event, with its level in the log', () => {
     'actor.failed': true,
     'store.failed': true,
     'store.recovered': true,
+    'store.rewound': true,
     'entity.halted': true,
     'entity.troubled': true,
     'letter.dead': true,

@@ -24,6 +24,7 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
   'entity.troubled': 'error',
   'store.failed': 'error',
   'store.recovered': 'info',
+  'store.rewound': 'error',
   'observer.failed': 'error',
 };
 
@@ -72,6 +73,8 @@ const TEXTS: Texts = {
   'entity.troubled': ({ entity, error }) => `entity ${entity}: ${String(error)}`,
   'store.failed': ({ store, error }) => `entities wait for the ${store} store: ${String(error)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
+  'store.rewound': ({ store }) =>
+    `the ${store} store has lost commits, as after a restore or a fail-over: answered events may be missing, and work may run again`,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
   'observer.failed': ({ observer, error }) => `${observer} threw: ${String(error)}`,

@@ -57,6 +57,7 @@ export class Troubles {
 function subjectOf(event: ClusterEvent): string | null {
   switch (event.type) {
     case 'store.failed':
+    case 'store.rewound':
       return event.store;
     case 'name.conflict':
     case 'address.unreachable':

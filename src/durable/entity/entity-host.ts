@@ -37,6 +37,8 @@ export interface EntityHost {
   posted(rows: readonly SentRow[]): void;
   /** The store says that the shard belongs to another life. */
   refused(place: EntityPlace): void;
+  /** The store has lost commits. */
+  rewound(): void;
   /** The entity, as `kind/key`, stands still: its work has thrown, or its record does not fit. */
   halted(entity: string, error: unknown): void;
   /** A part of its work has failed, and the entity goes on. */

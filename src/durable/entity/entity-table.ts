@@ -305,6 +305,16 @@ export class EntityTable implements ShardHost, EntityOwner {
     } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
 
+  /** What is in memory may be newer than the store, which decides. */
+  rewound(): void {
+    this.#host.rewound();
+    for (const entity of this.#entities.all()) entity.drop();
+    for (const { kind, shard } of this.shards) {
+      this.#watchers.lost(kind, shard);
+      if (this.#ownership().isMine(kind, shard)) this.kept(kind, shard);
+    }
+  }
+
   stop(): void {
     this.#isStopped = true;
     this.#cleaning.stop();

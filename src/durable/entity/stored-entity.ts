@@ -116,7 +116,9 @@ export class StoredEntity {
     this.#answers = once.length === 0 ? null : new Map(once.map((id) => [id, null]));
     for (const answer of found.once) this.#answers?.set(answer.id, answer);
     const { tag, body, columns } = found;
-    if (tag !== this.tag) this.#adopt(tag, columns && { body, due: columns.due, columns });
+    if (tag === this.tag) return found;
+    if (this.exists && isBefore(columns, this.row?.columns)) this.#host.rewound();
+    this.#adopt(tag, columns && { body, due: columns.due, columns });
     return found;
   }
 
@@ -297,6 +299,12 @@ export class StoredEntity {
 
 type WriteParts = Pick<Parts, 'ran' | 'refused' | 'erases'> &
   Pick<Parameters<EntityHost['store']['write']>[0], 'once' | 'sent'>;
+
+/** Whether the store has an earlier record than one that it has had. A removal leaves a row. */
+function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {
+  if (found === null) return true;
+  return found.born === known?.born && (found.revision ?? 0) < (known.revision ?? 0);
+}
 
 /** The key of a message of format 1 begins with its sender, which may be too long for an index. */
 function storedId(id: string): string {

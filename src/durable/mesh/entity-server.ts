@@ -126,6 +126,7 @@ export class EntityServer {
         refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
         moved: (kind, shard) => this.#moved(kind, shard),
         reached: (reach) => this.health.reached(reach),
+        rewound: () => this.health.rewound(),
       },
       ownership,
     );

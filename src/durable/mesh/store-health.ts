@@ -18,6 +18,7 @@ const UNWATCHED = new Set(['renew', 'join', 'list', 'states', 'count', 'deadLett
 interface Reporter {
   storeFailed(store: string, error: unknown): void;
   storeRecovered(store: string): void;
+  storeRewound(store: string): void;
 }
 
 interface Failing {
@@ -35,6 +36,7 @@ export class StoreHealth implements CallWatch {
   readonly #forgetting: Alarm;
   /** Why renewals fail, once other nodes may take over. */
   #away: unknown = null;
+  #rewoundAt = Number.NEGATIVE_INFINITY;
   #isTold = false;
   #isStopped = false;
 
@@ -63,6 +65,13 @@ export class StoreHealth implements CallWatch {
       this.#away = null;
     }
     this.#tell();
+  }
+
+  /** One loss of commits shows in many places, and is told once. */
+  rewound(): void {
+    const now = this.#clock.now();
+    if (now - this.#rewoundAt >= REMEMBERED_MS) this.#reporter.storeRewound(this.#store);
+    this.#rewoundAt = now;
   }
 
   succeeded(operation: string): void {

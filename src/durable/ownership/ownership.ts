@@ -8,6 +8,7 @@
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
+import { ByKind } from '../containers/by-kind.ts';
 import type { Life, Renewal, StoreSession } from '../store/entity-store.ts';
 import { Balancer } from './balancer.ts';
 import { Conversation } from './conversation.ts';
@@ -65,6 +66,8 @@ export class Ownership {
   readonly #standing: Actor<typeof standingMachine>;
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
+  /** By shard: the last epoch of an asker that has led to a look at the map. */
+  readonly #lookedFor = new ByKind<number, number>();
   #isFirstLife = true;
   #tellStarted = () => {};
   #tellLeft = () => {};
@@ -81,6 +84,10 @@ export class Ownership {
     this.#renewals = new RenewalLoop(store, clock, timing, {
       renewed: (renewal, sentAtMs) => this.#renewed(renewal, sentAtMs),
       failed: (error) => this.#reach.fail(error),
+      rewound: () => {
+        host.rewound?.();
+        this.#balancer.look();
+      },
     });
     const shared = {
       store,
@@ -214,7 +221,10 @@ export class Ownership {
    * map.
    */
   outdated(kind: string, shard: number, epoch: number): void {
-    if (epoch > (this.#shards.get(kind, shard)?.epoch ?? 0)) this.#balancer.look();
+    if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
+    // After a restore of the store, askers may keep an epoch that the map will not have for long.
+    if (this.#lookedFor.get(kind, shard) !== epoch) this.#balancer.look();
+    this.#lookedFor.set(kind, shard, epoch);
   }
 
   /** A session with another node exists. */

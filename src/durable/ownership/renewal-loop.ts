@@ -9,6 +9,8 @@ export interface RenewalEvents {
    */
   renewed(renewal: Renewal, sentAtMs: number): void;
   failed(error: unknown): void;
+  /** The store has a lower beat of this life than it has confirmed before. */
+  rewound(): void;
 }
 
 /** Renews this node's life: one small statement a second, for any number of shards. */
@@ -19,6 +21,8 @@ export class RenewalLoop {
   readonly #events: RenewalEvents;
   readonly #alarm: Alarm;
   #life: Life | null = null;
+  /** The highest of this life in a reply. */
+  #knownBeat = 0;
   #isBusy = false;
   #hurryUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -33,6 +37,7 @@ export class RenewalLoop {
   /** Renews at once, and then every `renewMs`. */
   start(life: Life): void {
     this.#life = life;
+    this.#knownBeat = 0;
     this.#alarm.set(0);
   }
 
@@ -53,14 +58,24 @@ export class RenewalLoop {
     const life = this.#life;
     if (life === null) return false;
     const sentAtMs = this.#clock.now();
+    // Replies may overtake each other, so only those from before this statement count.
+    const knownBeat = this.#knownBeat;
     try {
       const renewal = await this.#store.renew(life);
+      if (life === this.#life)
+        this.#compare(renewal.lives.find((row) => row.life === life)?.beat, knownBeat);
       if (life === this.#life) this.#events.renewed(renewal, sentAtMs);
       return renewal.isMine && life === this.#life;
     } catch (error) {
       if (life === this.#life) this.#events.failed(error);
       return false;
     }
+  }
+
+  #compare(beat: number | undefined, knownBeat: number): void {
+    if (beat === undefined) return;
+    this.#knownBeat = beat < knownBeat ? beat : Math.max(beat, this.#knownBeat);
+    if (beat < knownBeat) this.#events.rewound();
   }
 
   async #beat(): Promise<void> {

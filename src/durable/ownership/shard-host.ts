@@ -19,6 +19,8 @@ export interface ShardHost {
   /** `ownerOf` has a new result for the shard. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
+  /** The store has gone back to an earlier state, as after a restore: it has lost commits. */
+  rewound?(): void;
 }
 
 export type StoreReach =

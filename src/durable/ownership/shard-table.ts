@@ -95,10 +95,12 @@ export class ShardTable {
    */
   read(rows: readonly ShardRow[], askedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];
+    let isRewound = false;
     for (const { kind, shard, life, epoch, isFree } of rows) {
       const entry = this.#entry(kind, shard);
       if (entry.learnedAt > askedAt && epoch <= entry.epoch) continue;
       const hasRegressed = epoch < entry.epoch;
+      isRewound ||= hasRegressed;
       entry.freeSinceMs = isFree ? (entry.freeSinceMs ?? nowMs) : null;
       const owner = isFree ? null : life;
       if (hasRegressed && owner !== null && owner === this.#own) {
@@ -108,6 +110,7 @@ export class ShardTable {
         this.#set(entry, owner, epoch);
       }
     }
+    if (isRewound) this.#host.rewound?.();
     return regressed;
   }
 

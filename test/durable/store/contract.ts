@@ -34,7 +34,7 @@ const plain = (bytes: Uint8Array | null | undefined) =>
   bytes ? new TextDecoder().decode(bytes) : null;
 
 /** The columns of a record of format 2. */
-export function newColumns(changes: Partial<RecordColumns> = {}): RecordColumns {
+function newColumns(changes: Partial<RecordColumns> = {}): RecordColumns {
   return {
     state: 'open',
     since: 1_000,

@@ -45,7 +45,8 @@ describePostgres('connections to PostgreSQL', () => {
   test('a node has five, and each goes through `onConnect` and the listeners', async () => {
     const database = await lab.database();
     const calls = { onConnect: 0, listener: 0 };
-    const pool = lab.pool({ ...database, onConnect: () => void calls.onConnect++ });
+    const onConnect = () => void calls.onConnect++;
+    const pool = lab.pool({ ...database, max: 1, idleTimeoutMillis: 1, onConnect });
     const session = await lab.owned(postgresStore(pool));
     pool.on('connect', () => void calls.listener++);
     for (let round = 0; round < 3; round += 1) await useAll(session, round);
@@ -196,12 +197,16 @@ describePostgres('connections to PostgreSQL', () => {
     await expect.poll(() => outcomeOf(session.renew(LIFE))).toEqual(named);
     for (let more = 0; more < 3; more += 1) await useAll(session, round++);
     expect(await lab.backends(database, "wait_event = 'SyncRep'")).toBe(4);
-    // No commit shows that the standby does not have.
+    // A commit that the standby does not have shows only when somebody cancels its wait.
     const late = "select count(*) from chartmesh_entity where key in ('k1', 'k2')";
     expect(await lab.sql(database, late)).toEqual([['0']]);
+    await lab.sql(
+      {},
+      "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'",
+    );
+    await expect.poll(() => lab.sql(database, late)).toEqual([['2']]);
     await setStandbys('');
     await expect.poll(write).toBe(true);
-    expect(await lab.sql(database, late)).toEqual([['2']]);
   }
 
   test('commits that wait for a standby take no further connections', () =>

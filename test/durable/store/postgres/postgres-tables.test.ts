@@ -173,11 +173,13 @@ describePostgres('the tables in PostgreSQL', () => {
       await lab.sql(database, FORMAT_1);
       const reader = await lab.client(database);
       await reader.query('begin; table chartmesh_entity');
+      await expect(runFile(database)).rejects.toThrow('lock timeout');
+      expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '5']]);
       const opened = lab.open(database);
       const waiting = () => lab.backends(database, "wait_event_type = 'Lock'");
       await expect.poll(waiting, { interval: 5 }).toBe(1);
       // This statement stands behind the upgrade in the queue for the lock.
-      await lab.sql(database, 'update chartmesh_entity set tag = tag');
+      await lab.sql(database, "set lock_timeout = '2s'; update chartmesh_entity set tag = tag");
       await reader.query('commit');
       await expectSample(await opened);
     });

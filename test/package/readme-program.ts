@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { blockOf } from '../readme/blocks.ts';
 import { freePort } from '../support/free-port.ts';
-import { Program } from '../support/program.ts';
+import { Program, type ProgramOptions } from '../support/program.ts';
 
 const FILE = 'node.mjs';
 
@@ -12,14 +12,23 @@ const FILE = 'node.mjs';
 export async function expectReadmeRuns(
   folder: string,
   nodeOptions: readonly string[] = [],
+  runtime: ProgramOptions = {},
 ): Promise<void> {
   writeFileSync(join(folder, FILE), blockOf('README.md', 'Cluster.start('));
 
-  const env = { ...process.env, CLUSTER_SECRET: 'a secret of thirty-two characters or more' };
+  const env = {
+    ...process.env,
+    ...runtime.env,
+    CLUSTER_SECRET: 'a secret of thirty-two characters or more',
+  };
   const [a, b] = [`a@127.0.0.1:${await freePort()}`, `b@127.0.0.1:${await freePort()}`];
   const run = (id: string, ...seeds: readonly string[]) => {
     const [name = '', port = ''] = id.split('@127.0.0.1:');
-    return new Program([...nodeOptions, FILE, name, port, ...seeds], { cwd: folder, env });
+    return new Program([...nodeOptions, FILE, name, port, ...seeds], {
+      ...runtime,
+      cwd: folder,
+      env,
+    });
   };
   const programs = [run(a)];
   try {

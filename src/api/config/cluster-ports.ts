@@ -1,5 +1,6 @@
 import { Actors } from '../../actors/actors.ts';
 import type { Behaviors } from '../../actors/running/behaviors.ts';
+import { InvalidClusterConfigError } from '../../errors.ts';
 import type { Advertise } from '../../node/node.ts';
 import type { Clock, Network, Ports } from '../../ports.ts';
 import {
@@ -16,10 +17,12 @@ import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
+import { runtimeOf, tlsProblem } from '../../system/runtime.ts';
 import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
 import { tcpNetwork } from '../../transport/tcp.ts';
-import { tlsNetwork } from '../../transport/tls.ts';
+import { type SecureNetwork, tlsNetwork } from '../../transport/tls.ts';
+import type { TlsSettings } from '../../transport/tls-settings.ts';
 import type { EncryptionPorts } from './encryption.ts';
 
 /** The outside world of a Cluster object: the machine, or a simulated world in a test. */
@@ -37,6 +40,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
 
 /** Limits the search for the own address: the node must start even with a silent name server. */
 const MAX_ADVERTISE_MS = 1_000;
+
+const runtime = runtimeOf(process.versions);
 
 /** Received bytes may wait for the read scheduler. `afterPoll` waits until they are handled. */
 const clock: Clock = {
@@ -72,9 +77,17 @@ function apart<TNetwork extends Network>(network: TNetwork): TNetwork {
   };
 }
 
+/** @throws InvalidClusterConfigError where each handshake would fail with a misleading reason */
+function secureNetwork(tls: TlsSettings): SecureNetwork {
+  const problem = tlsProblem(runtime, tls.kind === 'certificates');
+  if (problem !== null) throw new InvalidClusterConfigError(problem);
+  return apart(tlsNetwork(tls));
+}
+
 /** `behaviors` are for the default node. Any further node gets a registry of its own. */
 export function systemPorts(behaviors?: Behaviors): ClusterPorts {
-  const network = apart(tcpNetwork());
+  // Bun 1.3 takes the option `onread`, but does not fill the buffer.
+  const network = apart(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
   return {
     actors: new Actors(behaviors),
     clock,
@@ -82,7 +95,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     keys: systemKeys,
     resolver: systemResolver,
     network,
-    secure: (plain, tls) => (plain === network ? apart(tlsNetwork(tls)) : null),
+    secure: (plain, tls) => (plain === network ? secureNetwork(tls) : null),
     counters: createCounters(),
     faults: noFaults,
     collector: canCollect() ? collector : undefined,

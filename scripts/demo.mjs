@@ -4,9 +4,9 @@
 import { relative } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../campaigns/support/free-port.mjs';
 import { flag, readOptions } from '../campaigns/support/options.mjs';
 import { showDurable } from './demo/durable.mjs';
-import { freePort } from './demo/free-port.mjs';
 import { chapterLine, failureLine, MOVE_HEADER, moveLine, resultLine } from './demo/lines.mjs';
 import { servePage } from './demo/page.mjs';
 import { SECRET } from './demo/secret.mjs';

@@ -9,18 +9,18 @@ const PORTS = [10_000, 32_768];
 const MAX_TRIES = 100;
 
 /** Finds a port without a listener. */
-export async function freePort() {
+export async function freePort(host = '127.0.0.1') {
   for (let tries = 0; tries < MAX_TRIES; tries += 1) {
     const port = randomInt(...PORTS);
-    if (await isFree(port)) return port;
+    if (await isFree(host, port)) return port;
   }
   throw new Error(`none of ${MAX_TRIES} ports is free`);
 }
 
-function isFree(port) {
+function isFree(host, port) {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', () => resolve(false));
-    server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
+    server.listen(port, host, () => server.close(() => resolve(true)));
   });
 }

@@ -5,9 +5,9 @@
 //
 // Every node may run orders, and the parent chooses the one that takes them.
 import { parseArgs } from 'node:util';
+import { freePort } from '../../campaigns/support/free-port.mjs';
 import { createCluster } from '../../dist/index.js';
 import { watchCharts } from './charts.mjs';
-import { freePort } from './free-port.mjs';
 import { MOVE_HEADER, moveLine } from './lines.mjs';
 import { order, takeOrders } from './orders.mjs';
 import { SECRET } from './secret.mjs';

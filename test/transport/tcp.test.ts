@@ -4,16 +4,13 @@ import { setImmediate } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Dialled, Link } from '../../src/ports.ts';
 import { tcpNetwork } from '../../src/transport/tcp.ts';
+import { until } from '../support/until.ts';
 
 const network = tcpNetwork();
 const closers: (() => void)[] = [];
 afterEach(() => {
   for (const close of closers.splice(0)) close();
 });
-
-async function until(condition: () => boolean) {
-  while (!condition()) await setImmediate();
-}
 
 function dial(host: string, port: number) {
   return new Promise<Dialled>((resolve) => {

@@ -11,6 +11,7 @@ import {
   type TlsSettings,
 } from '../../src/transport/tls-settings.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { until } from '../support/until.ts';
 
 const authority = new CertificateAuthority('ours');
 const foreign = new CertificateAuthority('theirs');
@@ -30,10 +31,6 @@ const closers: (() => void)[] = [];
 afterEach(() => {
   for (const close of closers.splice(0)) close();
 });
-
-async function until(condition: () => boolean) {
-  while (!condition()) await setImmediate();
-}
 
 function opened(link: Link) {
   const seen = { text: '', closed: [] as (LinkError | null)[] };

@@ -3,6 +3,7 @@ import type { Association } from '../../../src/actors/association/association.ts
 import type { EndpointHandler } from '../../../src/actors/endpoints/endpoints.ts';
 import type { Server } from '../../../src/index.ts';
 import type { Limits } from '../../../src/limits.ts';
+import { until } from '../../support/until.ts';
 import type { ActorEnd } from '../actor-pair.ts';
 import { spawnOn, startPair } from '../actor-pair.ts';
 import { brittle } from '../brittle.ts';
@@ -60,14 +61,6 @@ async function renew(...ends: readonly [ActorEnd, ActorEnd]): Promise<void> {
   for (const { node } of ends) node.cluster.setSecrets([NEW, OLD]);
   for (const [at, { node }] of ends.entries()) {
     await node.journal.waitForEvent('session.opened', 5_000, { from: marks[at] ?? 0 });
-  }
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  const deadline = performance.now() + 60_000;
-  while (!condition()) {
-    if (performance.now() > deadline) throw new Error(`not in time: ${condition}`);
-    await new Promise(setImmediate);
   }
 }
 

@@ -1,8 +1,8 @@
-import { setImmediate } from 'node:timers/promises';
 import { afterAll, beforeAll, expect } from 'vitest';
 import type { LocalCluster } from '../../../src/index.ts';
 import { meshTransport } from '../../../src/sharding/carriers/mesh.ts';
 import { createTestCluster } from '../../../src/testing/index.ts';
+import { until } from '../../support/until.ts';
 import { type MakeWorld, transportContract } from '../contract.ts';
 import { PatientClock } from '../patient-clock.ts';
 import { shardingPrograms } from '../programs.ts';
@@ -28,10 +28,6 @@ class CrossingClock extends PatientClock {
 const clock = new CrossingClock();
 const [near, far] = [createTestCluster({ clock }), createTestCluster({ clock })];
 let worlds = 0;
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await setImmediate();
-}
 
 beforeAll(async () => {
   const common = { host: '127.0.0.1', port: 0 };

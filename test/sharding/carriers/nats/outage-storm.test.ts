@@ -19,6 +19,7 @@ import type { CarriedTransport } from '../../../../src/sharding/transport/carrie
 import { freePort } from '../../../support/free-port.ts';
 import { expectWithin } from '../../../support/gate.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
+import { until } from '../../../support/until.ts';
 import { failureOf, shardingFailureOf } from '../../failure-of.ts';
 
 const NODE_IDS = ['node-1', 'node-2', 'node-3'];
@@ -37,15 +38,6 @@ async function open(options: NatsTransportOptions): Promise<CarriedTransport> {
 
 const ask = (transport: CarriedTransport, type = 'x', timeoutMs = 5_000) =>
   transport.request(new Envelope({ shard: 7, type }), { timeoutMs });
-
-/** Checks the condition repeatedly, for a minute. */
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const end = performance.now() + 60_000;
-  while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`not within a minute: ${condition}`);
-    await wait(5);
-  }
-}
 
 interface Outcome {
   readonly id: string;
@@ -136,6 +128,7 @@ describeNats('when the NATS server goes away', () => {
     // The server may pass a request on before noticing the end of the subscriber's connection.
     await until(
       async () => (await failureOf(ask(near, 'x', 100))) instanceof NoShardSubscriberError,
+      { everyMs: 5 },
     );
     const begun = performance.now();
     expect(await failureOf(ask(near))).toMatchObject({
@@ -157,7 +150,9 @@ describeNats('when the NATS server goes away', () => {
     if (!near || !far || !third) throw new Error('three were opened');
     await far.subscribeShard(7, () => 'seven');
     await server.kill();
-    await until(async () => (await failureOf(ask(far))) instanceof TransportDownError);
+    await until(async () => (await failureOf(ask(far))) instanceof TransportDownError, {
+      everyMs: 5,
+    });
     let isSubscribed = false;
     const subscribed = far
       .subscribeShard(8, () => 'eight')
@@ -170,7 +165,7 @@ describeNats('when the NATS server goes away', () => {
     expect(isSubscribed).toBe(false);
     await server.restart();
     await subscribed;
-    await until(() => ask(near).then(Boolean, () => false));
+    await until(() => ask(near).then(Boolean, () => false), { everyMs: 5 });
     const eight = await near.request(new Envelope({ shard: 8, type: 'x' }));
     expect(Buffer.from(eight).toString()).toBe('eight');
   });

@@ -1,4 +1,5 @@
 /** Guests: programs that use a cluster from outside. Their nodes listen nowhere. */
+
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import {
   ConnectError,
@@ -6,6 +7,7 @@ import {
   InvalidClusterConfigError,
   mostTelling,
 } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
 import type { Clock } from '../ports.ts';
 import { LocalCluster } from './cluster.ts';
@@ -40,7 +42,7 @@ export async function joinAsGuest(
   cluster: LocalCluster,
   config: GuestConfig,
 ): Promise<LocalCluster> {
-  const needless = LISTENING.find((name) => Reflect.get(Object(config), name) !== undefined);
+  const needless = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
   if (needless)
     throw new InvalidClusterConfigError(`a guest listens nowhere: leave out ${needless}`);
   const inside = ActorsOwner.internals(cluster.actors);

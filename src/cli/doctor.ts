@@ -1,10 +1,12 @@
 /** Looks for the usual mistakes: first on the way to the cluster, then within the cluster. */
+
 import type { AskOptions } from '../actors/association/association.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import { parseConfig } from '../api/config/config.ts';
 import type { GuestConfig } from '../api/guest.ts';
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import type { Diagnosis, Trouble } from '../inspect/diagnosis.ts';
 import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
@@ -142,14 +144,13 @@ async function examineNode(
 
 /** Another node may answer anything. */
 function readDiagnosis(answer: unknown): Diagnosis | null {
-  const { release, troubles, wallMs }: { readonly [K in keyof Diagnosis]?: unknown } =
-    Object(answer);
+  const { release, troubles, wallMs } = fieldsOf(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return { release, wallMs, troubles: Array.isArray(troubles) ? troubles.filter(isTrouble) : [] };
 }
 
 function isTrouble(value: unknown): value is Trouble {
-  const { reason, text, type } = Object(value);
+  const { reason, text, type } = fieldsOf(value);
   const isReason = reason === null || typeof reason === 'string';
   return typeof type === 'string' && typeof text === 'string' && isReason;
 }

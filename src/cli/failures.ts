@@ -8,6 +8,7 @@ import {
   type ConnectReason,
   InvalidClusterConfigError,
 } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import { jsonText, printable } from './printer.ts';
 
 export class UsageError extends ClusterError {
@@ -43,7 +44,7 @@ export function exitCodeOf(error: unknown): number {
 
 /** Several lines, or one of JSON. */
 export function failureText(error: unknown, isJson: boolean): string {
-  const { code, reason, delivered } = Object(error);
+  const { code, reason, delivered } = fieldsOf(error);
   const causes = causesOf(error).map(textOf);
   const message = error instanceof ClusterError ? error.message : textOf(error);
   const hint = hintOf(error);
@@ -69,10 +70,10 @@ function quoted(word: string): string {
 
 function causesOf(error: unknown): readonly unknown[] {
   const causes: unknown[] = [];
-  let cause: unknown = Reflect.get(Object(error), 'cause');
+  let cause: unknown = fieldsOf(error).cause;
   while (cause !== undefined && causes.length < MAX_CAUSES) {
     causes.push(cause);
-    cause = Reflect.get(Object(cause), 'cause');
+    cause = fieldsOf(cause).cause;
   }
   return causes;
 }

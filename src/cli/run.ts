@@ -58,8 +58,16 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     try {
       const cluster = config.clusterName ?? String(config.seeds);
       await command.run({
-        ...{ guest, target, event, kind, filter, options, printer },
-        ...{ page, cluster, env },
+        guest,
+        target,
+        event,
+        kind,
+        filter,
+        options,
+        printer,
+        page,
+        cluster,
+        env,
         warn: (error) => void stderr.write(failureText(error, values.json === true)),
       });
     } finally {

@@ -2,8 +2,10 @@
  * `watch`: a line for each transition. `snapshots$` tells only the last of several quick changes,
  * so the steps in between come from the node's record of the last steps.
  */
+
 import type { StateValue } from 'xstate';
 import { InventoryReader } from '../api/inventory/reader.ts';
+import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import type { PastStep } from '../inventory/view.ts';
 import { NodeId } from '../membership/node-id.ts';
@@ -56,7 +58,7 @@ class Lines {
 
   async #print(state: unknown): Promise<void> {
     const { printer } = this.#call;
-    const { value }: { readonly value?: StateValue } = Object(state);
+    const value = fieldsOf(state).value as StateValue | undefined;
     // Only machines have steps.
     if (value === undefined) return printer.change(state);
     const steps = await this.#steps();

@@ -9,9 +9,9 @@ import type { ClusterEvent } from './events.ts';
 type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
 
 /** A failed handshake, and the peer as far as it is known. */
-export type Refusal = Omit<RefusedEvent, 'type' | 'direction' | 'suppressed'>;
+export type RefusedHandshake = Omit<RefusedEvent, 'type' | 'direction' | 'suppressed'>;
 
-export interface DialFailure {
+export interface FailedDial {
   readonly failure: ConnectReason;
   readonly detail: string;
   readonly peer: NodeId | null;
@@ -91,7 +91,7 @@ export class Reporter {
     this.#emit = emit;
   }
 
-  refused(direction: RefusedEvent['direction'], refusal: Refusal): void {
+  refused(direction: RefusedEvent['direction'], refusal: RefusedHandshake): void {
     const { address, reason, nodeId, detail } = refusal;
     // Without the port: each attempt of an intruder comes from a new port.
     const place = direction === 'inbound' ? address.slice(0, address.lastIndexOf(':')) : address;
@@ -112,7 +112,7 @@ export class Reporter {
   /** `seed`: the configured text, if the dial was for a seed. */
   dialFailed(
     address: string,
-    { failure: reason, detail, peer: nodeId }: DialFailure,
+    { failure: reason, detail, peer: nodeId }: FailedDial,
     seed?: string,
   ): void {
     if (UNREMARKABLE.has(reason)) return;

@@ -57,7 +57,10 @@ export function chartOf(machine: AnyStateMachine): Chart {
   for (const [place, transition] of transitions.entries()) places.set(transition, place);
   const own = edges.filter(({ event }) => event.startsWith('xstate.'));
   const chart = {
-    ...{ id: machine.id, states, edges, hash: hashOf([states, edges]) },
+    id: machine.id,
+    states,
+    edges,
+    hash: hashOf([states, edges]),
     names: {
       [INIT_EVENT]: 'started',
       ...Object.fromEntries(own.map(({ event, label }) => [event, label])),
@@ -82,7 +85,10 @@ function transitionsOf(node: AnyStateNode): readonly AnyTransitionDefinition[] {
 
 function stateOf(node: AnyStateNode): ChartState {
   return {
-    ...{ id: node.id, name: node.key, parent: node.parent?.id ?? null, type: node.type },
+    id: node.id,
+    name: node.key,
+    parent: node.parent?.id ?? null,
+    type: node.type,
     initial: node.type === 'compound' ? initialOf(node) : null,
     invokes: node.invoke.map(({ src, id }) => logicName(src, id)),
   };

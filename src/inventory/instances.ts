@@ -79,8 +79,12 @@ export function listInstances(
 export function rowOf(instance: Instance, node: string, since: number): InstanceRow {
   const [next] = plannedBy(instance.actor);
   return {
-    ...{ key: String(instance.key), node, state: instance.position?.text ?? '' },
-    ...{ since: Math.round(since), due: next?.due ?? null, halted: null },
+    key: String(instance.key),
+    node,
+    state: instance.position?.text ?? '',
+    since: Math.round(since),
+    due: next?.due ?? null,
+    halted: null,
   };
 }
 

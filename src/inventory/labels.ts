@@ -1,5 +1,7 @@
 /** Texts for the parts of a machine that have no name of their own. */
+
 import type { AnyStateNode } from 'xstate';
+import { fieldsOf } from '../fields.ts';
 import { AFTER_PREFIX, guardsIn, INLINE_PREFIX } from '../xstate/logic.ts';
 
 const UNITS = [
@@ -42,13 +44,15 @@ export function logicName(src: unknown, id: string): string {
 /** `guard` for a function without a name. */
 export function guardText(guard: unknown): string {
   if (typeof guard === 'string') return guard;
-  const { type, name } = Object(guard);
+  const { type, name } = fieldsOf(guard);
   const guards = guardsIn(guard);
   if (guards) {
     const inner = guards.map(guardText);
     return name === 'not' ? `not ${inner[0]}` : inner.join(` ${name} `);
   }
-  return [type, name].find((text) => typeof text === 'string' && text !== '') ?? 'guard';
+  return (
+    [type, name].filter((text) => typeof text === 'string').find((text) => text !== '') ?? 'guard'
+  );
 }
 
 function spanText(ms: number): string {

@@ -35,7 +35,10 @@ const plainState = { initial: null, invokes: [] } as const;
 
 /** Of logic without states, such as `fromTransition`: its status is stored in their place. */
 export const PLAIN_CHART: Chart = {
-  ...{ id: 'plain', hash: 'plain', edges: [], names: {} },
+  id: 'plain',
+  hash: 'plain',
+  edges: [],
+  names: {},
   states: [
     { ...plainState, id: 'plain', name: 'plain', parent: null, type: 'compound' },
     { ...plainState, id: 'active', name: 'active', parent: 'plain', type: 'atomic' },

@@ -1,5 +1,7 @@
 /** One instance as a whole. */
+
 import { type AnyActorRef, isMachineSnapshot } from 'xstate';
+import { fieldsOf } from '../fields.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import { type Planned, plannedBy } from '../xstate/systems.ts';
 import type { Chart } from './chart.ts';
@@ -61,8 +63,10 @@ export function viewOf(instance: Instance, { node, offset, isSecret }: ViewHost)
   const states = statesOf(instance, offset);
   return {
     ...rowOf(instance, node, Math.max(...Object.values(states))),
-    ...{ status: Reflect.get(Object(snapshot), 'status'), states, delays: plannedBy(actor) },
-    context: shown(Reflect.get(Object(snapshot), 'context'), isSecret),
+    status: String(fieldsOf(snapshot).status),
+    states,
+    delays: plannedBy(actor),
+    context: shown(fieldsOf(snapshot).context, isSecret),
     invocations: invocationsOf(actor),
     events: eventsFrom(machine.chart, Object.keys(states)),
     steps: stepsOf(instance, offset),
@@ -84,11 +88,9 @@ export function stepsOf(instance: Instance, offset: number): readonly PastStep[]
     const isPlain = typeof taken === 'number';
     const event = isPlain ? edges[taken]?.event : taken?.event;
     return {
-      ...{
-        at: Math.round(at + offset),
-        event: event ?? (isStart ? INIT_EVENT : ''),
-        state: position.text,
-      },
+      at: Math.round(at + offset),
+      event: event ?? (isStart ? INIT_EVENT : ''),
+      state: position.text,
       edges: isPlain ? [taken] : (taken?.edges ?? []),
     };
   };

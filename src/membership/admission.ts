@@ -1,11 +1,11 @@
 /** Decides whether an acceptor admits a proven peer. A name belongs to its latest life. */
 import type { Seed } from './address.ts';
 import type { NodeId } from './node-id.ts';
-import type { Life, ViewEntry } from './view.ts';
+import type { NodeLife, ViewEntry } from './view.ts';
 
 export type Refusal = 'stale' | 'leaving' | 'wrongPeer' | 'nameConflict' | 'busy';
 
-export type Admission =
+export type AdmissionVerdict =
   | { readonly kind: 'accept' }
   | {
       readonly kind: 'refuse';
@@ -20,20 +20,20 @@ export type Admission =
     };
 
 export interface AdmissionInput {
-  readonly self: Pick<Life, 'id'>;
+  readonly self: Pick<NodeLife, 'id'>;
   readonly leaving: boolean;
   /** Whether this node may know one more node. */
   readonly hasRoom: boolean;
   /** The wanted node: a full id, `name@` for any node of this name, or '' for any node. */
   readonly expectedPeer: string;
-  readonly peer: Life;
+  readonly peer: NodeLife;
   /** The entry of the view for the id of the peer. */
   readonly known: ViewEntry | undefined;
   /** The life of the open session with the id of the peer, if there is one. */
   readonly sessionUid: string | null;
 }
 
-export function admit(input: AdmissionInput): Admission {
+export function admit(input: AdmissionInput): AdmissionVerdict {
   if (input.leaving) return refuse('leaving');
   if (!isExpected(input.self.id, input.expectedPeer)) return refuse('wrongPeer');
   // The handshake has ruled out the same uid, so another process uses the id of this node.
@@ -61,7 +61,7 @@ export function isIntroduction(expectedPeer: string): boolean {
 }
 
 /** No session has the name. Only a later or a finished life of the peer prevents its admission. */
-function admitNew(peer: Life, known: ViewEntry | undefined): Admission {
+function admitNew(peer: NodeLife, known: ViewEntry | undefined): AdmissionVerdict {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
   // The view wrongly says `down`. The greeting tells the peer which incarnation to exceed.
   const isSameLife = known.uid === peer.uid;
@@ -71,7 +71,11 @@ function admitNew(peer: Life, known: ViewEntry | undefined): Admission {
 }
 
 /** A session has the name, and keeps it while its peer is alive. */
-function admitBeside(peer: Life, sessionUid: string, known: ViewEntry | undefined): Admission {
+function admitBeside(
+  peer: NodeLife,
+  sessionUid: string,
+  known: ViewEntry | undefined,
+): AdmissionVerdict {
   if (sessionUid === peer.uid) return { kind: 'challenge', ifAlive: 'duplicate' };
   if (known !== undefined && peer.incarnation < known.incarnation) {
     return refuse('stale', known.incarnation);
@@ -79,6 +83,6 @@ function admitBeside(peer: Life, sessionUid: string, known: ViewEntry | undefine
   return { kind: 'challenge', ifAlive: 'nameConflict' };
 }
 
-function refuse(status: Refusal, knownIncarnation = 0): Admission {
+function refuse(status: Refusal, knownIncarnation = 0): AdmissionVerdict {
   return { kind: 'refuse', status, knownIncarnation };
 }

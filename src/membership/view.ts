@@ -6,13 +6,13 @@ import type { NodeId } from './node-id.ts';
 export type NodeState = 'alive' | 'down' | 'left';
 
 /** One start of a node. The incarnation grows when a peer knows a higher one. */
-export interface Life {
+export interface NodeLife {
   readonly id: NodeId;
   readonly uid: string;
   readonly incarnation: number;
 }
 
-export interface ViewEntry extends Life {
+export interface ViewEntry extends NodeLife {
   readonly state: NodeState;
   /** The monotonic time at which the entry became a tombstone; 0 while alive. */
   readonly since: number;
@@ -110,7 +110,7 @@ export class View {
   }
 
   /** The digest of this view together with the given life. */
-  digestWith(life: Life): string {
+  digestWith(life: NodeLife): string {
     if (this.holds(life)) return this.digest;
     return textOf(this.#print ^ printOf(this.#entries.get(life.id)) ^ printOf(life));
   }
@@ -140,13 +140,13 @@ function byId(a: Pick<ViewEntry, 'id'>, b: Pick<ViewEntry, 'id'>): number {
 const NO_PRINT = 0n;
 
 /** Remembered, since an entry is removed by the same print, mostly much later. */
-const prints = new WeakMap<Life, bigint>();
+const prints = new WeakMap<NodeLife, bigint>();
 
 /**
  * 64 bits of the hash of a live entry, and 0 for a tombstone. Exclusive or adds and removes prints
  * in any order, so a change costs one hash in a view of any size.
  */
-function printOf(life: (Life & { readonly state?: NodeState }) | undefined): bigint {
+function printOf(life: (NodeLife & { readonly state?: NodeState }) | undefined): bigint {
   if (life === undefined || (life.state ?? 'alive') !== 'alive') return NO_PRINT;
   const known = prints.get(life);
   if (known !== undefined) return known;

@@ -1,7 +1,7 @@
 /** Creates the parts of one life of the node, and connects them. */
 import { Reporter } from '../inspect/reporter.ts';
 import type { NodeId } from '../membership/node-id.ts';
-import type { Life } from '../membership/view.ts';
+import type { NodeLife } from '../membership/view.ts';
 import type { Ports } from '../ports.ts';
 import type { ControlMessage } from '../wire/messages.ts';
 import type { BaseParts } from './charts/base-parts.ts';
@@ -39,7 +39,7 @@ export type CoreOwner = DamperOwner & Pick<BaseParts, 'changed' | 'event' | 'war
 
 export interface CoreInput {
   readonly config: NodeConfig;
-  readonly self: Life;
+  readonly self: NodeLife;
   /** The address on which the node listens. */
   readonly boundHost: string;
   readonly secrets: SecretRing;
@@ -96,8 +96,13 @@ export function createCore(input: CoreInput): Core {
       }
     : null;
   const dataPlane = createDataPlane({
-    ...{ self, ports, limits, reporter, clusterName: config.clusterName },
-    ...{ isGuest: config.isGuest, guestsMayManage: config.guestsMayManage },
+    self,
+    ports,
+    limits,
+    reporter,
+    clusterName: config.clusterName,
+    isGuest: config.isGuest,
+    guestsMayManage: config.guestsMayManage,
     isLeaving: () => sessionLifecycle.isLeaving,
     links,
     nodes: () => nodes.withSessions(),
@@ -119,7 +124,13 @@ export function createCore(input: CoreInput): Core {
   const damper = new Damper({ ...view, owner });
   const parts: NodeParts = {
     ...dialParts,
-    ...{ damper, dialBack, guestLinks, pendingPeers, renewals, rotation, seeds },
+    damper,
+    dialBack,
+    guestLinks,
+    pendingPeers,
+    renewals,
+    rotation,
+    seeds,
   };
   const heartbeatLoop = new HeartbeatLoop(parts);
 

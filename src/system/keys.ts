@@ -6,6 +6,7 @@ import {
   type KeyObject,
   scryptSync,
 } from 'node:crypto';
+import { fieldsOf } from '../fields.ts';
 import type { KeyPair, Keys } from '../ports.ts';
 
 const KEY_BYTES = 32;
@@ -22,7 +23,7 @@ export const systemKeys: Keys = {
     // DER would take longer than making the pair.
     const { privateKey, publicKey }: { privateKey: KeyObject; publicKey: unknown } =
       generateKeyPairSync('x25519', { publicKeyEncoding: { format: 'jwk' } });
-    const { x }: { x: unknown } = Object(publicKey);
+    const { x } = fieldsOf(publicKey);
     if (typeof x !== 'string') throw new TypeError('the public key is not encoded');
     return keyPair(privateKey, new Uint8Array(Buffer.from(x, 'base64url')));
   },

@@ -15,8 +15,7 @@ const MS_PER_SECOND = 1_000;
 
 /** In seconds, from an ask on this node to its default time limit. */
 const BOUNDARIES = [
-  ...[0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05],
-  ...[0.1, 0.25, 0.5, 1, 2.5, 5, 10],
+  0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
 const DURATIONS = {

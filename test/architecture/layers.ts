@@ -11,7 +11,7 @@ const LAYERS: readonly (readonly string[])[] = [
   ['node'],
   ['machines', 'transport', 'system', 'inspect', 'inventory'],
   ['membership', 'wire', 'xstate'],
-  ['ports', 'limits', 'errors'],
+  ['ports', 'limits', 'errors', 'fields'],
 ];
 const BASE = LAYERS.length - 1;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, test } from 'vitest';
 import {
-  type Admission,
   type AdmissionInput,
+  type AdmissionVerdict,
   admit,
   type Refusal,
 } from '../../src/membership/admission.ts';
@@ -20,7 +20,7 @@ const knows = (part: Partial<ViewEntry>): ViewEntry => ({
   ...part,
 });
 
-const asked = (part: Partial<AdmissionInput>): Admission =>
+const asked = (part: Partial<AdmissionInput>): AdmissionVerdict =>
   admit({
     self: { id: SELF },
     leaving: false,

@@ -6,7 +6,7 @@ import {
   type TransportOptions,
 } from '../../src/sharding/transport/carried-transport.ts';
 import type {
-  Answer,
+  CarriedAnswer,
   Carrier,
   Deliver,
   RequestFrame,
@@ -47,7 +47,7 @@ class Puppet implements Carrier {
 
   deliver(frame: Partial<RequestFrame>): (() => void) | null {
     const whole = { ...FRAME, ...frame };
-    const reply = (answer: Answer) => this.replies.push([whole.exchange, outcomeOf(answer)]);
+    const reply = (answer: CarriedAnswer) => this.replies.push([whole.exchange, outcomeOf(answer)]);
     return this.#deliver?.(whole, reply) ?? null;
   }
 }
@@ -57,7 +57,7 @@ const FRAME: RequestFrame = {
   ...{ ttlMs: 0, timeoutMs: 1_000 },
 };
 
-function outcomeOf(answer: Answer): string {
+function outcomeOf(answer: CarriedAnswer): string {
   return 'data' in answer ? Buffer.from(answer.data).toString() : answer.failure.code;
 }
 

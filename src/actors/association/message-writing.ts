@@ -51,7 +51,7 @@ export function closeMessage(
 }
 
 /** `error` is the error of the actor, if there is one. */
-export type WireFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
+export type AskFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
 
 /** Reasons unknown to release 0.1.0, with the substitutes for its nodes. */
 const LATER: ReadonlyMap<AskReason, AskReason> = new Map([['no_transition', 'busy']]);
@@ -73,7 +73,7 @@ export function writeFailure(
   return error === undefined ? [reason, delivered] : [reason, delivered, error];
 }
 
-export function readFailure(wire: unknown): WireFailure {
+export function readFailure(wire: unknown): AskFailure {
   const [first, delivered, error, later]: readonly unknown[] = Array.isArray(wire) ? wire : [];
   const reason = isAskReason(later) ? later : first;
   if (!isAskReason(reason) || !isDelivered(delivered)) return ['failed', 'maybe', wire];

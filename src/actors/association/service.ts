@@ -72,15 +72,15 @@ export abstract class NodePart<THost> {
 }
 
 /** The reason why this node refuses a message of that name, or null. */
-export type Refusal = (name: unknown, from: Association) => string | null;
+export type RefusalCheck = (name: unknown, from: Association) => string | null;
 
 export class Service implements LocalActor {
   readonly #parts: readonly ServicePart[];
-  readonly #refusal: Refusal;
+  readonly #refusal: RefusalCheck;
   readonly #sends: ReadonlyMap<unknown, SendHandler>;
   readonly #asks: ReadonlyMap<unknown, AskHandler>;
 
-  constructor(parts: readonly ServicePart[], refusal: Refusal = () => null) {
+  constructor(parts: readonly ServicePart[], refusal: RefusalCheck = () => null) {
     this.#parts = parts;
     this.#refusal = refusal;
     this.#sends = new Map(parts.flatMap(({ sends = {} }) => Object.entries<SendHandler>(sends)));

@@ -1,6 +1,6 @@
 /** The rights of guests on a node. Every guest may read, and send to actors and entities. */
 import type { DataPlaneHost } from '../../node/session/data-plane.ts';
-import type { Refusal } from '../association/service.ts';
+import type { RefusalCheck } from '../association/service.ts';
 import type { ServiceAsks, ServiceSends } from '../association/service-messages.ts';
 
 type Names = ReadonlySet<unknown>;
@@ -25,7 +25,7 @@ const NAMES = named('entries', 'entries.anew', 'entries.end');
 export function guestRights({
   isGuest,
   guestsMayManage,
-}: Pick<DataPlaneHost, 'isGuest' | 'guestsMayManage'>): Refusal {
+}: Pick<DataPlaneHost, 'isGuest' | 'guestsMayManage'>): RefusalCheck {
   return (name, from) => {
     // Neither all nodes nor other guests have a connection to a guest.
     if (isGuest && NAMING.has(name)) return 'an actor of a guest has no names and no groups';

@@ -15,35 +15,51 @@ const textOrNull = v.nullable(v.string());
 const numbers = v.record(v.string(), v.number());
 
 const stateCounts = v.object({
-  ...{ count: v.number(), oldest: v.number(), stuck: v.number() },
+  count: v.number(),
+  oldest: v.number(),
+  stuck: v.number(),
   usualMs: v.nullable(v.number()),
 });
 
 const machineCounts = v.object({
-  ...{ machine: v.string(), chart: v.string(), running: v.number(), ended: v.number() },
+  machine: v.string(),
+  chart: v.string(),
+  running: v.number(),
+  ended: v.number(),
   states: v.record(v.string(), stateCounts),
   edges: numbers,
 });
 
 const chart = v.object({
-  ...{ id: v.string(), hash: v.string(), names: v.record(v.string(), v.string()) },
+  id: v.string(),
+  hash: v.string(),
+  names: v.record(v.string(), v.string()),
   states: v.array(
     v.object({
-      ...{ id: v.string(), name: v.string(), parent: textOrNull, initial: textOrNull },
+      id: v.string(),
+      name: v.string(),
+      parent: textOrNull,
+      initial: textOrNull,
       type: v.picklist(['atomic', 'compound', 'parallel', 'final', 'history']),
       invokes: texts,
     }),
   ),
   edges: v.array(
     v.object({
-      ...{ from: v.string(), to: texts, event: v.string(), label: v.string(), guard: textOrNull },
+      from: v.string(),
+      to: texts,
+      event: v.string(),
+      label: v.string(),
+      guard: textOrNull,
       delay: v.nullable(v.union([v.number(), v.string()])),
     }),
   ),
 });
 
 const totals = v.object({
-  ...{ total: v.number(), halted: v.number(), shards: numbers },
+  total: v.number(),
+  halted: v.number(),
+  shards: numbers,
   states: v.record(
     v.string(),
     v.object({ ...stateCounts.entries, usualMs: v.nullish(v.number()) }),
@@ -51,8 +67,12 @@ const totals = v.object({
 });
 
 const row = {
-  ...{ key: v.string(), node: textOrNull, state: v.string(), since: v.number() },
-  ...{ due: v.nullable(v.number()), halted: textOrNull },
+  key: v.string(),
+  node: textOrNull,
+  state: v.string(),
+  since: v.number(),
+  due: v.nullable(v.number()),
+  halted: textOrNull,
 };
 const rows = v.object({
   rows: v.array(v.tuple([v.object(row), v.string()])),
@@ -61,14 +81,19 @@ const rows = v.object({
 
 const view = v.object({
   ...row,
-  ...{ status: v.string(), states: numbers, context: v.unknown(), events: texts },
+  status: v.string(),
+  states: numbers,
+  context: v.unknown(),
+  events: texts,
   delays: v.array(v.object({ event: v.string(), due: v.number() })),
   invocations: v.array(
     v.object({ id: v.string(), name: v.string(), machine: textOrNull, key: textOrNull }),
   ),
   steps: v.array(
     v.object({
-      ...{ at: v.number(), event: v.string(), state: v.string() },
+      at: v.number(),
+      event: v.string(),
+      state: v.string(),
       edges: v.array(v.number()),
     }),
   ),
@@ -77,13 +102,19 @@ const view = v.object({
 });
 
 const newsItem = v.object({
-  ...{ at: v.number(), type: v.string(), about: textOrNull },
-  ...{ text: v.string(), times: v.number() },
+  at: v.number(),
+  type: v.string(),
+  about: textOrNull,
+  text: v.string(),
+  times: v.number(),
 });
 
 const filter = v.object({
-  ...{ state: textOrNull, text: textOrNull, after: textOrNull },
-  ...{ olderThanMs: v.number(), isHalted: v.boolean() },
+  state: textOrNull,
+  text: textOrNull,
+  after: textOrNull,
+  olderThanMs: v.number(),
+  isHalted: v.boolean(),
   limit: v.pipe(
     v.number(),
     v.transform((limit) => Math.min(MAX_ROWS, Math.max(1, Math.floor(limit)))),

@@ -1,5 +1,6 @@
 import { LRUCache } from 'lru-cache';
 import type { Observable } from 'rxjs';
+import type { EventObject } from 'xstate';
 import { EntityError } from '../../errors/durable.ts';
 import { ActorRefBase } from '../association/actor-ref-base.ts';
 import type { ActorTable, EndReason, LocalActor } from '../association/actor-table.ts';
@@ -154,7 +155,7 @@ function forwarderTo(ref: EntityRef): LocalActor {
     receive: (event) => ref.send(event),
     receiveAsk: (event, replyTo) => {
       replyTo.hold(null);
-      ref.ask(Object(event), { timeoutMs: replyTo.timeoutMs }).then(
+      ref.ask(event as EventObject, { timeoutMs: replyTo.timeoutMs }).then(
         (answer) => replyTo.send(answer),
         (error) => replyTo.fail('failed', 'maybe', error),
       );

@@ -132,7 +132,10 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
       this.#plan(observed);
     };
     const observed: ObservedActor = {
-      ...{ number, localActor, observers: new Set(), end: null },
+      number,
+      localActor,
+      observers: new Set(),
+      end: null,
       unobserve: localActor.observe?.(changed) ?? (() => {}),
     };
     this.#observedActors.set(number, observed);

@@ -1,3 +1,4 @@
+import { fieldsOf } from '../../fields.ts';
 import { isPlainPrototype } from '../../wire/payload/realm.ts';
 import type { ActorHost, LocalActor } from '../association/actor-table.ts';
 import { ReplyTo } from '../association/reply-to.ts';
@@ -49,7 +50,7 @@ function checkedActor(
 /** An ask that was passed on has the field `replyTo`, which few schemas know. */
 function checkPassedOn(schema: StandardSchema, message: unknown, replyTo: object): Checked {
   const whole = check(schema, message);
-  const { replyTo: _, ...others } = Object(message);
+  const { replyTo: _, ...others } = fieldsOf(message);
   const result = whole.ok ? whole : check(schema, others);
   if (!result.ok) return whole;
   const value = ownCopy(result.value);

@@ -18,7 +18,7 @@ export interface RestartPolicy {
 }
 
 /** The decision after an end. */
-export type Verdict =
+export type RestartVerdict =
   /** `restarts` are the times of recent restarts, for the next decision. */
   | { readonly does: 'restart'; readonly delayMs: number; readonly restarts: readonly number[] }
   | { readonly does: 'end' }
@@ -62,7 +62,7 @@ export function judgeEnd(
   reason: EndReason,
   now: number,
   random01: number,
-): Verdict {
+): RestartVerdict {
   const { when, maxRestarts, withinMs, minDelayMs, maxDelayMs } = policy;
   if (!(reason === 'error' ? when !== 'never' : reason === 'normal' && when === 'always')) {
     return { does: 'end' };

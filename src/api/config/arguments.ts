@@ -1,10 +1,12 @@
 /** Checks of arguments and options, before a call does anything. */
+
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import type { Placement } from '../../actors/placement.ts';
 import { Ref } from '../../actors/refs/ref.ts';
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 
 /** @throws InvalidArgumentError */
 export function checkRef(name: string, value: unknown): void {
@@ -61,8 +63,8 @@ function refuse(name: string, rule: string, value: unknown): never {
 
 /** @throws InvalidArgumentError for a reference, whose method `stop` would end the actor */
 export function checkMonitor(value: unknown): void {
-  const isMonitor = !(value instanceof ActorRefBase) && Object(value).ref instanceof ActorRefBase;
-  if (isMonitor && typeof Object(value).stop === 'function') return;
+  const isMonitor = !(value instanceof ActorRefBase) && fieldsOf(value).ref instanceof ActorRefBase;
+  if (isMonitor && typeof fieldsOf(value).stop === 'function') return;
   const message =
     'demonitor takes the result of monitor(ref, ...), not the reference: keep that result';
   throw new InvalidArgumentError(message, 'monitor');

@@ -34,7 +34,11 @@ export class News {
 
   latest(): readonly NewsItem[] {
     return this.#kept.map(({ at, event, times }) => ({
-      ...{ at, type: event.type, about: subjectOf(event), text: describe(event), times },
+      at,
+      type: event.type,
+      about: subjectOf(event),
+      text: describe(event),
+      times,
     }));
   }
 }

@@ -5,11 +5,11 @@ import { isStored } from '../../inventory/machine-id.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import {
   type Around,
-  type Finding,
   findingsOf,
   hasTrouble,
   isAtLeast,
   isOwn,
+  type PageFinding,
   titleOf,
   troubleIn,
 } from './findings.ts';
@@ -23,7 +23,7 @@ import type { Content } from './stream.ts';
 export interface World extends Around {
   /** The name of the cluster, or its first seed. */
   readonly cluster: string;
-  readonly findings: readonly Finding[];
+  readonly findings: readonly PageFinding[];
 }
 
 export const withFindings = (around: Around & Pick<World, 'cluster'>): World => ({
@@ -69,10 +69,14 @@ export async function contentOf(
 
 function navOf({ cluster, counts, mesh, findings }: World) {
   return {
-    ...{ cluster, nodes: mesh.nodes.length, wrong: findings.length },
+    cluster,
+    nodes: mesh.nodes.length,
+    wrong: findings.length,
     machines: counts.machines.map((total) => [
-      ...[total.machine, titleOf(total.machine)],
-      ...[total.total ?? total.running, hasTrouble(total)],
+      total.machine,
+      titleOf(total.machine),
+      total.total ?? total.running,
+      hasTrouble(total),
     ]),
   };
 }

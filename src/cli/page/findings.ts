@@ -6,7 +6,7 @@ import type { Place } from './place.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { type ClusterCounts, type ClusterNews, type MachineTotal, PAGE } from './source.ts';
 
-export interface Finding {
+export interface PageFinding {
   readonly kind: 'pile' | 'halted' | 'silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed';
   readonly title: string;
   readonly detail: string;
@@ -56,7 +56,7 @@ export interface Around {
   readonly commonIn: (machine: string, state: string) => string | undefined;
 }
 
-export function findingsOf(around: Around): readonly Finding[] {
+export function findingsOf(around: Around): readonly PageFinding[] {
   const { counts } = around;
   return [
     ...counts.machines.flatMap((total) => [...haltedOf(total), ...pilesOf(total, around)]),
@@ -74,18 +74,18 @@ const instances = (count: number, machine: string) => {
   return several(count, `instance of ${title}`, title.endsWith('s') ? title : `${title}s`);
 };
 
-function haltedOf({ machine, halted = 0 }: MachineTotal): Finding[] {
+function haltedOf({ machine, halted = 0 }: MachineTotal): PageFinding[] {
   if (halted === 0) return [];
   const title = `${instances(halted, machine)} ${halted === 1 ? 'stands' : 'stand'} still`;
   const detail = 'Own work has thrown: see why, correct it, then retry';
   return [{ kind: 'halted', title, detail, since: null, place: { machine } }];
 }
 
-function pilesOf(total: MachineTotal, { commonIn }: Around): Finding[] {
+function pilesOf(total: MachineTotal, { commonIn }: Around): PageFinding[] {
   const { machine, states } = total;
   if (isOwn(machine)) return [];
   const piled = Object.keys(states).filter((state) => troubleIn(total, state) > 0);
-  return Object.entries(states).flatMap(([state, { oldest, usualMs }]): Finding[] => {
+  return Object.entries(states).flatMap(([state, { oldest, usualMs }]): PageFinding[] => {
     const stuck = troubleIn(total, state);
     // The innermost state says most.
     if (stuck === 0 || piled.some((inner) => inner.startsWith(`${state}.`))) return [];
@@ -103,11 +103,11 @@ function pilesOf(total: MachineTotal, { commonIn }: Around): Finding[] {
 }
 
 /** Nodes in trouble with many others, then single connections. */
-function troublesOf({ counts, mesh, names }: Around): Finding[] {
+function troublesOf({ counts, mesh, names }: Around): PageFinding[] {
   const { nodes, rows, since } = mesh;
   const nameOf = (id = '') => names.get(id) ?? id;
   const machine = 'node:peer';
-  const found: Finding[] = [];
+  const found: PageFinding[] = [];
   const ill = new Set<number>();
   for (const [column, node] of nodes.entries()) {
     const seen = rows.map((row) => row[column]);
@@ -152,21 +152,26 @@ function troublesOf({ counts, mesh, names }: Around): Finding[] {
   for (const { node, machines, problem } of counts.nodes) {
     if (machines !== null || ill.has(nodes.indexOf(node))) continue;
     found.push({
-      ...{ kind: 'mute', title: `${nameOf(node)} does not tell what it runs`, since: null },
-      ...{ detail: problem ?? 'It gave no answer in time', place: { machine: 'node:cluster' } },
+      kind: 'mute',
+      title: `${nameOf(node)} does not tell what it runs`,
+      since: null,
+      detail: problem ?? 'It gave no answer in time',
+      place: { machine: 'node:cluster' },
     });
   }
   return found;
 }
 
-function seedsOf(machines: ClusterCounts['machines']): Finding[] {
+function seedsOf(machines: ClusterCounts['machines']): PageFinding[] {
   const seeds = machines.find(({ machine }) => machine === 'node:seed');
   const state = 'seed.waiting';
   const { count = 0, oldest = 0 } = seeds?.states[state] ?? {};
   if (count === 0) return [];
   return [
     {
-      ...{ kind: 'seed', title: `${several(count, 'seed')} cannot be reached`, since: oldest },
+      kind: 'seed',
+      title: `${several(count, 'seed')} cannot be reached`,
+      since: oldest,
       detail: 'Each is an address in the options of a node; it dials again',
       place: { machine: 'node:seed', state },
     },
@@ -174,8 +179,8 @@ function seedsOf(machines: ClusterCounts['machines']): Finding[] {
 }
 
 /** Refused handshakes of the last minutes, one finding for each address. */
-function refusalsOf({ news, names, now }: Around): Finding[] {
-  const found = new Map<string, Finding & { readonly times: number }>();
+function refusalsOf({ news, names, now }: Around): PageFinding[] {
+  const found = new Map<string, PageFinding & { readonly times: number }>();
   for (const { type, text, at, times, node } of news) {
     const refusal = refusedHandshakeIn(text, names.get(node) ?? node);
     if (type !== 'peer.refused' || !refusal || now - at > REFUSED_MS) continue;

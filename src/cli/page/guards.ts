@@ -10,7 +10,7 @@ export interface Door {
   readonly token: string | null;
 }
 
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: number;
   readonly text: string;
 }
@@ -28,7 +28,7 @@ export function refusalOf(
   { names, token }: Door,
   method: string | undefined,
   headers: IncomingHttpHeaders,
-): Refusal | null {
+): HttpRefusal | null {
   const { host = '', origin } = headers;
   // A foreign name may lead here by its owner's DNS server: scripts of that name could read all.
   // An IP address needs no DNS, and a machine has many.

@@ -19,8 +19,13 @@ export interface Mesh {
 
 const PEER = 'node:peer';
 const LETTERS = {
-  ...{ alive: '.', suspect: 's', waiting: 'x', dialing: 'x', greeting: 'g' },
-  ...{ left: 'l', idle: 'i' },
+  alive: '.',
+  suspect: 's',
+  waiting: 'x',
+  dialing: 'x',
+  greeting: 'g',
+  left: 'l',
+  idle: 'i',
 } as const;
 const CONNECTED = 'alive';
 /** In larger meshes only connections in trouble are listed, and so many of them. */

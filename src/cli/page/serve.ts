@@ -1,6 +1,8 @@
 /** Starts the page, and says where it is. */
+
 import type { Server } from 'node:http';
 import { type Cause, ClusterError } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { Drawings } from './drawings.ts';
 import { doorAt } from './guards.ts';
@@ -49,7 +51,7 @@ export async function servePage(options: PageOptions): Promise<ServedPage> {
   const drawings = new Drawings(source, new URL('charts.json', files));
   const server = pageServer({ door, source, watch, drawings, files });
   const found = await listen(server, host, port ?? USUAL_PORT).catch((cause: unknown) => {
-    const isTaken = Reflect.get(Object(cause), 'code') === 'EADDRINUSE';
+    const isTaken = fieldsOf(cause).code === 'EADDRINUSE';
     if (port === null && isTaken) return listen(server, host, 0);
     throw new PageAddressError(host, port ?? USUAL_PORT, { cause });
   });

@@ -20,7 +20,8 @@ export interface Pages {
 }
 
 const FILES: Readonly<Record<string, string>> = {
-  ...{ 'page.html': 'text/html', 'plex.woff2': 'font/woff2' },
+  'page.html': 'text/html',
+  'plex.woff2': 'font/woff2',
   ...Object.fromEntries(
     ['page', 'panels', 'cluster', 'drawing', 'small'].map((name) => [`${name}.css`, 'text/css']),
   ),
@@ -33,8 +34,14 @@ const FILES: Readonly<Record<string, string>> = {
 
 /** Nothing from elsewhere, and no script or style inside the markup: text from users stays text. */
 const POLICY = [
-  ...["default-src 'none'", "script-src 'self'", "style-src 'self'", "font-src 'self'"],
-  ...["connect-src 'self'", 'img-src data:', "base-uri 'none'", "form-action 'none'"],
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "font-src 'self'",
+  "connect-src 'self'",
+  'img-src data:',
+  "base-uri 'none'",
+  "form-action 'none'",
   "frame-ancestors 'none'",
 ].join('; ');
 

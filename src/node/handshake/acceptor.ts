@@ -4,7 +4,7 @@ import { FIXED } from '../../limits.ts';
 import { formatAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import type { Life } from '../../membership/view.ts';
+import type { NodeLife } from '../../membership/view.ts';
 import type { Link, LinkError } from '../../ports.ts';
 import { AcceptorHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
@@ -49,7 +49,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   readonly #timer: HandshakeTimer;
   #handshake: AcceptorHandshake | null = null;
   #phase: 'hello' | 'prove' | 'arbiter' | 'answering' | 'confirm' | 'over' = 'hello';
-  #peer: Life | null = null;
+  #peer: NodeLife | null = null;
   #psk: Uint8Array | null = null;
   #greeting = { expectedPeer: '', guest: false, probe: false, renew: false };
   #session: Session | null = null;
@@ -189,7 +189,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#answer('busy');
   }
 
-  #accept(peer: Life): void {
+  #accept(peer: NodeLife): void {
     const { config, exchange, secrets } = this.#host.parts;
     // The handshake may have waited for another one, or for a sign of life.
     if (!secrets.acceptsKey(this.#psk)) return this.#answer('busy');
@@ -224,7 +224,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     else this.#channel.writeTogether(open);
   }
 
-  #confirmed(session: Session, { id, uid, incarnation }: Life): void {
+  #confirmed(session: Session, { id, uid, incarnation }: NodeLife): void {
     const { exchange, sessionLifecycle, sessions } = this.#host.parts;
     const present = sessions.with(id);
     // This life has hung up and connected again. Data on this link is older than the new session.

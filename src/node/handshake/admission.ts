@@ -1,9 +1,9 @@
 /** Serves both sides of a handshake: decides which peers are admitted, and opens their sessions. */
 import { FIXED } from '../../limits.ts';
-import { admit, type Admission as Decision } from '../../membership/admission.ts';
+import { type AdmissionVerdict, admit } from '../../membership/admission.ts';
 import { challengeTimeoutMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import type { Life } from '../../membership/view.ts';
+import type { NodeLife } from '../../membership/view.ts';
 import type { KeyPair, Link } from '../../ports.ts';
 import { type HandshakeConfig, nonceOf } from '../../wire/handshake/handshake.ts';
 import { FEATURES } from '../../wire/handshake/terms.ts';
@@ -39,7 +39,7 @@ type AdmissionParts = Pick<
 
 export interface NewSession
   extends Omit<SessionInput, 'number' | 'peerId' | 'peerUid' | 'secretId'> {
-  readonly peer: Life;
+  readonly peer: NodeLife;
   /** Called once for an accepted session: after its first record, or with false at an early end. */
   readonly confirmed?: (isOpen: boolean) => void;
 }
@@ -123,7 +123,7 @@ export class Admission {
     if (dial) dial.hasMetItself = true;
   }
 
-  admit(peer: Life, { expectedPeer, guest, renew }: Wish): Decision {
+  admit(peer: NodeLife, { expectedPeer, guest, renew }: Wish): AdmissionVerdict {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
     if (renew && !sessionLifecycle.isLeaving) {
@@ -158,7 +158,7 @@ export class Admission {
    * Looks for a sign of life over the session with the name of the peer. A dead session of another
    * life is cut, and its end reported, before `done`.
    */
-  challenge(peer: Life, done: (isAlive: boolean) => void): void {
+  challenge(peer: NodeLife, done: (isAlive: boolean) => void): void {
     const { sessionLifecycle, sessions } = this.parts;
     const asked = sessions.with(peer.id);
     this.askForLife(peer.id, (isAlive) => {

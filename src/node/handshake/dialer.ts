@@ -5,7 +5,7 @@ import { formatAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { lagMs } from '../../membership/pace.ts';
-import type { Life } from '../../membership/view.ts';
+import type { NodeLife } from '../../membership/view.ts';
 import type { Link, LinkError, SocketAddress, Timer } from '../../ports.ts';
 import { DialerHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
@@ -88,7 +88,7 @@ class DialAttempt implements Contender, ChannelOwner {
   #abortConnect: (() => void) | null = null;
   #channel: Channel | null = null;
   #handshake: DialerHandshake | null = null;
-  #peer: Life | null = null;
+  #peer: NodeLife | null = null;
   #nonce = '';
   #hasSecret = false;
   #phase: 'connecting' | 'challenge' | 'arbiter' | 'accept' | 'over' = 'connecting';

@@ -4,7 +4,7 @@
  */
 import { answersTo, type GossipView, toViewEntry, wholeView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import { type Life, View, type ViewEntry } from '../../membership/view.ts';
+import { type NodeLife, View, type ViewEntry } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
@@ -41,7 +41,7 @@ export class Members extends Part<Parts> {
   readonly #owner: MembersOwner;
   /** Others only read it. */
   readonly view = new View(this.parts.config.limits.maxNodes);
-  #self: Life;
+  #self: NodeLife;
   /** Nodes alive only by hearsay, or heard only by their peers after a lost link; since when. */
   readonly #unmet = new Map<NodeId, number>();
   /** Nodes never met, whose names may be invented, with the time at which their dials end. */
@@ -49,14 +49,14 @@ export class Members extends Part<Parts> {
   #evictions = 0;
   #evictingSince = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: Parts, self: Life, owner: MembersOwner) {
+  constructor(parts: Parts, self: NodeLife, owner: MembersOwner) {
     super(parts);
     this.#owner = owner;
     this.#self = self;
     this.#putSelf();
   }
 
-  get self(): Life {
+  get self(): NodeLife {
     return this.#self;
   }
 
@@ -272,7 +272,7 @@ export class Members extends Part<Parts> {
   }
 
   /** A peer has heard that this node, to which it is connected, is dead or has another life. */
-  accused({ uid, incarnation }: Pick<Life, 'uid' | 'incarnation'>): void {
+  accused({ uid, incarnation }: Pick<NodeLife, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);
     else this.parts.reporter.nameConflict(this.#self.id, 'gossip');

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { CarriedTransport, type TransportOptions } from '../transport/carried-transport.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   type Carrier,
   failed,
   type OnAnswer,
@@ -122,7 +122,7 @@ class MemoryCarrier implements Carrier {
     else if (cancel !== null && exchange !== 0) this.#cancels.set(exchange, cancel);
   }
 
-  #reply(exchange: number, answer: Answer): void {
+  #reply(exchange: number, answer: CarriedAnswer): void {
     this.#cancels.delete(exchange);
     this.#answered(exchange, 'data' in answer ? { data: new Uint8Array(answer.data) } : answer);
   }

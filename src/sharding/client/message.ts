@@ -1,7 +1,9 @@
 /** Message types that clients and handlers share: the name, the input and the answer. */
+
 import { isSchema, type StandardSchema } from '../../actors/running/standard-schema.ts';
 import { MessageTypeError, UnknownMessageError } from '../../errors/handlers.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { type PayloadSide, readPayload, writePayload } from '../envelope/json-payload.ts';
 import { checkOptionNames } from '../transport/options.ts';
@@ -101,7 +103,7 @@ export function message(type: string, schemas?: Schemas): Message {
 
 /** Whether `message` made the value, in this copy of the package or in a second one. */
 export function isMessage(given: unknown): given is Message {
-  return typeof Object(given).readInput === 'function';
+  return typeof fieldsOf(given).readInput === 'function';
 }
 
 /** @throws InvalidShardingOptionError for a value that `message` did not make */

@@ -2,10 +2,12 @@
  * Errors as data on the wire: a code, a message and fields, but no stack. The requester gets an
  * error of the same class on every carrier, including the carrier in memory.
  */
+
 import type { Delivered } from '../../errors/actors.ts';
 import * as handlers from '../../errors/handlers.ts';
 import * as sharding from '../../errors/sharding.ts';
 import { isError, shortened, thrownText } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 
 type ShardingError = sharding.ShardingError;
 
@@ -154,7 +156,7 @@ export function readFailure(wire: unknown, depth = 0): ShardingError {
   const reached = delivered === 'no' || delivered === 'yes' ? delivered : 'maybe';
   const codec = FAILURES.get(code);
   if (!codec) return new sharding.UnknownFailureError(textIn(code, 'none'), text, reached);
-  const field = (name: string): unknown => Reflect.get(Object(fields), name);
+  const field = (name: string): unknown => fieldsOf(fields)[name];
   const error = codec.read(wireFields(field, reached, readCause(cause, depth)));
   // The constructor lacks values that did not travel, so the text comes from the sender.
   error.message = text;
@@ -170,10 +172,6 @@ function readCause(wire: unknown, depth: number): Error | undefined {
   error.name = textIn(name, 'Error');
   if (typeof code === 'string') Object.assign(error, { code: shortened(code) });
   return error;
-}
-
-function fieldsOf(wire: unknown): Readonly<Record<string, unknown>> {
-  return typeof wire === 'object' && wire !== null ? { ...wire } : {};
 }
 
 function textIn(value: unknown, missing: string): string {

@@ -101,7 +101,7 @@ function jsonLoss(value: unknown): string | null {
 function lossIn(value: unknown): string | null {
   if (typeof value === 'number') return Number.isFinite(value) ? null : ` is ${value}`;
   // Some programs give BigInts a method `toJSON`.
-  if (typeof value === 'bigint') return 'toJSON' in Object(value) ? null : ' is a BigInt';
+  if (typeof value === 'bigint') return 'toJSON' in BigInt.prototype ? null : ' is a BigInt';
   if (typeof value !== 'object' || value === null) return null;
   if (Array.isArray(value)) return lossInItems(value);
   if (Object.getPrototypeOf(value) !== Object.prototype) {

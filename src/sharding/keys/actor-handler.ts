@@ -74,12 +74,18 @@ export function actorHandler(
       const lease = given as HandlerLease;
       const behavior = await behaviorOf(key);
       const launch = launchFor(behavior, {
-        ...{ input: input(key), id: undefined, chartClock: actorClock },
-        ...{ maxMailbox: LIMITS.maxMailbox, introduce: () => {} },
+        input: input(key),
+        id: undefined,
+        chartClock: actorClock,
+        maxMailbox: LIMITS.maxMailbox,
+        introduce: () => {},
         inspect: lease.inspect,
       });
       const actor = new KeyActor({
-        ...{ key, clock, leave: lease.leave, failed: (error) => tell({ key, error }) },
+        key,
+        clock,
+        leave: lease.leave,
+        failed: (error) => tell({ key, error }),
         toEvent: isFunctionOrServer(behavior) ? toEvent : copies(toEvent),
       });
       lease.isWaiting = () => actor.isWaiting;

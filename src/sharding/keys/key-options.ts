@@ -44,9 +44,7 @@ export interface KeyFailure {
   readonly error: unknown;
 }
 
-export const KEY_HANDLER_OPTIONS = [
-  ...['cacheSize', 'idleMs', 'serial', 'extract', 'onError', 'clock'],
-];
+export const KEY_HANDLER_OPTIONS = ['cacheSize', 'idleMs', 'serial', 'extract', 'onError', 'clock'];
 
 /** The default of `extract`. @throws MissingKeyHeaderError */
 export function keyOf(envelope: Envelope): string {

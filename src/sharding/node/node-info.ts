@@ -1,5 +1,7 @@
 /** The answer of a node to a request for its id and shards. No handler of the user is involved. */
+
 import { InvalidPayloadError } from '../../errors/handlers.ts';
+import { fieldsOf } from '../../fields.ts';
 import { jsonIn, utf8Text } from '../envelope/bytes.ts';
 
 export const NODE_INFO_TYPE = 'clstr.node.info';
@@ -16,7 +18,7 @@ export function writeNodeInfo({ nodeId, shards }: ShardNodeInfo): Uint8Array {
 
 /** @throws InvalidPayloadError */
 export function readNodeInfo(data: Uint8Array): ShardNodeInfo {
-  const { node_id: nodeId, shards }: Record<string, unknown> = Object(jsonIn(utf8Text(data)));
+  const { node_id: nodeId, shards } = fieldsOf(jsonIn(utf8Text(data)));
   const isShard = (value: unknown): value is number => Number.isInteger(value);
   if (typeof nodeId === 'string' && Array.isArray(shards) && shards.every(isShard)) {
     return { nodeId, shards };

@@ -11,8 +11,16 @@ import { liveShards } from './live-shards.ts';
 import { shardScheme } from './shard-scheme.ts';
 
 const OPTIONS = [
-  ...['nodeId', 'transport', 'shards', 'numShards', 'seed', 'handler', 'drainTimeoutMs'],
-  ...['logger', 'clock', 'random'],
+  'nodeId',
+  'transport',
+  'shards',
+  'numShards',
+  'seed',
+  'handler',
+  'drainTimeoutMs',
+  'logger',
+  'clock',
+  'random',
 ];
 
 interface CommonOptions {

@@ -44,7 +44,7 @@ export function writeExtras({ createdAtMs, waitingKeys }: FrameExtras): readonly
   return waitingKeys.length === 0 ? [createdAtMs] : [createdAtMs, waitingKeys];
 }
 
-export type Answer =
+export type CarriedAnswer =
   | { readonly data: Uint8Array }
   /** `about` names the failed notify, since its sender keeps no record of notifies. */
   | { readonly failure: WireFailure; readonly about?: NotifyId | undefined };
@@ -55,7 +55,7 @@ export interface NotifyId {
 }
 
 /** The answer to a request or a notify that has failed. */
-export function failed({ exchange, shard, type }: RequestId, error: ShardingError): Answer {
+export function failed({ exchange, shard, type }: RequestId, error: ShardingError): CarriedAnswer {
   const failure = writeFailure(error);
   return exchange === 0 ? { failure, about: { shard, type } } : { failure };
 }
@@ -63,12 +63,12 @@ export function failed({ exchange, shard, type }: RequestId, error: ShardingErro
 type RequestId = Pick<RequestFrame, 'exchange' | 'shard' | 'type'>;
 
 /** Late, repeated and unknown answers are counted and dropped. */
-export type OnAnswer = (exchange: number, answer: Answer) => void;
+export type OnAnswer = (exchange: number, answer: CarriedAnswer) => void;
 
 /** Called when no pending request, or none of the given shard, will get an answer any more. */
 export type OnLost = (failure: WireFailure, shard?: number) => void;
 
-export type Reply = (answer: Answer) => void;
+export type Reply = (answer: CarriedAnswer) => void;
 
 /**
  * Handles a request. `reply` is called at most once, and for a notify only with a failure. Returns

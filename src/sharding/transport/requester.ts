@@ -21,7 +21,7 @@ import type { Envelope } from '../envelope/envelope.ts';
 import { readFailure, type WireFailure } from '../envelope/failure.ts';
 import { KEY_HEADER } from '../envelope/headers.ts';
 import type { Call } from './call.ts';
-import type { Answer, Carrier, RequestFrame } from './carrier.ts';
+import type { CarriedAnswer, Carrier, RequestFrame } from './carrier.ts';
 import { checkSignal } from './options.ts';
 import { markSendError, markSendErrors } from './send-errors.ts';
 import type { NotifyFailure, RequestOptions } from './transport.ts';
@@ -85,7 +85,7 @@ export class Requester {
     });
   }
 
-  answered(exchange: number, answer: Answer): void {
+  answered(exchange: number, answer: CarriedAnswer): void {
     if (exchange === 0) return this.#notifyFailed(answer);
     const pending = this.#take(exchange);
     if (pending === undefined) {
@@ -149,7 +149,13 @@ export class Requester {
     if (this.#pending.size >= this.#maxPending) throw new ShardOverloadedError(shard, 'requests');
     const deadline = this.#clock.now() + timeoutMs + newsMs;
     const pending: PendingRequest = {
-      ...{ shard, timeoutMs, newsMs, deadline, resolve, reject, detach: null },
+      shard,
+      timeoutMs,
+      newsMs,
+      deadline,
+      resolve,
+      reject,
+      detach: null,
     };
     const exchange = this.#pending.add(pending);
     const refusal = this.#carrier.send(frameOf(envelope, ttlMs, exchange, timeoutMs, waitingKeys));
@@ -197,7 +203,7 @@ export class Requester {
     return earliest;
   }
 
-  #notifyFailed(answer: Answer): void {
+  #notifyFailed(answer: CarriedAnswer): void {
     if ('data' in answer || !answer.about) return;
     const { shard, type } = answer.about;
     const error = readFailure(answer.failure);

@@ -83,7 +83,9 @@ export class SimulatedWorld {
     this.nodes = machines;
     this.machines = new MachineSet(machines, this.record);
     const environment = {
-      ...{ clock: this.clock, random: random.fork('store'), record: this.record },
+      clock: this.clock,
+      random: random.fork('store'),
+      record: this.record,
       namesOf: (names: NodeNames = this.machines.names) =>
         this.machines.select(names).map(({ name }) => name),
     };

@@ -95,7 +95,7 @@ export const STATUS = {
   wrongPeer: 9,
 } as const;
 
-export interface Answer {
+export interface HandshakeAnswer {
   readonly status: number;
   readonly knownIncarnation: number;
 }
@@ -103,7 +103,7 @@ export interface Answer {
 const ANSWER_BYTES = 9;
 
 /** The first part of H4. The proof covers it and follows. */
-export function encodeAnswer({ status, knownIncarnation }: Answer): Uint8Array {
+export function encodeAnswer({ status, knownIncarnation }: HandshakeAnswer): Uint8Array {
   return new FieldWriter().u8(status).u64(knownIncarnation).bytes();
 }
 
@@ -113,7 +113,7 @@ export function splitAnswer(body: Uint8Array): { answer: Uint8Array; proof: Uint
   return { answer: body.subarray(0, ANSWER_BYTES), proof: body.subarray(ANSWER_BYTES) };
 }
 
-export function decodeAnswer(answer: Uint8Array): Answer | null {
+export function decodeAnswer(answer: Uint8Array): HandshakeAnswer | null {
   const bytes = Buffer.from(answer);
   const knownIncarnation = bytes.readBigUInt64BE(1);
   if (knownIncarnation > BigInt(Number.MAX_SAFE_INTEGER)) return null;

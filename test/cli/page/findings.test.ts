@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { describe } from '../../../src/api/reports/log.ts';
-import { type Finding, findingsOf } from '../../../src/cli/page/findings.ts';
+import { findingsOf, type PageFinding } from '../../../src/cli/page/findings.ts';
 import { meshOf, shortNames } from '../../../src/cli/page/mesh.ts';
 import type { InstanceRow, MachineTotal } from '../../../src/cli/page/source.ts';
 import type { ClusterEvent } from '../../../src/inspect/events.ts';
@@ -22,7 +22,7 @@ const meshed = (troubles: readonly InstanceRow[]) =>
 function findings(
   troubles: readonly InstanceRow[],
   machines: readonly MachineTotal[] = [],
-): readonly Finding[] {
+): readonly PageFinding[] {
   const counts = countsOf(machines, [A, B, C]);
   const mesh = meshOf(counts, meshed(troubles), true);
   const names = shortNames(mesh.nodes);

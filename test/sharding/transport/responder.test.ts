@@ -6,7 +6,7 @@ import { readFailure } from '../../../src/sharding/envelope/failure.ts';
 import { copyHeaders } from '../../../src/sharding/envelope/headers.ts';
 import { keyHandler } from '../../../src/sharding/keys/key-handler.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   type RequestFrame,
   remainingAfter,
 } from '../../../src/sharding/transport/carrier.ts';
@@ -28,7 +28,7 @@ function setUp() {
   const limits = { ...SHARDING, maxConcurrentHandlers: 1, handlerTimeoutMs: 5_000 };
   const told: RequestOutcome[] = [];
   const responder = new Responder(clock, (outcome) => told.push(outcome), limits);
-  const answers: Answer[] = [];
+  const answers: CarriedAnswer[] = [];
   const take = (type: string, ttlMs: number, handler: ServerHandler) => {
     const frame: RequestFrame = {
       ...{ exchange: 0, shard: 7, type, data: new Uint8Array(0), headers: copyHeaders(undefined) },

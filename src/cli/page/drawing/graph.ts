@@ -148,7 +148,8 @@ export class ChartGraph {
       return { id, children, width, height: 42 };
     }
     return {
-      ...{ id, children },
+      id,
+      children,
       layoutOptions: {
         ...options,
         'elk.padding': padding(36, 12 + start, 12),
@@ -252,7 +253,9 @@ function nodeIn(node: ElkNode, id: string): ElkNode | undefined {
 /** Invisible edges put each region below the one before. */
 function stacked(regions: readonly ElkNode[]): ElkExtendedEdge[] {
   return regions.slice(1).map(({ id }, index) => ({
-    ...{ id: `${id}${BELOW}`, sources: [regions[index]?.id ?? id], targets: [id] },
+    id: `${id}${BELOW}`,
+    sources: [regions[index]?.id ?? id],
+    targets: [id],
   }));
 }
 

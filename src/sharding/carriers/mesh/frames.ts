@@ -5,7 +5,7 @@ import { sendAhead } from '../../../wire/framing/pieces.ts';
 import type { WireFailure } from '../../envelope/failure.ts';
 import { headersFromList, KEY_HEADER } from '../../envelope/headers.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   type RequestFrame,
   readExtras,
   writeExtras,
@@ -18,7 +18,7 @@ export type Wire = readonly unknown[];
 /** The endpoint that gets a message. */
 type Target = Pick<Endpoint, 'association' | 'number'>;
 
-type Failed = Extract<Answer, { readonly failure: WireFailure }>;
+type Failed = Extract<CarriedAnswer, { readonly failure: WireFailure }>;
 
 /** Positions of the last or only piece of data, and of the number of bytes sent ahead in pieces. */
 export const REQUEST = { data: 5, ahead: 6, key: 9, headers: 10 } as const;
@@ -80,10 +80,10 @@ export function writeFailed(exchange: number, { failure, about }: Failed): Wire 
 }
 
 /** `readFailure` checks the fields of the failure later. */
-export function readFailed(wire: Wire): Answer {
+export function readFailed(wire: Wire): CarriedAnswer {
   const [, , failure, shard, type] = wire;
   const about = typeof shard === 'number' && typeof type === 'string' ? { shard, type } : undefined;
-  return { failure: Object(failure), about };
+  return { failure: failure as WireFailure, about };
 }
 
 /** Refuses fractions, because exchange numbers serve as array indexes. */

@@ -3,7 +3,7 @@ import { AskTable } from '../../../actors/association/pending-asks.ts';
 import { InvalidShardingOptionError, NoShardSubscriberError } from '../../../errors/sharding.ts';
 import { SHARDING } from '../../../limits.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   failed,
   type RequestFrame,
   type ShardSubscriber,
@@ -86,7 +86,7 @@ export class IncomingRequests {
     for (const subscriber of subscribers) subscriber.onEnd();
   }
 
-  #reply(exchange: number, answer: Answer, number: number, association: Association): void {
+  #reply(exchange: number, answer: CarriedAnswer, number: number, association: Association): void {
     if (association.isClosed) return;
     if ('failure' in answer) return tell({ association, number }, writeFailed(exchange, answer));
     const write = (ahead: number, last: Uint8Array) => [KIND.answer, exchange, last, ahead];

@@ -2,6 +2,7 @@
  * The announcement of an endpoint: the shards of its subscribers, and the services of its node. An
  * entry of the directory for each shard would cost every node some hundred bytes.
  */
+import { fieldsOf } from '../../../fields.ts';
 import { SHARDING } from '../../../limits.ts';
 import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import { MAX_SHARDS } from '../../shards/hash.ts';
@@ -29,7 +30,7 @@ export function writeNotice({ shards, services, extras }: Notice): Uint8Array {
 
 /** Reads an announcement from untrusted bytes. Skips everything unknown or invalid. */
 export function readNotice(bytes: Uint8Array): Notice {
-  const { runs, services, extras }: Record<string, unknown> = Object(jsonIn(utf8Text(bytes)));
+  const { runs, services, extras } = fieldsOf(jsonIn(utf8Text(bytes)));
   return {
     shards: readRuns(Array.isArray(runs) ? runs : []),
     services: Array.isArray(services) ? services.filter((name) => typeof name === 'string') : [],

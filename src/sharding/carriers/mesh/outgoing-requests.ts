@@ -15,7 +15,7 @@ import { SHARDING } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { writeFailure } from '../../envelope/failure.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   failed,
   isExpired,
   type OnAnswer,
@@ -88,7 +88,7 @@ export class OutgoingRequests {
     else this.#early?.take((frame) => frame.exchange === exchange);
   }
 
-  answered(exchange: number, answer: Answer, association: Association): void {
+  answered(exchange: number, answer: CarriedAnswer, association: Association): void {
     if (exchange === 0) return this.#answered(0, answer);
     const isExpected = this.#sent.get(exchange)?.endpoint.association === association;
     if (isExpected) this.#sent.take(exchange);

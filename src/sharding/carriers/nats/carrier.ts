@@ -8,7 +8,7 @@ import {
 import type { Clock } from '../../../ports.ts';
 import { writeFailure } from '../../envelope/failure.ts';
 import type {
-  Answer,
+  CarriedAnswer,
   Carrier,
   OnAnswer,
   OnLost,
@@ -173,7 +173,7 @@ export class NatsCarrier implements Carrier {
     if (answer) this.#answer(name, answer);
   }
 
-  #answer(name: string, answer: Answer): void {
+  #answer(name: string, answer: CarriedAnswer): void {
     this.#offers.take(name);
     const exchange = exchangeOf(name);
     if (exchange !== 0) this.#answered(exchange, answer);

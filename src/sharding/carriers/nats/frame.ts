@@ -7,7 +7,7 @@ import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import type { WireFailure } from '../../envelope/failure.ts';
 import type { Headers } from '../../envelope/headers.ts';
 import {
-  type Answer,
+  type CarriedAnswer,
   type FrameExtras,
   type RequestFrame,
   readExtras,
@@ -72,7 +72,7 @@ export function readRequest(
   return { exchange: kind === KIND.notify ? 0 : 1, shard, type, data, headers, ttlMs, timeoutMs };
 }
 
-export function writeAnswer(answer: Answer): Buffer {
+export function writeAnswer(answer: CarriedAnswer): Buffer {
   const rest = 'data' in answer ? answer.data : Buffer.from(JSON.stringify(answer.failure));
   const buffer = Buffer.allocUnsafe(1 + rest.length);
   buffer[0] = 'data' in answer ? KIND.data : KIND.failure;
@@ -81,7 +81,7 @@ export function writeAnswer(answer: Answer): Buffer {
 }
 
 /** Null for an invalid answer. */
-export function readAnswer(bytes: Uint8Array): Answer | null {
+export function readAnswer(bytes: Uint8Array): CarriedAnswer | null {
   if (bytes[0] === KIND.data) return { data: new Uint8Array(bytes.subarray(1)) };
   if (bytes[0] !== KIND.failure) return null;
   // `readFailure` checks the fields later.

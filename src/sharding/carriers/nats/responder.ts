@@ -10,7 +10,7 @@ import type { Clock } from '../../../ports.ts';
 import { runWithoutContext } from '../../../system/no-context.ts';
 import { utf8Text } from '../../envelope/bytes.ts';
 import { writeFailure } from '../../envelope/failure.ts';
-import type { Answer, RequestFrame, ShardSubscriber } from '../../transport/carrier.ts';
+import type { CarriedAnswer, RequestFrame, ShardSubscriber } from '../../transport/carrier.ts';
 import type { NatsMessage, NatsSubscription } from './connection.ts';
 import { extrasOf, KIND, readRequest, writeAnswer, writeTake } from './frame.ts';
 import type { NatsInbox, NatsLink } from './link.ts';
@@ -228,7 +228,7 @@ export class NatsResponder {
     this.#answer(reply, { failure: writeFailure(error) });
   }
 
-  #answer(reply: string, answer: Answer): void {
+  #answer(reply: string, answer: CarriedAnswer): void {
     if (reply === '') return;
     const bytes = writeAnswer(answer);
     if (this.#link.isUp) return this.#send(reply, bytes);

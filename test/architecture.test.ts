@@ -230,6 +230,6 @@ describe('what is meant to be allowed is not reported:', () => {
 
 test('a violation names its file, its line and the way out', () => {
   expect(violationsOf('src/wire/codec.ts', '// a comment', '', "import '../api/x.ts';")).toEqual([
-    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index} -> api -> durable -> sharding -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate} -> {ports, limits, errors}: move the shared value down, or pass it in from above',
+    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine} -> api -> durable -> sharding -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate} -> {ports, limits, errors, fields}: move the shared value down, or pass it in from above',
   ]);
 });

@@ -1,5 +1,5 @@
 import { textOf } from '../../errors/short-text.ts';
-import { type ConnectReason, preview } from '../../errors.ts';
+import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import type { Logger } from '../../ports.ts';
 import { guarded } from './callbacks.ts';
@@ -69,9 +69,10 @@ const TEXTS: Texts = {
     `actor ${number} (${behavior}) is started again after ${error === undefined ? 'its end' : String(error)}`,
   'actor.failed': ({ behavior, number, error }) =>
     `actor ${number} (${behavior}) ended with ${textOf(error)}`,
-  'entity.halted': ({ entity, error }) => `entity ${entity} stands still: ${String(error)}`,
-  'entity.troubled': ({ entity, error }) => `entity ${entity}: ${String(error)}`,
-  'store.failed': ({ store, error }) => `entities wait for the ${store} store: ${String(error)}`,
+  'entity.halted': ({ entity, error }) => `entity ${entity} stands still: ${withRemedy(error)}`,
+  'entity.troubled': ({ entity, error }) => `entity ${entity}: ${withRemedy(error)}`,
+  'store.failed': ({ store, error }) =>
+    `entities wait for the ${store} store: ${withRemedy(error)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
   'store.rewound': ({ store }) =>
     `the ${store} store has lost commits, as after a restore or a fail-over: answered events may be missing, and work may run again`,
@@ -135,4 +136,11 @@ export class Alarms {
     this.#reported.add(reason);
     this.#warn(`this node may stay alone: ${describe(event)}${remedy}`, 'CHARTMESH_REFUSED');
   }
+}
+
+/** Nobody catches these errors, so their hints are read in the log or not at all. */
+function withRemedy(error: unknown): string {
+  const text = textOf(error);
+  if (!ClusterError.is(error) || text.includes(error.hint)) return text;
+  return `${text}. ${error.hint}`;
 }

@@ -18,6 +18,7 @@ import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { answered, DONE, failed, type Outcome } from './outcome.ts';
 import type { Entry, EventRequest, Queue, Request } from './queue.ts';
+import { type RefusedCall, refusedCalls } from './refusals.ts';
 import type { Parts, StoredEntity } from './stored-entity.ts';
 
 /** An outcome, or the id of the question whose answer is the outcome. */
@@ -40,6 +41,7 @@ export class Batch implements Parts {
   readonly messages: Outgoing[] = [];
   readonly ran: number[] = [];
   readonly refused: RefusedRow[] = [];
+  readonly refusedCalls: RefusedCall[] = [];
   readonly letters: { readonly event: unknown; readonly error: EntityError }[] = [];
   /** Of messages that belong to a trace, and whether each has failed. */
   readonly works: (readonly [Work, boolean])[] = [];
@@ -91,13 +93,13 @@ export class Batch implements Parts {
 
   /** All that the write of the record carries. */
   partsWith({ receipts, messages }: Written): Parts {
-    if (!this.hasParts) return { receipts, messages };
-    const { ran, refused } = this;
+    const { ran, refused, refusedCalls } = this;
+    if (!this.hasParts) return { receipts, messages, refusedCalls };
     const all = {
       receipts: [...this.receipts, ...receipts],
       messages: [...messages, ...this.messages],
     };
-    return { ...all, ran, refused };
+    return { ...all, ran, refused, refusedCalls };
   }
 
   /**
@@ -115,11 +117,12 @@ export class Batch implements Parts {
     }
     tell(queue, answers);
     for (const entry of entries) if (entry.caller) opened.push(entry);
-    const { kind, key } = this.#place;
-    for (const { event, error } of this.letters)
-      this.#host.dead(`${kind.name}/${key}`, event, error);
+    const { id } = this.#record;
+    for (const { event, error } of this.letters) this.#host.dead(id, event, error);
     for (const [work, hasFailed] of this.works) work.end(hasFailed);
     if (written === null) this.#notify(opened);
+    const isUnstored = written === null && !this.hasParts;
+    for (const call of isUnstored ? this.refusedCalls : []) this.#host.refusals.add(id, call);
     return opened;
   }
 
@@ -148,8 +151,16 @@ export class Batch implements Parts {
   #event(entry: Entry, request: EventRequest): Verdict {
     const { event, id, print, isSent, from, timeoutMs, until } = request;
     this.execution?.asks.acknowledge(request.acknowledged);
+    this.#host.refusals.remove(this.#record.id, request.acknowledged);
     const known = this.#known(id);
-    if (known) return this.#repeated(request, known);
+    const refused = known ? null : this.#record.answerTo(request.callId);
+    const before = known
+      ? this.#repeated(request, known)
+      : refused && this.#outcomeOf(refused.answer);
+    // The receipt of an ask to a finished entity lacks the output, which the entity still has.
+    const isFinished =
+      typeof before === 'object' && before?.type === 'failed' && before.reason === 'finished';
+    if (before && !(isFinished && this.execution?.isFinished)) return before;
     // Only a `forget` removes a question that is open.
     if (entry.delivered === 'yes') return failed('forgotten', 'yes', undefined);
     // An actor that passes a question on has put the `replyTo` of its asker there.
@@ -162,6 +173,7 @@ export class Batch implements Parts {
     });
     if (refusal === null) return id;
     this.execution?.asks.drop(id);
+    this.refusedCalls.push(...refusedCalls([entry], refusal, true));
     if (refusal.reason === 'finished' && !isSent && this.execution) {
       this.#letter(event, refusal);
       return answered(this.execution.output().answer);
@@ -182,9 +194,12 @@ export class Batch implements Parts {
     }
     const ask = this.execution?.asks.get(id);
     if (ask) ask.until = Math.max(ask.until, until);
-    if (known.answer === null) return id;
+    return known.answer === null ? id : this.#outcomeOf(known.answer);
+  }
+
+  #outcomeOf(answer: Uint8Array): Outcome {
     try {
-      return answered(this.#host.form.readReply(known.answer).answer);
+      return answered(this.#host.form.readReply(answer).answer);
     } catch (error) {
       return failed('unreadable', 'yes', error);
     }
@@ -310,14 +325,12 @@ export class Batch implements Parts {
   }
 
   #replyOf({ reason, cause }: Refusal): Reply {
-    const { kind, key } = this.#place;
-    const refused = `${kind.name}/${key} refuses the event: ${textOf(cause ?? reason)}`;
+    const refused = `${this.#record.id} refuses the event: ${textOf(cause ?? reason)}`;
     return this.#host.form.reply({ refused: refused.toWellFormed(), reason });
   }
 
   #letter(event: unknown, { reason, cause }: Refusal): void {
-    const { kind, key } = this.#place;
-    const error = new EntityError(`${kind.name}/${key}`, reason, 'no', { cause });
+    const error = new EntityError(this.#record.id, reason, 'no', { cause });
     this.letters.push({ event, error });
   }
 }

@@ -8,6 +8,7 @@ import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
 import type { Kind } from './kind.ts';
 import type { Probation } from './probation.ts';
+import type { Refusals } from './refusals.ts';
 
 /** An entity, and the tenure of its shard under which this node serves it. */
 export interface EntityPlace {
@@ -30,6 +31,7 @@ export interface EntityHost {
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly probation: Probation;
+  readonly refusals: Refusals;
   /** What this node runs. */
   readonly inventory: Inventory | null;
   refTo(kind: string, key: string): EntityRef;

@@ -19,6 +19,7 @@ import { after, type Result, type State } from './life.ts';
 import { DONE, failed, MOVED } from './outcome.ts';
 import { MAX_ATTEMPTS, Suspect } from './probation.ts';
 import { type Caller, type Entry, isGivenUp, Queue, type Request } from './queue.ts';
+import { refusedCalls } from './refusals.ts';
 import { removalOf } from './removal.ts';
 import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-entity.ts';
 
@@ -30,6 +31,8 @@ const SURE_FOR_MS = 1_500;
 const COPIES_MS = 60_000;
 /** Between two looks whether an entity that waits for an answer may sleep. */
 const AWAITING_MS = 1_000;
+
+const NO_IDS: readonly string[] = [];
 
 /** The table of a node's entities. */
 export interface EntityOwner {
@@ -107,10 +110,6 @@ export class Entity {
   get isQuiet(): boolean {
     const isLoading = this.#state === 'reading' && this.#execution === null;
     return !isLoading && !this.#execution?.hasRunningPromise;
-  }
-
-  get #id(): string {
-    return `${this.place.kind.name}/${this.place.key}`;
   }
 
   get #isKeptAwake(): boolean {
@@ -234,10 +233,11 @@ export class Entity {
     this.#discard();
     if (error instanceof StoreError) {
       this.#record.failure = error;
-      if (!error.retryable) queue.refuse(failed('store', 'no', error));
+      const refused = error.retryable ? [] : queue.refuse(failed('store', 'no', error));
+      this.#remember(refused, { reason: 'store', cause: error });
     } else if (!(error instanceof OutdatedError) && this.#failures === 0) {
       this.#record.failure = error;
-      this.#host.troubled(this.#id, error);
+      this.#host.troubled(this.#record.id, error);
     }
     return 'failed';
   }
@@ -278,27 +278,33 @@ export class Entity {
     for (let place = 0; place <= DURABLE.maxEventsInWrite; place += 1) {
       const entry = this.#queue.at(place);
       if (entry === undefined) break;
-      const id = this.#doubtedId(entry);
-      if (id !== null) ids.push(id);
+      ids.push(...this.#doubtedIds(entry));
     }
     return ids;
   }
 
-  /** The id of a request whose receipt may be in the table of answers. */
-  #doubtedId({ request, caller, delivered }: Entry): string | null {
+  /** The ids under which the table of answers may have a receipt of the request. */
+  #doubtedIds({ request, isRepeated, delivered }: Entry): readonly string[] {
     const id = onceOf(request);
-    if (id === null || request.type !== 'event' || isLasting(id)) return id;
-    if (caller?.isRepeated || delivered !== 'no') return id;
+    if (id === null) return NO_IDS;
+    if (request.type !== 'event') return [id];
+    if (isRepeated || delivered !== 'no') return [id, request.callId];
+    if (isLasting(id)) return [id];
     const { removedAt } = this.#record;
     const spilledUntil = this.#execution?.asks.spilledUntil ?? 0;
     const until = Math.max(spilledUntil, removedAt === null ? 0 : removedAt + COPIES_MS);
-    return until > 0 && this.#host.clock.wallNow() < until ? id : null;
+    return until > 0 && this.#host.clock.wallNow() < until ? [id] : NO_IDS;
   }
 
   #needsRead(entry: Entry): boolean {
     if (entry.request.type === 'inbox') return true;
-    const id = this.#doubtedId(entry);
-    return id !== null && this.#record.answerTo(id) === undefined;
+    return this.#doubtedIds(entry).some((id) => this.#record.answerTo(id) === undefined);
+  }
+
+  /** For requests that end without a look at the machine. */
+  #remember(entries: readonly Entry[], refusal: Refusal): void {
+    for (const call of refusedCalls(entries, refusal, false))
+      this.#host.refusals.add(this.#record.id, call);
   }
 
   // ---- probation --------------------------------------------------------------------------------
@@ -349,7 +355,7 @@ export class Entity {
     }
     try {
       if (this.#isExpired()) return 'forget';
-      if (this.#record.exists) this.#execution ??= this.#launch();
+      if (this.#record.exists) this.#execution ??= this.#restore();
     } catch (error) {
       return this.#break('unreadable', error);
     }
@@ -452,7 +458,7 @@ export class Entity {
   #failOwnWork(cause: unknown): 'again' | 'broken' {
     if (this.#record.exists) return this.#break('halted', cause);
     this.#cannotBegin = { cause };
-    if (!this.#queue.isRetrying) this.#host.halted(this.#id, cause);
+    if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     return this.#again();
   }
 
@@ -486,6 +492,14 @@ export class Entity {
     if (spoiled) this.#discard();
     return spoiled ?? this.#execution;
   };
+
+  /** A record that is due gets a successor, also when its work has come to nothing. */
+  #restore(): Execution {
+    const execution = this.#launch();
+    const { due = null } = this.#record.row ?? {};
+    if (due !== null && due <= this.#host.clock.wallNow()) execution.touch();
+    return execution;
+  }
 
   #launch(): Execution {
     return launch(this.place, this.#host, this.#record.envelope, {
@@ -559,7 +573,7 @@ export class Entity {
     if (id === null || !record.answerTo(id)) {
       this.#discard();
       const { form, clock } = this.#host;
-      const parts = removalOf(this.#id, record, form, isAsked);
+      const parts = removalOf(this.#record.id, record, form, isAsked);
       const receipt = {
         print: null,
         until: clock.wallNow() + COPIES_MS,
@@ -591,7 +605,7 @@ export class Entity {
     if (!isMarked && (status === 'halted' || record.halted === null)) {
       // An unreadable record stays due: the next release may be able to read it.
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
-      if (!this.#queue.isRetrying) this.#host.halted(this.#id, cause);
+      if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     }
     this.#suspect.clear();
     return 'marked';
@@ -616,7 +630,7 @@ export class Entity {
         this.#trouble = null;
         return 'retry';
       }
-      queue.take(1);
+      this.#remember(queue.take(1), { reason, cause });
       first.settle(outcome);
     }
     return 'idle';
@@ -647,6 +661,7 @@ export class Entity {
     const execution = this.#execution;
     const now = this.#host.clock.wallNow();
     if (!this.#isAtRest || this.#isKeptAwake || this.#queue.hasCallers) return false;
+    if (this.#suspect.attempts > 0) return false;
     if (execution?.hasRunningCode || this.#lent.areOpen(now)) return false;
     // A sleep may last for years: the last record leaves old receipts out.
     if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {

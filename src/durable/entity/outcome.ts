@@ -24,11 +24,14 @@ export function isRepairable(reason: string): boolean {
   return reason === 'halted' || reason === 'unreadable' || reason === 'store';
 }
 
-/** The outcome of an event that is stored. */
 export function answered(answer: Answer): Outcome {
   if ('value' in answer) return { type: 'answer', value: answer.value };
-  const { reason, refused } = answer;
-  return failed(isEntityErrorReason(reason) ? reason : 'not_storable', 'yes', new Error(refused));
+  const { reason, refused, isUnrun } = answer;
+  return failed(
+    isEntityErrorReason(reason) ? reason : 'not_storable',
+    isUnrun ? 'no' : 'yes',
+    new Error(refused),
+  );
 }
 
 export function failed(reason: EntityErrorReason, delivered: Delivered, error: unknown): Failure {

@@ -18,6 +18,8 @@ export interface EventRequest {
   readonly event: EventObject;
   /** The same when the request is repeated. */
   readonly id: string;
+  /** Equal to `id`, unless that is a `once`: a refusal holds for this call, and not for the next. */
+  readonly callId: string;
   /** A hash of an event with `once`: another event with its id is refused. */
   readonly print: string | null;
   /** The sender only waits until the event is stored: the event gets no `replyTo`. */
@@ -58,6 +60,8 @@ export class Entry {
   readonly request: Request;
   /** Null for the entity's own entries, and once the caller has its outcome. */
   caller: Caller | null;
+  /** See `Caller`. */
+  readonly isRepeated: boolean;
   /** Counts the entries of the queue. */
   readonly order: number;
   /** Whether the store has the event. */
@@ -75,6 +79,7 @@ export class Entry {
   constructor(request: Request, caller: Caller | null, order: number) {
     this.request = request;
     this.caller = caller;
+    this.isRepeated = caller?.isRepeated ?? false;
     this.order = order;
   }
 
@@ -209,11 +214,12 @@ export class Queue {
 
   // ---- ends without a write ---------------------------------------------------------------------
 
-  /** Ends the requests of programs that wait, and keeps the entity's own entries. */
-  refuse(outcome: Outcome): void {
+  /** Ends the requests of programs that wait, and returns them. The entity's own entries stay. */
+  refuse(outcome: Outcome): readonly Entry[] {
     const refused = this.#entries.filter(({ caller }) => caller !== null);
     this.#entries = this.#entries.filter(({ caller }) => caller === null);
     for (const entry of refused) entry.settle(outcome);
+    return refused;
   }
 
   /** Ends all requests. */

@@ -18,6 +18,7 @@ import {
   type Tag,
 } from '../store/entity-store.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
 
 /** The store has another record than this node. */
@@ -39,11 +40,15 @@ export interface Parts {
   readonly ran?: readonly number[];
   readonly refused?: readonly RefusedRow[];
   readonly erases?: number | undefined;
+  /** Beside those that wait for the next write. */
+  readonly refusedCalls?: readonly RefusedCall[];
 }
 
 export const NO_PARTS: Parts = { receipts: [], messages: [] };
 
 export class StoredEntity {
+  /** `kind/key`. */
+  readonly id: string;
   /** Null while the store has no row, or has not been read. */
   tag: Tag | null = null;
   row: Row | null = null;
@@ -66,6 +71,7 @@ export class StoredEntity {
 
   /** `changed` hears of each write. */
   constructor(place: EntityPlace, host: EntityHost, changed: (record: StoredEntity) => void) {
+    this.id = `${place.kind.name}/${place.key}`;
     this.#place = place;
     this.#host = host;
     this.#changed = changed;
@@ -131,11 +137,8 @@ export class StoredEntity {
   /** Stores the record of an execution. */
   async save(written: Written, life: string, attempts: number, parts: Parts) {
     const { body, due, nextDelay, snapshot } = written;
-    const { name, version, forgetAfterMs } = this.#place.kind;
-    this.#host.simulation?.planned(
-      `${name}/${this.#place.key}`,
-      due === nextDelay ? null : nextDelay,
-    );
+    const { version, forgetAfterMs } = this.#place.kind;
+    this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
     const since = state === before?.state ? before.since : this.#host.clock.wallNow();
@@ -196,7 +199,10 @@ export class StoredEntity {
    */
   async #write(row: Row, parts: Parts, envelope: Envelope | null): Promise<void> {
     const { messages } = parts;
-    const once = parts.receipts.map((receipt) => this.#storedAnswer(receipt));
+    const { refusals } = this.#host;
+    const waiting = refusals.of(this.id);
+    const refused = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
+    const once = [...refused, ...parts.receipts].map((receipt) => this.#storedAnswer(receipt));
     const sent = messages.map(({ kind, key, once: id, body }) => {
       return { kind, key, shard: shardOf(key), once: id && storedId(id), body };
     });
@@ -213,6 +219,11 @@ export class StoredEntity {
       if (!isStored) throw error;
     }
     this.failure = undefined;
+    if (waiting.length > 0)
+      refusals.remove(
+        this.id,
+        waiting.map(({ callId }) => callId),
+      );
     if (sent.length > 0) this.#host.posted(sent);
     this.#adopt(tag, row, envelope);
     for (const answer of once) {
@@ -288,6 +299,19 @@ export class StoredEntity {
     else if (!found.isMarked) await store.mark(life);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;
+  }
+
+  #receiptsOf(calls: readonly RefusedCall[]): readonly Receipt[] {
+    const { clock, form } = this.#host;
+    return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
+      if (until <= clock.wallNow()) return [];
+      return {
+        id,
+        print: null,
+        until,
+        answer: form.reply({ refused, reason, isUnrun: true }).bytes,
+      };
+    });
   }
 
   #storedAnswer({ id, print, until, answer }: Receipt): StoredAnswer {

@@ -237,7 +237,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#hasActions = effects.some(({ kind }) => kind !== 'start');
     this.isDirty = false;
     this.isUnsettled = false;
-    const isBusy = effects.length > 0 || tree.hasRunningCode;
+    const isBusy = this.#hasActions || tree.hasRunningCode;
     const nextDelay = this.#actors.delays.all[0]?.due ?? null;
     const due = isBusy ? AT_ONCE : nextDelay;
     return {

@@ -13,6 +13,7 @@ import type { Kind } from '../entity/kind.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
 import type { Probation } from '../entity/probation.ts';
 import type { EventRequest, Request } from '../entity/queue.ts';
+import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import type { ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
@@ -116,6 +117,7 @@ export class EntityServer {
         form,
         envelopes: new EnvelopeCodec(),
         probation,
+        refusals: new Refusals(),
         inventory: node.inventory,
         refTo,
         troubled,
@@ -194,7 +196,7 @@ export class EntityServer {
     { timeoutMs }: RequestFrame,
     { association }: Response,
   ): EventRequest {
-    const { event, id, mode, acknowledged } = asked;
+    const { event, id, callId, mode, acknowledged } = asked;
     checkEvent(event);
     const isSent = mode === 'send';
     const replyTo: unknown = Reflect.get(event, 'replyTo') ?? null;
@@ -205,7 +207,18 @@ export class EntityServer {
     const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
     const print = mode === 'once' ? eventPrint(event, this.#form.outside) : null;
     const from = association.nodeId;
-    return { type: 'event', event, id, print, isSent, from, timeoutMs, until, acknowledged };
+    return {
+      type: 'event',
+      event,
+      id,
+      callId,
+      print,
+      isSent,
+      from,
+      timeoutMs,
+      until,
+      acknowledged,
+    };
   }
 
   #enqueue(

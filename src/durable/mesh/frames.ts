@@ -19,6 +19,8 @@ export type EntityRequest =
       readonly event: unknown;
       /** The same in each repetition. */
       readonly id: string;
+      /** The same. With a `once`, it tells this call from others with that `id`. */
+      readonly callId: string;
       readonly mode: AskMode;
       /** Earlier ids that need not be remembered any more. */
       readonly acknowledged: readonly string[];
@@ -119,7 +121,9 @@ export function writeRequest(
   switch (request.type) {
     case 'ask':
       wire.push(request.event, request.id, request.mode, timeoutMs, request.acknowledged, false);
-      if (request.trace !== undefined || isRepeated) wire.push(request.trace ?? null, isRepeated);
+      if (request.mode === 'once') wire.push(request.trace ?? null, isRepeated, request.callId);
+      else if (request.trace !== undefined || isRepeated)
+        wire.push(request.trace ?? null, isRepeated);
       break;
     case 'next':
       wire.push(request.tag);
@@ -148,7 +152,7 @@ export function readRequest(wire: readonly unknown[]): RequestFrame | null {
 }
 
 function readContent(type: unknown, content: readonly unknown[]): EntityRequest | null {
-  const [first, id, third, fourth, acknowledged, isStored, trace] = content;
+  const [first, id, third, fourth, acknowledged, isStored, trace, , callId] = content;
   switch (type) {
     case 'ask':
       if (!isText(id) || typeof fourth !== 'number' || !isMode(third)) return null;
@@ -156,6 +160,7 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
         type,
         event: first,
         id,
+        callId: isText(callId) ? callId : id,
         mode: third,
         acknowledged: Array.isArray(acknowledged) ? acknowledged.filter(isText) : [],
         isStored: isStored === true,

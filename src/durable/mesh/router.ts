@@ -159,14 +159,21 @@ export class Router implements EntityRouter {
     options: AskOptions,
     trace?: string,
   ): Promise<unknown> {
-    const name = `${kind}/${key}`;
-    const acknowledged = this.#acknowledgements.take(name);
-    const request = { type: 'ask', event, id, mode, acknowledged, isStored: false, trace } as const;
-    return this.#request(kind, key, request, options, (answer, hasCopy) => {
-      // The entity must know a request again for as long as a copy may arrive.
-      if (!hasCopy) this.#acknowledgements.add(name, id);
-      return answer.type === 'answer' ? answer.value : undefined;
-    });
+    const acknowledged = this.#acknowledgements.take(`${kind}/${key}`);
+    const callId = mode === 'once' ? this.#nextId() : id;
+    const request = {
+      type: 'ask',
+      event,
+      id,
+      callId,
+      mode,
+      acknowledged,
+      isStored: false,
+      trace,
+    } as const;
+    return this.#request(kind, key, request, options, (answer) =>
+      answer.type === 'answer' ? answer.value : undefined,
+    );
   }
 
   /** `read` takes the answer, unless the request has failed. */
@@ -175,7 +182,7 @@ export class Router implements EntityRouter {
     key: string,
     request: EntityRequest,
     options: AskOptions,
-    read: (answer: EntityAnswer, hasCopy: boolean) => TAnswer,
+    read: (answer: EntityAnswer) => TAnswer,
   ): Promise<TAnswer> {
     return new Promise((resolve, reject) => {
       const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
@@ -209,11 +216,14 @@ export class Router implements EntityRouter {
         timedOut: (delivered, cause) =>
           fail(this.#silence(kind), delivered, cause ?? this.#problemOf(kind, key)),
         answered: (answer, hasCopy) => {
+          // The entity must know a request again for as long as a copy may arrive.
+          if (request.type === 'ask' && !hasCopy)
+            this.#acknowledgements.add(`${kind}/${key}`, request.callId);
           if (answer.type === 'failed') {
             return refused(errorOf(`${kind}/${key}`, answer, isRepeatable));
           }
           ended();
-          resolve(read(answer, hasCopy));
+          resolve(read(answer));
         },
       });
     });

@@ -89,10 +89,13 @@ export interface StoredQuestion {
   readonly back: ReturnAddress | null;
 }
 
-/** `refused` says why there is no value. Without a `reason`, the value could not be stored. */
+/**
+ * `refused` says why there is no value. Without a `reason`, the value could not be stored.
+ * `isUnrun`: nothing has come of the event.
+ */
 export type Answer =
   | { readonly value: unknown }
-  | { readonly refused: string; readonly reason?: string };
+  | { readonly refused: string; readonly reason?: string; readonly isUnrun?: boolean };
 
 /** A question that is open, or that its asker may repeat. */
 export interface StoredAsk {

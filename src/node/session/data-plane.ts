@@ -66,6 +66,7 @@ export interface DataPlaneHost {
     | 'entityTroubled'
     | 'storeFailed'
     | 'storeRecovered'
+    | 'storeRewound'
     | 'threw'
   >;
   /** Whether the node is about to stop. */

@@ -81,7 +81,8 @@ test('600 overdue delays, each with an action, all end in their order', async ()
   const machine = createMachine({
     context: { open: upTo(600) },
     entry: enqueueActions(({ enqueue }) => {
-      for (const id of upTo(600)) enqueue.raise({ type: 'due', id }, { delay: 10_000 + id });
+      for (const due of upTo(600).map((id) => ({ type: 'due', id })))
+        enqueue.raise(due, { delay: 10_000 + due.id });
     }),
     on: {
       due: {

@@ -137,10 +137,13 @@ test('a message that is larger than a link takes reaches another store in parts'
   });
   const other = memoryStore();
   const site = await Site.start(({ to }) => {
-    const send = sendTo(() => to('sizes', 'a'), { type: 'text', text: 'x'.repeat(3_000_000) });
+    const large = { type: 'text', text: 'x'.repeat(3_000_000) };
     return [
       { name: 'sizes', machine: sizes, store: other },
-      { name: 'writers', machine: createMachine({ on: { write: { actions: send } } }) },
+      {
+        name: 'writers',
+        machine: createMachine({ on: { write: { actions: sendTo(to('sizes', 'a'), large) } } }),
+      },
     ];
   });
   await site.outcome(site.get('writers', 'w').ask({ type: 'write' }));

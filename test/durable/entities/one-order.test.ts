@@ -68,7 +68,7 @@ test('events that throw neither restart nor starve a running promise', async () 
       return new Promise((resolve) => site.sim.clock.setTimeout(() => resolve('paid'), 1_000));
     });
     const machine = setup({ actors: { charge } }).createMachine({
-      on: { bad: { actions: fail } },
+      on: { bad: { actions: assign(fail) } },
       initial: 'charging',
       states: { charging: { invoke: { src: 'charge', onDone: 'paid' } }, paid: {} },
     });
@@ -85,13 +85,13 @@ test('events that throw neither restart nor starve a running promise', async () 
 });
 
 test('an event that changes the context in place before it throws leaves no trace', async () => {
-  const spoil = assign(({ context }) => {
+  const spoil = ({ context }: { context: { seen: string[] } }) => {
     context.seen.push('half');
-    throw new Error('a bad event');
-  });
+    return fail();
+  };
   const machine = createMachine({
-    context: () => ({ seen: [] }),
-    on: { touch: {}, spoil: { actions: spoil } },
+    context: () => ({ seen: [] as string[] }),
+    on: { touch: {}, spoil: { actions: assign(spoil) } },
   });
   const site = await Site.start(() => [{ name: 'lists', machine }]);
   for (const type of ['touch', 'spoil', 'touch'])
@@ -269,5 +269,39 @@ test.each([false, true])(
     const begun = site.sim.clock.now();
     await site.sim.skip(3.5 * DAY);
     expect(rang.map((at) => Math.round((at - begun) / 1_000))).toEqual([86_400, 172_800, 259_200]);
+  },
+);
+
+test.each([
+  ['in the same write', 0, {}],
+  ['after a sleep', 100, {}],
+  ['with once', 100, { once: 'first' }],
+])(
+  'a refused call whose answer is lost does not run behind a later one %s',
+  async (_, pauseMs, options) => {
+    const door = createMachine({
+      initial: 'shut',
+      states: {
+        shut: { on: { knock: {}, open: 'open' } },
+        open: { on: { enter: 'entered' } },
+        entered: {},
+      },
+    });
+    const site = await Site.start(
+      ({ name }) => (name === 'n1' ? [{ name: 'doors', machine: door, idleMs: 1 }] : []),
+      2,
+    );
+    const ref = site.get('doors', 'd', 'n2');
+    await site.outcome(ref.ask({ type: 'knock' }));
+    site.sim.cut('n1', 'n2', { oneWay: true });
+    const entered = ref.ask({ type: 'enter' }, options).catch((error) => error);
+    if (pauseMs > 0) await site.sim.advance(pauseMs);
+    ref.send({ type: 'open' });
+    await site.sim.advance(100);
+    site.sim.heal();
+    await site.crash();
+    expect(await site.outcome(entered)).toMatchObject({ reason: 'no_transition', delivered: 'no' });
+    expect(await site.outcome(ref.snapshot())).toMatchObject({ value: 'open' });
+    expect(await site.outcome(ref.ask({ type: 'enter' }, options))).toBeUndefined();
   },
 );

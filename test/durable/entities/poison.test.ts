@@ -110,3 +110,16 @@ test('a message that kills its process becomes a dead letter, and its neighbours
   expect(site.letters).toEqual(['desks/d note halted']);
   expect(await site.deadRows('desks')).toEqual([expect.stringMatching(/^d halted PoisonError/)]);
 });
+
+test('an invocation that is over before its start leaves no work behind', async () => {
+  const machine = setup({ actors: { work: fromCallback(() => {}) } }).createMachine({
+    initial: 'first',
+    states: { first: { invoke: { src: 'work' }, on: { go: 'second' } }, second: {} },
+  });
+  const site = await Site.start(() => [{ name: 'jobs', machine, idleMs: 1 }]);
+  site.get('jobs', 'a').send({ type: 'go' });
+  await site.sim.advance(100);
+  const { lastWriteAtMs } = site.sim.store;
+  await site.sim.advance(10_000);
+  expect([site.told, site.sim.store.lastWriteAtMs]).toEqual([[], lastWriteAtMs]);
+});

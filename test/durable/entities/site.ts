@@ -95,9 +95,9 @@ export class Site {
   }
 }
 
-export const fail = assign(() => {
+export function fail(): never {
   throw new Error('a bad event');
-});
+}
 
 /** Lists the `n` of its events. */
 export const list = createMachine({
@@ -108,7 +108,7 @@ export const list = createMachine({
       on: {
         add: { actions: assign({ seen: ({ context, event }) => [...context.seen, event.n] }) },
         look: { actions: reply(({ context }) => context.seen) },
-        bad: { actions: fail },
+        bad: { actions: assign(fail) },
         close: 'closed',
         break: 'breaking',
       },
@@ -137,7 +137,8 @@ export function sender({ to }: Life, kind: string): AnyActorLogic {
       },
       pass: {
         actions: enqueueActions(({ enqueue, event }) => {
-          enqueue.sendTo(to(kind, event.to), { type: event.as, replyTo: event.replyTo });
+          const passed = { type: event.as, replyTo: event.replyTo };
+          enqueue.sendTo(to(kind, event.to), passed);
         }),
       },
     },

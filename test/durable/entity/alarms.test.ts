@@ -1,16 +1,14 @@
 import { expect, test } from 'vitest';
 import { Alarms } from '../../../src/durable/entity/alarms.ts';
 import type { DueEntity, ShardName } from '../../../src/durable/store/entity-store.ts';
-import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
 const KIND = 'orders';
 const turn = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
 /** Alarms on a store in which the given entities are due. */
-async function begin(dueIn: readonly DueEntity[] = []) {
+function begin(dueIn: readonly DueEntity[] = []) {
   const clock = new TestClock();
-  const session = await memoryStore().open('test', clock);
   const looks: (readonly number[])[] = [];
   const woken: string[] = [];
   let isAway = false;
@@ -19,12 +17,9 @@ async function begin(dueIn: readonly DueEntity[] = []) {
     if (isAway) throw new Error('away');
     return dueIn.filter(({ shard }) => shards.some((each) => each.shard === shard));
   };
-  const alarms = new Alarms({
-    store: Object.assign(Object.create(session), { due }),
-    clock,
-    awake: 0,
-    isAwake: () => false,
-    wake: (_, key) => woken.push(key),
+  const alarms = new Alarms({ due }, clock, {
+    add: (_, key) => woken.push(key) > 0,
+    room: async () => {},
   });
   const advance = async (ms: number) => {
     clock.advance(ms);
@@ -39,7 +34,7 @@ async function begin(dueIn: readonly DueEntity[] = []) {
 }
 
 test('new shards are searched together, and others only once a minute', async () => {
-  const { alarms, looks, advance } = await begin();
+  const { alarms, looks, advance } = begin();
   alarms.add(KIND, 1);
   alarms.add(KIND, 2);
   await advance(0);
@@ -52,8 +47,8 @@ test('new shards are searched together, and others only once a minute', async ()
 });
 
 test('a failed search is repeated soon, and finds what is due', async () => {
-  const { alarms, woken, advance, fail } = await begin([
-    { kind: KIND, key: 'late', shard: 1, due: 0 },
+  const { alarms, woken, advance, fail } = begin([
+    { kind: KIND, key: 'late', shard: 1, due: 0, isUnreadable: false },
   ]);
   fail(true);
   alarms.add(KIND, 1);

@@ -1,76 +1,118 @@
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
-import type { Deliveries } from '../../../src/durable/entity/entity-host.ts';
 import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
-import { WaitingRoom } from '../../../src/durable/entity/waiting-room.ts';
+import type { Kind } from '../../../src/durable/entity/kind.ts';
+import type { Outcome } from '../../../src/durable/entity/outcome.ts';
+import { Probation } from '../../../src/durable/entity/probation.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import type { Ownership } from '../../../src/durable/ownership/ownership.ts';
-import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
-import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
+import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
 import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
-import { StoreError } from '../../../src/errors/stores.ts';
-import type { NodeId } from '../../../src/membership/node-id.ts';
+import { NodeId } from '../../../src/membership/node-id.ts';
 
-const SHARD = 7;
-const NOWHERE: Deliveries = { deliver: async () => {}, settled: () => {}, stop: () => {} };
-const NO_REFERENCES = { toParts: () => null, fromParts: () => null };
+const KEY = 'o-17';
+const SHARD = shardOf(KEY);
+const NODE = NodeId.create('a', 'host', 1);
 
 const machine = createMachine({
   context: { count: 0 },
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
-const kind = {
-  ...{ name: 'orders', machine: prepareMachine(machine, 'orders'), version: 1, migrations: {} },
-  ...{ input: (key: string) => ({ key }), idleMs: 60_000, forgetAfterMs: null },
-  ...{ onceForMs: 60_000, handOverMs: 1_000, keepAwake: new Set<string>() },
+const kind: Kind = {
+  name: 'orders',
+  machine: prepareMachine(machine, 'orders'),
+  version: 1,
+  migrations: {},
+  input: (key) => ({ key }),
+  idleMs: 60_000,
+  forgetAfterMs: null,
+  onceForMs: 60_000,
+  handOverMs: 1_000,
+  maxAwake: Number.POSITIVE_INFINITY,
+  keepAwake: new Set(),
 };
 
-const add = (id: string) => ({
-  event: { type: 'add' },
-  question: {
-    id,
-    from: 'a' as NodeId,
-    timeoutMs: 1_000,
-    print: null,
-    until: Number.MAX_SAFE_INTEGER,
-  },
-  givenUpAt: Number.POSITIVE_INFINITY,
-  acknowledged: [],
-});
+function add(table: EntityTable, id: string): Promise<Outcome> {
+  const entity = table.entity('orders', KEY) ?? expect.unreachable();
+  return new Promise((settle) => {
+    entity.add(
+      {
+        type: 'event',
+        event: { type: 'add' },
+        id,
+        print: null,
+        isSent: false,
+        from: NODE,
+        timeoutMs: 1_000,
+        until: Number.MAX_SAFE_INTEGER,
+        acknowledged: [],
+      },
+      {
+        givenUpAt: Number.POSITIVE_INFINITY,
+        isRepeated: false,
+        work: undefined,
+        settle,
+        notify: () => {},
+      },
+    );
+  });
+}
 
 /** A node whose life ends while a request arrives, and whose next life gets the same shard. */
-test('an entity is not made for a shard that is lost in the same turn', async () => {
+test('no entity is left of a shard that is lost in the same turn', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
-  const codec = new RecordCodec(NO_REFERENCES);
-  const table = new EntityTable({
-    ...{ store, clock, random, foreign: NO_REFERENCES, answers: codec },
-    envelopes: new EnvelopeCodec(),
-    waiting: new WaitingRoom(10, () => new StoreError('memory', 'overloaded', 'undone')),
-    ...{ shardOf: () => SHARD, refTo: () => ({}), isEntity: () => false },
-    ...{ deliveries: () => NOWHERE, halted: () => {}, resumed: () => {}, moved: () => {} },
-    ...{ storeFailed: () => {}, storeRecovered: () => {} },
-  });
-  const owner = { life: 1, isMine: () => true, serve: () => {}, refused: () => {} };
-  table.attach(owner as unknown as Ownership);
+  const owner = { life: 1, isMine: () => true, serve: () => {} };
+  const ownership: Pick<Ownership, keyof typeof owner> = owner;
+  const ignore = () => {};
+  const table = new EntityTable(
+    {
+      node: NODE,
+      store,
+      simulation: undefined,
+      clock,
+      random,
+      counters: { add: ignore, get: () => 0 },
+      form: new RecordForm(NOTHING_FOREIGN),
+      envelopes: new EnvelopeCodec(),
+      probation: new Probation(),
+      inventory: null,
+      refTo: (name, key) => new EntityRef({ entities: null }, name, key),
+      posted: ignore,
+      refused: ignore,
+      rewound: ignore,
+      halted: ignore,
+      troubled: ignore,
+      dead: ignore,
+      moved: ignore,
+      reached: ignore,
+      waiting: ignore,
+    },
+    () => ownership as Ownership,
+  );
   table.serve(kind);
   const begin = async (life: number) => {
-    await store.join(life, 'a', [{ kind: 'orders', version: 1 }], 10);
+    await store.join(life, 'a', [{ kind: 'orders', version: 1 }], 256);
     await store.claim(life, [{ kind: 'orders', shard: SHARD, epoch: life - 1 }]);
   };
   await begin(1);
   table.gained('orders', SHARD, 1);
 
-  const asked = table.ask('orders', 'o-17', add('first'));
+  const asked = add(table, 'first');
   table.lost('orders', SHARD);
   expect(await asked).toEqual({ type: 'moved' });
+  expect(table.entity('orders', KEY)).toBeNull();
 
   await store.end(1, null);
   await begin(2);
   owner.life = 2;
   table.gained('orders', SHARD, 2);
-  expect(await table.ask('orders', 'o-17', add('second'))).toMatchObject({ type: 'answer' });
+  expect(await add(table, 'second')).toMatchObject({ type: 'answer' });
+  expect(await table.read('orders', KEY)).toMatchObject({ state: { context: { count: 1 } } });
   table.stop();
 });

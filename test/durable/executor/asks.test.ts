@@ -12,10 +12,8 @@ import {
 } from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import type { Question } from '../../../src/durable/executor/asks.ts';
-import type { Written } from '../../../src/durable/executor/execution.ts';
 import { OnceConflictError } from '../../../src/errors/durable.ts';
-import { entity, MemoryStore, openShop, recordIn } from './process.ts';
+import { type About, entity, MemoryStore, openShop, SETTLED_MS } from './process.ts';
 import { count, tick, VirtualClock } from './world.ts';
 
 const counter = createMachine({
@@ -43,11 +41,11 @@ const settled = (promise: Promise<unknown>) => {
 
 test('an answer leaves when its state is stored', async () => {
   let stored = () => {};
-  const store = () =>
-    new Promise<void>((resolve) => {
-      stored = resolve;
+  const write = (run: () => boolean) =>
+    new Promise<boolean>((resolve) => {
+      stored = () => resolve(run());
     });
-  const { ask } = openShop(counter, new MemoryStore(), { store });
+  const { ask } = openShop(counter, new MemoryStore(), { write });
   const answer = settled(ask({ type: 'ADD' }));
   await tick();
   expect(answer).toEqual([]);
@@ -57,29 +55,32 @@ test('an answer leaves when its state is stored', async () => {
 });
 
 /** The event `ANSWER` comes while the record with the open question is on its way to the store. */
-async function answerDuringWrite(about: Partial<Question>) {
-  const writes: { readonly written: Written; readonly done: () => void }[] = [];
-  const store = (written: Written) => new Promise<void>((done) => writes.push({ written, done }));
-  const { ask } = openShop(patient, new MemoryStore(), { store });
+async function answerDuringWrite(about: About) {
+  const memory = new MemoryStore();
+  const writes: (() => void)[] = [];
+  const write = (run: () => boolean) =>
+    new Promise<boolean>((resolve) => writes.push(() => resolve(run())));
+  const { ask } = openShop(patient, memory, { write });
   const answer = settled(ask({ type: 'ASK' }, about));
   await tick();
   settled(ask({ type: 'ANSWER' }));
-  writes[0]?.done();
+  writes[0]?.();
   await tick();
-  return { answer, second: writes[1] };
+  return { answer, memory, storeSecond: () => writes[1]?.() };
 }
 
 test('an answer that comes during a write waits for the next write', async () => {
-  const { answer, second } = await answerDuringWrite({});
+  const { answer, storeSecond } = await answerDuringWrite({});
   expect(answer).toEqual([]);
-  second?.done();
+  storeSecond();
   await tick();
   expect(answer).toEqual([{ type: 'LATE' }]);
 });
 
 test('an answer to an event with `once` goes to the store, if it comes during a write', async () => {
-  const { second } = await answerDuringWrite({ id: '=payment', print: 'a' });
-  expect(second?.written.answers).toEqual([
+  const { memory, storeSecond } = await answerDuringWrite({ id: '=payment', print: 'a' });
+  storeSecond();
+  expect(memory.answers).toEqual([
     { id: '=payment', print: 'a', answer: { value: { type: 'LATE' } } },
   ]);
 });
@@ -95,10 +96,11 @@ test('a question runs once, however often and wherever it is repeated', async ()
 });
 
 test('a known answer is given only while its record is the last one', async () => {
-  const confirm = () => Promise.reject(new Error('another owner'));
-  const { ask } = openShop(counter, new MemoryStore(), { confirm });
+  const memory = new MemoryStore();
+  const { ask } = openShop(counter, memory);
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
-  await expect(ask({ type: 'ADD' }, { id: 'same' })).rejects.toThrow('another owner');
+  memory.giveAway();
+  await expect(ask({ type: 'ADD' }, { id: 'same' })).rejects.toThrow('moved');
 });
 
 test('an event that nothing answers resolves with undefined', async () => {
@@ -167,14 +169,18 @@ test('the input of a promise keeps a question', async () => {
   expect(await openShop(machine).ask({ type: 'GO' })).toBe('done');
 });
 
-test('nobody waits for an answer after the time limit', async () => {
-  const { ask, clock, execution } = openShop(patient);
-  const answer = settled(ask({ type: 'ASK' }));
-  await clock.advance(9_000);
-  expect(answer).toEqual([]);
-  await clock.advance(2_000);
+test('nobody waits for an answer after the time limit, and the entity may sleep', async () => {
+  const shop = openShop(patient, new MemoryStore(), { sleeps: true });
+  const answer = settled(shop.ask({ type: 'ASK' }, { givenUpAt: 11_000 }));
+  await shop.clock.advance(9_000);
+  shop.entity.sweep(shop.clock.now());
+  await tick();
+  expect([answer, shop.isGone]).toEqual([[], false]);
+  await shop.clock.advance(1_000);
+  shop.entity.sweep(shop.clock.now());
+  await shop.clock.advance(1_000);
   expect(answer).toMatchObject([{ reason: 'timeout', delivered: 'yes' }]);
-  expect(execution.isIdle).toBe(true);
+  expect(shop.isGone).toBe(true);
 });
 
 test('nobody waits longer in a new process, which may have nothing to write', async () => {
@@ -182,11 +188,14 @@ test('nobody waits longer in a new process, which may have nothing to write', as
   const first = openShop(patient, memory);
   settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
   await first.clock.advance(10);
-  const { ask, clock } = openShop(patient, memory);
-  const answer = settled(ask({ type: 'ASK' }, { id: 'kept' }));
-  await clock.advance(9_000);
+  const second = openShop(patient, memory);
+  const answer = settled(second.ask({ type: 'ASK' }, { id: 'kept', givenUpAt: 11_000 }));
+  await second.clock.advance(9_000);
+  second.entity.sweep(second.clock.now());
+  await second.clock.advance(1_000);
   expect(answer).toEqual([]);
-  await clock.advance(2_000);
+  second.entity.sweep(second.clock.now());
+  await tick();
   expect(answer).toMatchObject([{ reason: 'timeout', delivered: 'yes' }]);
 });
 
@@ -215,7 +224,10 @@ test('another event with the id of one that runs once is refused', async () => {
   const { ask } = openShop(counter);
   const once = { id: '=payment', print: 'a' };
   const answers = [ask({ type: 'ADD' }, once), ask({ type: 'SKIP' }, { ...once, print: 'b' })];
-  await expect(answers[1]).rejects.toThrow(OnceConflictError);
+  await expect(answers[1]).rejects.toMatchObject({
+    reason: 'once_conflict',
+    cause: expect.any(OnceConflictError),
+  });
   expect(await answers[0]).toBe(1);
 });
 
@@ -223,22 +235,19 @@ test('answers of events that run once go to the store, and leave the record', as
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
   await ask({ type: 'ADD' }, { id: '=payment', print: 'a' });
-  expect(memory.last?.answers).toEqual([{ id: '=payment', print: 'a', answer: { value: 1 } }]);
+  expect(memory.answers).toEqual([{ id: '=payment', print: 'a', answer: { value: 1 } }]);
   await ask({ type: 'ADD' }, { id: 'next' });
-  expect(memory.last?.answers).toEqual([]);
-  expect(recordIn(memory.last?.body ?? new Uint8Array()).asks.map(({ id }) => id)).toEqual([
-    'next',
-  ]);
+  expect(memory.answers).toEqual([]);
+  expect(memory.record?.asks.map(({ id }) => id)).toEqual(['next']);
 });
 
 test('a record forgets answers that have arrived, or that nobody repeats any more', async () => {
   const memory = new MemoryStore();
-  const { ask, execution, clock } = openShop(counter, memory);
-  const ids = () => recordIn(memory.record ?? new Uint8Array()).asks.map(({ id }) => id);
+  const { ask, clock } = openShop(counter, memory);
+  const ids = () => memory.record?.asks.map(({ id }) => id);
   for (const id of ['a', 'b', 'c']) await ask({ type: 'ADD' }, { id });
   expect(ids()).toEqual(['a', 'b', 'c']);
-  execution.acknowledge(['a', 'c', 'unknown']);
-  await ask({ type: 'ADD' }, { id: 'd' });
+  await ask({ type: 'ADD' }, { id: 'd', acknowledged: ['a', 'c', 'unknown'] });
   expect(ids()).toEqual(['b', 'd']);
   await clock.advance(11_000);
   await ask({ type: 'ADD' }, { id: 'e' });
@@ -275,7 +284,7 @@ test('a finished entity answers with its output, also what it has left open', as
   expect(await openShop(machine, memory).ask({ type: 'ASK' })).toEqual({ total: 5 });
 });
 
-test('an event that makes the machine throw is named, and changes nothing', async () => {
+test('an event that makes the machine throw fails alone, and changes nothing', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ n: 0 }),
     on: {
@@ -285,31 +294,36 @@ test('an event that makes the machine throw is named, and changes nothing', asyn
   });
   const memory = new MemoryStore();
   const first = openShop(machine, memory);
-  const all = [first.ask({ type: 'ADD' }), first.ask({ type: 'BAD' }, { id: 'bad' })];
-  for (const each of all) await expect(each).rejects.toMatchObject({ question: 'bad' });
-  expect(memory.writes).toBe(0);
-  expect(await openShop(machine, memory).ask({ type: 'ADD' })).toBe(1);
+  const all = ['ADD', 'BAD', 'ADD'].map((type) => first.ask({ type }));
+  expect(await Promise.allSettled(all)).toMatchObject([
+    { value: 1 },
+    { reason: { reason: 'threw', delivered: 'no', cause: expect.any(TypeError) } },
+    { value: 2 },
+  ]);
+  expect(await openShop(machine, memory).ask({ type: 'ADD' })).toBe(3);
 });
 
 test('a machine whose first transition throws stores nothing', async () => {
   const machine = createMachine({ context: () => Object(null).a.b });
   const memory = new MemoryStore();
-  await expect(openShop(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
-    ...{ question: null, cause: expect.any(TypeError) },
+  await expect(
+    openShop(machine, memory, { sleeps: true }).ask({ type: 'GO' }),
+  ).rejects.toMatchObject({
+    reason: 'threw',
+    delivered: 'no',
+    cause: expect.any(TypeError),
   });
   expect(memory.writes).toBe(0);
 });
 
 test('an event whose action throws is stored, and its asker knows that', async () => {
-  const reasons: unknown[] = [];
   const machine = createMachine({ on: { GO: { actions: () => Object(null).a.b } } });
-  const { ask } = openShop(machine, new MemoryStore(), { ended: (reason) => reasons.push(reason) });
+  const { ask, halts } = openShop(machine);
   await expect(ask({ type: 'GO' })).rejects.toMatchObject({ reason: 'halted', delivered: 'yes' });
-  expect(reasons).toMatchObject([{ question: null, cause: expect.any(TypeError) }]);
+  expect(halts).toEqual([expect.any(TypeError)]);
 });
 
-test('own work that leads to an unstorable state ends the execution as if it had thrown', async () => {
-  const reasons: unknown[] = [];
+test('own work that leads to an unstorable state halts the entity as if it had thrown', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ f: null }),
     on: {
@@ -317,12 +331,10 @@ test('own work that leads to an unstorable state ends the execution as if it had
       LATER: { actions: assign({ f: () => () => {} }) },
     },
   });
-  const { ask, clock } = openShop(machine, new MemoryStore(), {
-    ended: (reason) => reasons.push(reason),
-  });
+  const { ask, clock, halts } = openShop(machine);
   await ask({ type: 'GO' });
   await clock.advance(20);
-  expect(reasons).toMatchObject([{ question: null, cause: { path: 'context.f' } }]);
+  expect(halts).toMatchObject([{ path: 'context.f' }]);
 });
 
 test('a question that a message holds stays open after an action that held it, too', async () => {
@@ -336,7 +348,7 @@ test('a question that a message holds stays open after an action that held it, t
       },
     },
   });
-  const { ask } = openShop(machine, new MemoryStore(), { deliver: () => new Promise(() => {}) });
+  const { ask } = openShop(machine);
   const answer = settled(ask({ type: 'GO' }));
   await tick();
   expect(answer).toEqual([]);
@@ -379,6 +391,6 @@ test.each([
   });
   const { ask, clock } = openShop(machine);
   const answer = settled(ask({ type: 'ASK' }));
-  await clock.advance(10);
+  await clock.advance(SETTLED_MS);
   expect(answer).toEqual([wanted]);
 });

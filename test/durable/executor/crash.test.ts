@@ -1,10 +1,10 @@
 /** A process dies between any two steps, and another one goes on: nothing is lost. */
 import { expect, test } from 'vitest';
-import type { Execution } from '../../../src/durable/executor/execution.ts';
-import { AskFailedError } from '../../../src/durable/executor/failures.ts';
 import { invocationKey } from '../../../src/durable/executor/logic/invoked-logic.ts';
+import { EntityError } from '../../../src/errors/durable.ts';
+import { StoreError } from '../../../src/errors/stores.ts';
 import { machines } from './machines/all.ts';
-import { open, question, recordIn } from './process.ts';
+import { MemoryStore, never, openShop, type Shop } from './process.ts';
 import { dice, type Step, script } from './script.ts';
 import { type Entry, muteWarnings, tick, World } from './world.ts';
 
@@ -14,12 +14,16 @@ const SCRIPTS = IS_LONG ? 3 : 1;
 const STEPS = IS_LONG ? 10 : 7;
 const RUNS = IS_LONG ? Number.POSITIVE_INFINITY : 10;
 
-/** At the n-th write or effect. An `unsure` write is stored, and answered with an error. */
+/**
+ * At the n-th write or effect. An `unsure` write is stored and a `lost` one is not, and neither gets
+ * a reply. After a write that is `refused` or `lost`, the same process goes on from the record.
+ */
 type Kind =
   | 'before write'
   | 'after write'
   | 'refused'
   | 'unsure'
+  | 'lost'
   | 'before effect'
   | 'after effect';
 type Crash = readonly [kind: Kind, at: number];
@@ -27,13 +31,15 @@ type Crash = readonly [kind: Kind, at: number];
 /** Of one run with up to three crashes. */
 const MAX_LIVES = 10;
 
-const never = new Promise<never>(() => {});
+/** Among the lines of a process: its machine begins anew. */
+const RESTART = 'restart';
+
+const untimed = (line: string) => line.slice(0, line.lastIndexOf('@'));
 const numberOf = (key: string) => Number(key.split('#')[1]);
 
 class Life {
   readonly world: World;
-  readonly execution: Execution;
-  isOver = false;
+  readonly shop: Shop;
 
   constructor(entry: Entry, run: Run, now: number) {
     const world = new World(now);
@@ -41,22 +47,36 @@ class Life {
     world.keyOf = invocationKey;
     world.showsKeys = true;
     world.watch = (line, key) => run.noticed(world, line, key);
-    this.execution = open(entry.make(world), {
-      ...{ clock: world.clock, input: entry.input, record: run.record, settleMs: 0 },
-      logger: () => {},
-      store: ({ body }) => run.store(world, body),
-      ended: () => {
-        this.isOver = true;
+    const { clock } = world;
+    const { setTimeout } = clock;
+    // The pause after each failure takes no time, so that all runs have the same times.
+    let pauses = 0;
+    Object.assign(clock, {
+      setTimeout: (fire: () => void, delayMs: number) => {
+        if (pauses === 0 || !this.shop.entity.isHeldUp) return setTimeout(fire, delayMs);
+        pauses -= 1;
+        return setTimeout(fire, 0);
       },
     });
+    const write = (store: () => boolean) => {
+      // No pause has followed a write that was stored after all.
+      if (!this.shop.entity.isHeldUp) pauses = 0;
+      return run.write(world, store).catch((error) => {
+        pauses += 1;
+        throw error;
+      });
+    };
+    const given = { clock, input: entry.input, logger: () => {}, write };
+    this.shop = openShop(entry.make(world), run.memory, given);
   }
 }
 
 class Run {
   readonly lives: Life[] = [];
-  record: Uint8Array | null = null;
+  readonly memory = new MemoryStore();
   writes = 0;
   effects = 0;
+  #questions = 0;
   /** Effects of states that are not stored. */
   readonly early: string[] = [];
   readonly #entry: Entry;
@@ -71,19 +91,23 @@ class Run {
     return this.#crashes.some(([each, n]) => each === kind && n === at);
   }
 
-  async store(world: World, body: Uint8Array): Promise<void> {
+  async write(world: World, write: () => boolean): Promise<boolean> {
     if (!world.isAlive) return never;
     this.writes += 1;
-    if (this.#strikes('refused', this.writes)) throw new Error('the disk is full');
-    if (this.#strikes('before write', this.writes)) world.isAlive = false;
-    else this.record = body;
-    if (this.#strikes('after write', this.writes)) world.isAlive = false;
+    const strikes = (kind: Kind) => this.#strikes(kind, this.writes);
+    if (strikes('refused') || strikes('lost')) {
+      world.lines.push(RESTART);
+      throw new StoreError('memory', 'connection_lost', strikes('lost') ? 'unknown' : 'undone');
+    }
+    const isStored = !strikes('before write') && write();
+    if (strikes('before write') || strikes('after write')) world.isAlive = false;
     if (!world.isAlive) return never;
-    if (this.#strikes('unsure', this.writes)) throw new Error('the connection is lost');
+    if (strikes('unsure')) throw new StoreError('memory', 'connection_lost', 'unknown');
+    return isStored;
   }
 
   noticed(world: World, line: string, key: string | undefined): void {
-    const stored = this.record ? recordIn(this.record).counter : 0;
+    const stored = this.memory.record?.counter ?? 0;
     if (key && numberOf(key) > stored) this.early.push(line);
     if (line.startsWith('-')) return;
     this.effects += 1;
@@ -97,7 +121,7 @@ class Run {
       const last = this.lives.at(-1);
       await tick();
       await last?.world.clock.advance(0);
-      if (last?.world.isAlive && !last.isOver) return last;
+      if (last?.world.isAlive) return last;
       if (this.lives.length > MAX_LIVES) throw new Error('the entity never goes on');
       this.lives.push(new Life(this.#entry, this, last?.world.clock.time ?? 1_000));
     }
@@ -112,16 +136,18 @@ class Run {
 
   /** The asker repeats its question until it has an answer. */
   async #send(type: string): Promise<void> {
-    const asked = question((await this.life()).world.clock);
+    this.#questions += 1;
+    const id = `asked ${this.#questions}`;
     let isAnswered = false;
-    while (!isAnswered) {
-      const { execution } = await this.life();
-      execution.ask({ type }, asked).then(
+    for (let tries = 0; !isAnswered; tries += 1) {
+      if (tries > MAX_LIVES) throw new Error('the entity never answers');
+      const { shop } = await this.life();
+      shop.ask({ type }, { id }).then(
         () => {
           isAnswered = true;
         },
         (error) => {
-          isAnswered = error instanceof AskFailedError;
+          isAnswered = error instanceof EntityError;
         },
       );
       await this.life();
@@ -134,7 +160,7 @@ class Run {
       const { world } = life;
       const settle = async () => {
         await tick();
-        if (!world.isAlive || life.isOver) throw world;
+        if (!world.isAlive) throw world;
       };
       await world.clock.advance(end - world.clock.time, settle).catch((error) => {
         if (error !== world) throw error;
@@ -156,12 +182,17 @@ class Run {
   }
 
   get lines(): readonly (readonly string[])[] {
-    return this.lives.map(({ world }) => world.lines.filter((line) => !line.startsWith('-')));
+    const machines: string[][] = [];
+    for (const line of this.lives.flatMap(({ world }) => [RESTART, ...world.lines])) {
+      if (line === RESTART) machines.push([]);
+      else if (!line.startsWith('-')) machines.at(-1)?.push(line);
+    }
+    return machines;
   }
 
   get state(): unknown {
-    if (this.record === null) return null;
-    const { counter, root, delays } = recordIn(this.record);
+    if (this.memory.record === null) return null;
+    const { counter, root, delays } = this.memory.record;
     return { counter, root, delays };
   }
 }
@@ -171,12 +202,13 @@ async function run(entry: Entry, steps: readonly Step[], crashes: readonly Crash
   await result.life();
   for (const step of steps) await result.play(step);
   expect(result.early).toEqual([]);
+  expect(result.lives.flatMap(({ shop }) => shop.halts)).toEqual([]);
   return result;
 }
 
 /**
  * Each life goes on in the whole run where the life before has ended, or earlier. It may begin with
- * code that runs again.
+ * code that runs again. What is repeated may come later than the first time.
  */
 function isWhole(
   whole: readonly string[],
@@ -188,7 +220,10 @@ function isWhole(
   for (let begun = 0; begun <= life.length; begun += 1) {
     const lines = life.slice(begun);
     for (let from = done; from >= 0; from -= 1) {
-      const fits = lines.every((line, at) => line === whole[from + at]);
+      const fits = lines.every((line, at) => {
+        const first = whole[from + at] ?? '';
+        return from + at < done ? untimed(line) === untimed(first) : line === first;
+      });
       if (fits && isWhole(whole, rest, Math.max(done, from + lines.length))) return true;
     }
     if (!life[begun]?.startsWith('+')) return false;
@@ -200,6 +235,7 @@ function crashesOf({ writes, effects }: Run, seed: number): readonly (readonly C
   const points: Crash[] = [];
   for (let at = 1; at <= writes; at += 1) {
     points.push(['before write', at], ['after write', at], ['refused', at], ['unsure', at]);
+    points.push(['lost', at]);
   }
   for (let at = 1; at <= effects; at += 1) points.push(['before effect', at], ['after effect', at]);
   const roll = dice(seed);

@@ -1,4 +1,4 @@
-/** How an execution ends, and what then stops. */
+/** How the machine of an entity ends, and what then stops. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { MemoryStore, openShop } from './process.ts';
@@ -18,45 +18,53 @@ function running(seen: string[], began: (sendBack: (event: { type: string }) => 
     on: {
       NOTE: { actions: () => void seen.push('noted') },
       BAD: { actions: () => Object(null).a.b },
-      TICK: {},
+      TICK: { actions: () => {} },
     },
   });
 }
 
-test('`close` stores that the effects have run, and tells running code to stop', async () => {
+test('an entity that leaves stores that the effects have run, and tells running code to stop', async () => {
   const seen: string[] = [];
   const memory = new MemoryStore();
   const machine = running(seen, () => {});
-  const { execution, ask } = openShop(machine, memory);
-  const noted = ask({ type: 'NOTE' });
-  await execution.close(new Error('moved'));
-  await noted;
+  const first = openShop(machine, memory);
+  await tick();
+  await first.ask({ type: 'NOTE' });
+  const late = expect(first.ask({ type: 'NOTE' })).rejects.toThrow('moved');
+  await first.entity.leave();
+  await late;
   expect(seen).toEqual(['begins', 'noted', 'ends']);
-  await expect(ask({ type: 'NOTE' })).rejects.toThrow('moved');
-  await openShop(machine, memory).execution.close(new Error('moved'));
+  const second = openShop(machine, memory);
+  await tick();
+  await second.entity.leave();
   expect(seen).toEqual(['begins', 'noted', 'ends', 'begins', 'ends']);
 });
 
-test('`close` ends although the code of the entity never rests', async () => {
+test('an entity leaves although its code never rests', async () => {
+  let isOver = false;
   const machine = running([], (sendBack) => {
     const again = () => {
       sendBack({ type: 'TICK' });
-      queueMicrotask(() => setImmediate(again));
+      if (!isOver) setImmediate(again);
     };
     again();
   });
+  const memory = new MemoryStore();
   // The code sends an event during each write.
-  const store = () => tick().then(tick);
-  const { execution } = openShop(machine, new MemoryStore(), { store });
-  await execution.close(new Error('moved'));
+  const write = (run: () => boolean) => tick().then(tick).then(run);
+  const shop = openShop(machine, memory, { write });
+  await expect.poll(() => memory.writes).toBeGreaterThan(2);
+  await shop.entity.leave();
+  isOver = true;
+  expect(shop.isGone).toBe(true);
 });
 
-test('an execution that is halted during a write runs no effects, and stops its code', async () => {
+test('an entity that is dropped during a write runs no effects, and stops its code', async () => {
   const seen: string[] = [];
   let stored = () => {};
-  const store = () =>
-    new Promise<void>((resolve) => {
-      stored = resolve;
+  const write = (run: () => boolean) =>
+    new Promise<boolean>((resolve) => {
+      stored = () => resolve(run());
     });
   const machine = createMachine({
     initial: 'on',
@@ -73,16 +81,17 @@ test('an execution that is halted during a write runs no effects, and stops its 
       off: { entry: () => void seen.push('off') },
     },
   });
-  const { execution, ask } = openShop(machine, new MemoryStore(), { store });
+  const { entity, ask } = openShop(machine, new MemoryStore(), { write });
   await tick();
   stored();
   await tick();
-  const answer = expect(ask({ type: 'OFF' })).rejects.toThrow('lost');
+  const answer = expect(ask({ type: 'OFF' })).rejects.toThrow('moved');
   await tick();
-  execution.halt(new Error('lost'));
+  entity.drop();
   expect(seen).toEqual(['aborted']);
   stored();
   await answer;
+  await tick();
   expect(seen).toEqual(['aborted']);
 });
 
@@ -98,45 +107,45 @@ test.each([
   ['stood still', (clock: VirtualClock) => (clock.time += 2_000)],
   [
     'was suspended, which only the date shows',
-    (clock: VirtualClock) => Object.assign(clock, { wallNow: () => clock.time + 2_000 }),
+    (clock: VirtualClock) => {
+      const aheadMs = clock.wallNow() - clock.time + 2_000;
+      Object.assign(clock, { wallNow: () => clock.time + aheadMs });
+    },
   ],
 ])('a process that %s during a write asks the store before it acts', async (_, pause) => {
   const seen: string[] = [];
   const clock = new VirtualClock();
   const machine = createMachine({ on: { GO: { actions: () => void seen.push('went') } } });
   const memory = new MemoryStore();
-  let confirmed = 0;
-  const confirm = async () => {
-    confirmed += 1;
-    if (confirmed > 1) throw new Error('another owner');
+  let isTakenOver = false;
+  const write = async (run: () => boolean) => {
+    const isStored = run();
+    // The first write begins the entity.
+    if (memory.writes === 1) return isStored;
+    pause(clock);
+    if (isTakenOver) memory.giveAway();
+    return isStored;
   };
-  const { ask } = openShop(machine, memory, {
-    ...{ clock, confirm },
-    store: async (written) => {
-      await memory.store(written);
-      pause(clock);
-    },
-  });
+  const { ask } = openShop(machine, memory, { clock, write });
   await tick();
-  expect(confirmed).toBe(1);
-  if (clock.wallNow() !== clock.now()) Object.assign(clock, { wallNow: clock.now });
-  await expect(ask({ type: 'GO' })).rejects.toThrow('another owner');
-  expect(seen).toEqual([]);
+  await ask({ type: 'GO' });
+  expect(seen).toEqual(['went']);
+  isTakenOver = true;
+  await expect(ask({ type: 'GO' })).rejects.toThrow('moved');
+  expect(seen).toEqual(['went']);
 });
 
 test('an event that throws is not to blame when another process has changed the state', async () => {
   const fail = assign(() => {
     throw new Error('a bad event');
   });
-  let isOutdated = true;
-  const confirm = async () => {
-    if (isOutdated) throw new Error('another owner');
-  };
   const machine = createMachine({ on: { BAD: { actions: fail } } });
-  const ask = () => openShop(machine, new MemoryStore(), { confirm }).ask({ type: 'BAD' });
-  await expect(ask()).rejects.toThrow('another owner');
-  isOutdated = false;
-  await expect(ask()).rejects.toThrow('the machine has thrown');
+  const memory = new MemoryStore();
+  const { ask } = openShop(machine, memory);
+  await tick();
+  await expect(ask({ type: 'BAD' })).rejects.toMatchObject({ reason: 'threw' });
+  memory.giveAway();
+  await expect(ask({ type: 'BAD' })).rejects.toThrow('moved');
 });
 
 test('an error in a callback is one of its machine', async () => {
@@ -151,8 +160,8 @@ test('an error in a callback is one of its machine', async () => {
       deaf: {},
     },
   });
-  const { ask, execution } = openShop(machine);
+  const { ask, snapshot } = openShop(machine);
   await tick();
   await ask({ type: 'SAY' });
-  expect(execution.snapshot).toMatchObject({ value: 'deaf' });
+  expect(await snapshot()).toMatchObject({ value: 'deaf' });
 });

@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest';
 import { createActor } from 'xstate';
 import { machines } from './machines/all.ts';
-import { open, question } from './process.ts';
+import { MemoryStore, openShop } from './process.ts';
 import { play, type Step, script } from './script.ts';
 import { type Entry, muteWarnings, tick, World } from './world.ts';
 
@@ -29,9 +29,13 @@ async function run(entry: Entry, steps: readonly Step[], start: (world: World) =
   return { lines: world.lines, state: player.state() };
 }
 
+function loggerOf(world: World) {
+  return (...values: unknown[]) => world.log(`log ${values.join(' ')}`);
+}
+
 const plain = (entry: Entry) => (world: World) => {
   const { clock } = world;
-  const logger = (...values: unknown[]) => world.log(`log ${values.join(' ')}`);
+  const logger = loggerOf(world);
   const actor = createActor(entry.make(world), { clock, logger, input: entry.input });
   actor.subscribe({ error: () => {} });
   actor.start();
@@ -43,13 +47,15 @@ const plain = (entry: Entry) => (world: World) => {
 
 const durable = (entry: Entry) => (world: World) => {
   const { clock } = world;
-  const execution = open(entry.make(world), {
-    ...{ clock, input: entry.input, store: async () => {} },
-    logger: (...values) => world.log(`log ${values.join(' ')}`),
+  const logger = loggerOf(world);
+  const shop = openShop(entry.make(world), new MemoryStore(), {
+    clock,
+    logger,
+    input: entry.input,
   });
   return {
-    send: (type: string) => void execution.ask({ type }, question(clock)).catch(() => {}),
-    state: () => comparable(execution.snapshot),
+    send: (type: string) => void shop.ask({ type }).catch(() => {}),
+    state: () => comparable(shop.entity.root?.getSnapshot()),
   };
 };
 

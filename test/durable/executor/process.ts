@@ -1,25 +1,48 @@
-/** Entities in memory: one store, and executions that come and go. */
-import type { AnyActorLogic, EventObject } from 'xstate';
+/** Entities without a cluster: the tables of one store, and processes that come and go. */
+import type { AnyActorLogic, AnyActorScope, EventObject, Snapshot } from 'xstate';
 import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
-import type { Question } from '../../../src/durable/executor/asks.ts';
+import { Entity } from '../../../src/durable/entity/entity.ts';
+import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
+import type { Kind } from '../../../src/durable/entity/kind.ts';
+import type { Outcome } from '../../../src/durable/entity/outcome.ts';
+import { Probation } from '../../../src/durable/entity/probation.ts';
+import type { Caller, EventRequest } from '../../../src/durable/entity/queue.ts';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import {
-  Execution,
-  type ExecutionHost,
-  type LastRecord,
-  type Written,
-} from '../../../src/durable/executor/execution.ts';
-import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
-import { RecordForm, readState } from '../../../src/durable/executor/record-form.ts';
+  type PreparedMachine,
+  prepareMachine,
+} from '../../../src/durable/executor/logic/prepare-machine.ts';
+import type { Migrations } from '../../../src/durable/executor/migrations.ts';
+import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
+import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
+import { readMessage } from '../../../src/durable/record/message.ts';
+import type {
+  ReadAnswer,
+  ReadRequest,
+  WriteRequest,
+} from '../../../src/durable/store/entity-store.ts';
+import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import { storableWrite } from '../../../src/durable/store/storable.ts';
+import { type Operation, TableSession } from '../../../src/durable/store/table-session.ts';
+import { EntityError } from '../../../src/errors/durable.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
 import type { Foreign } from '../../../src/wire/payload/foreign.ts';
-import { VirtualClock } from './world.ts';
+import { tick, VirtualClock } from './world.ts';
 
 const ASKER = NodeId.create('asker', 'host', 1);
+const KIND = 'shop';
+/** All processes have this life, which owns every shard. */
+const LIFE = 1;
+
+/** An entity has stored by then that its effects have run. */
+export const SETTLED_MS = 50;
+
+export const never = new Promise<never>(() => {});
 
 export function entity(key: string): EntityRef {
-  return new EntityRef({ entities: null }, 'shop', key);
+  return new EntityRef({ entities: null }, KIND, key);
 }
 
 /** An actor outside that is no entity. */
@@ -52,96 +75,261 @@ const REFERENCES: Foreign = {
   fromParts: ([key]) => (key === undefined ? outside : entity(String(key))),
 };
 
-const forms = { foreign: REFERENCES, clock: new VirtualClock() };
+const form = new RecordForm(REFERENCES);
+const envelopes = new EnvelopeCodec();
 
-/** The content of a record. */
-export function recordIn(body: Uint8Array): EntityRecord {
-  return RecordForm.of(forms).read(body, { placeOf: () => null, replyTo: ({ id }) => ({ id }) });
-}
-
-export function stateIn({ record }: MemoryStore): object {
-  return readState(record ?? new Uint8Array(), forms);
-}
-
-let last = 0;
-
-export function question(clock: VirtualClock, given: Partial<Question> = {}): Question {
-  last += 1;
-  const until = clock.wallNow() + 10_000;
-  return { id: `q${last}`, from: ASKER, timeoutMs: 5_000, print: null, until, ...given };
-}
-
-/** A store whose process may die: nothing is written any more, and no write is answered. */
+/** The tables, and what a test sees of them. */
 export class MemoryStore {
-  record: Uint8Array | null = null;
-  last: Written | null = null;
+  readonly tables = new MemoryTables();
+  /** By key, the process that serves the entity. */
+  readonly shops = new Map<string, Shop>();
+  last: WriteRequest | null = null;
   writes = 0;
-  #isDead = false;
-  /** The process dies when the next record is stored, before its effects run. */
+  /** The process of the next write dies when that is stored, before its effects run. */
   diesAfterWrite = false;
 
-  readonly store = async (written: Written): Promise<void> => {
-    if (this.#isDead) return new Promise(() => {});
-    this.record = written.body;
-    this.last = written;
-    this.writes += 1;
-    if (!this.diesAfterWrite) return;
-    this.die();
-    return new Promise(() => {});
-  };
-
-  die(): void {
-    this.#isDead = true;
+  constructor() {
+    this.tables.join(LIFE, 'node', [{ kind: KIND, version: 1 }], 256);
+    this.tables.claim(LIFE, this.tables.shards());
   }
 
-  /** Another process uses the store. */
-  revive(): this {
-    this.#isDead = false;
-    this.diesAfterWrite = false;
-    return this;
+  /** Another node owns the shards from now on. */
+  giveAway(): void {
+    this.tables.join(LIFE + 1, 'other', [], 256);
+    this.tables.give(LIFE + 1, this.tables.shards());
+  }
+
+  read(key = '1'): ReadAnswer {
+    const name = { kind: KIND, key, shard: shardOf(key), life: LIFE };
+    return this.tables.read({ ...name, was: null, inbox: 100 });
+  }
+
+  /** Of the entity `1`. */
+  get record(): EntityRecord | null {
+    const { body } = this.read();
+    return body && form.read(envelopes.read(body).record);
+  }
+
+  /** The state of the entity `1`, as others see it. */
+  get state(): object | null {
+    return this.record && form.state(this.record.root);
+  }
+
+  /** The answers that the last write has put into their table. */
+  get answers(): readonly object[] {
+    return (this.last?.once ?? []).map(({ id, print, answer }) => {
+      return { id, print, answer: form.readReply(answer).answer };
+    });
+  }
+
+  /** The events that wait for an entity. */
+  inbox(key: string): readonly unknown[] {
+    return this.read(key).inbox.flatMap(({ body }) => {
+      const message = body && readMessage(body);
+      return message?.type === 'event' ? [form.readEvent(message.event)] : [];
+    });
   }
 }
 
-export interface Opening extends Partial<Omit<ExecutionHost, 'store'>> {
-  readonly store?: ExecutionHost['store'];
-  readonly record?: Uint8Array | null;
-  readonly migrate?: LastRecord['migrate'];
+export interface Opening {
+  readonly key?: string;
+  readonly clock?: VirtualClock;
+  readonly input?: unknown;
+  /** For the `log` actions of the root machine. */
+  readonly logger?: AnyActorScope['logger'];
+  /** With these the machine has version 2. */
+  readonly migrations?: Migrations;
+  /** The entity begins with its first event, and sleeps when idle. By default it is kept awake. */
+  readonly sleeps?: boolean;
+  /** Stands between the entity and the tables, which `run` reaches. */
+  readonly write?: (run: () => boolean) => Promise<boolean>;
 }
 
-/** An execution of a machine named `shop`, on a virtual clock if none is given. */
-export function open(machine: AnyActorLogic, { record, migrate, ...given }: Opening): Execution {
-  const host = {
-    ...{ id: 'shop/1', input: { key: '1' }, self: entity('1'), settleMs: 1 },
-    ...{ clock: new VirtualClock(), foreign: REFERENCES },
-    random: { bytes: (length: number) => new Uint8Array(length), float: () => 0 },
-    store: async () => {},
-    confirm: async () => {},
-    isEntity: (ref: object) => ref instanceof EntityRef,
-    deliver: async (): Promise<unknown> => undefined,
-    ended: () => {},
-    ...given,
+/** The session of a dead process writes nothing, and answers no statement. */
+class Session extends TableSession {
+  isDead = false;
+  diesAfterWrite = false;
+  readonly #memory: MemoryStore;
+  readonly #given: Opening;
+
+  constructor(memory: MemoryStore, given: Opening) {
+    super('memory', memory.tables.id);
+    this.#memory = memory;
+    this.#given = given;
+  }
+
+  protected async run<Answer>(_: Operation, work: (tables: MemoryTables) => Answer) {
+    return this.isDead ? never : work(this.#memory.tables);
+  }
+
+  async read(request: ReadRequest): Promise<ReadAnswer> {
+    return this.run('read', (tables) => tables.read(request));
+  }
+
+  async write(request: WriteRequest): Promise<boolean> {
+    if (this.isDead) return never;
+    const storable = storableWrite(request, 'memory');
+    const run = () => this.#write(storable);
+    const isStored = await (this.#given.write?.(run) ?? run());
+    return this.isDead ? never : isStored;
+  }
+
+  #write(request: WriteRequest): boolean {
+    const memory = this.#memory;
+    if (this.isDead || !memory.tables.write(request)) return false;
+    memory.last = request;
+    memory.writes += 1;
+    this.isDead = this.diesAfterWrite || memory.diesAfterWrite;
+    memory.diesAfterWrite = false;
+    return true;
+  }
+
+  async close(): Promise<void> {
+    this.isDead = true;
+  }
+}
+
+/** An entity has no option for that. Its root machine logs through the scope of its actor. */
+function withLogger(machine: PreparedMachine, logger: Opening['logger']): PreparedMachine {
+  if (logger === undefined) return machine;
+  const logic: AnyActorLogic = {
+    ...machine.logic,
+    transition: (snapshot, event, scope) =>
+      machine.logic.transition(snapshot, event, Object.assign(scope, { logger })),
   };
-  const previous = record ? { record, migrate: migrate ?? ((root) => root) } : null;
-  return new Execution(prepareMachine(machine, 'shop'), host, previous);
+  return { ...machine, logic };
 }
 
-export interface Shop {
-  readonly execution: Execution;
+export type About = Partial<Omit<EventRequest, 'type' | 'event'> & Pick<Caller, 'givenUpAt'>>;
+
+let questions = 0;
+let processes = 0;
+
+/** A process with one entity of the kind `shop`. */
+export class Shop {
+  readonly entity: Entity;
   readonly clock: VirtualClock;
-  ask(event: EventObject, given?: Partial<Question>): Promise<unknown>;
+  /** Why the entity has halted, or cannot be read. */
+  readonly halts: unknown[] = [];
+  readonly warnings: unknown[] = [];
+  readonly letters: { readonly event: unknown; readonly error: unknown }[] = [];
+  /** The entity sleeps, or has left. */
+  isGone = false;
+  readonly #key: string;
+  readonly #session: Session;
+
+  constructor(machine: AnyActorLogic, memory: MemoryStore, given: Opening) {
+    const { key = '1', clock = new VirtualClock(), migrations } = given;
+    this.clock = clock;
+    this.#key = key;
+    this.#session = new Session(memory, given);
+    const kind: Kind = {
+      name: KIND,
+      machine: withLogger(prepareMachine(machine, KIND), given.logger),
+      version: migrations ? 2 : 1,
+      migrations: migrations ?? {},
+      input: () => ('input' in given ? given.input : { key }),
+      idleMs: 1_000,
+      forgetAfterMs: null,
+      onceForMs: 60_000,
+      handOverMs: 1_000,
+      maxAwake: Number.POSITIVE_INFINITY,
+      keepAwake: new Set(given.sleeps ? [] : [key]),
+    };
+    const place = { kind, key, shard: shardOf(key), life: LIFE, epoch: 1, since: clock.wallNow() };
+    this.entity = new Entity(place, this.#host(memory), {
+      admit: () => null,
+      rested: () => false,
+      gone: () => {
+        this.isGone = true;
+      },
+      changed: () => {},
+    });
+    this.entity.look(false);
+  }
+
+  #host(memory: MemoryStore): EntityHost {
+    processes += 1;
+    const firstTag = Buffer.alloc(7);
+    firstTag.writeUInt32BE(processes, 1);
+    return {
+      node: ASKER,
+      store: this.#session,
+      simulation: undefined,
+      clock: this.clock,
+      // The life of each entity is `AAAAAAAA`, and each process has tags of its own.
+      random: { bytes: (size) => (size === 7 ? firstTag : new Uint8Array(size)), float: () => 0 },
+      counters: { add: () => {}, get: () => 0 },
+      form,
+      envelopes,
+      probation: new Probation(),
+      inventory: null,
+      refTo: (_, key) => entity(key),
+      posted: (rows) => {
+        for (const { key } of rows) memory.shops.get(key)?.entity.look(true);
+      },
+      refused: () => {},
+      rewound: () => {},
+      halted: (_, error) => void this.halts.push(error),
+      troubled: (_, error) => void this.warnings.push(error),
+      dead: (_, event, error) => void this.letters.push({ event, error }),
+    };
+  }
+
+  /** Resolves with the answer. Rejects with an `EntityError`, or with the text `moved`. */
+  readonly ask = (event: EventObject, about: About = {}): Promise<unknown> => {
+    questions += 1;
+    const { givenUpAt = Number.POSITIVE_INFINITY, ...given } = about;
+    const request: EventRequest = {
+      type: 'event',
+      event,
+      id: `q${questions}`,
+      print: null,
+      isSent: false,
+      from: ASKER,
+      timeoutMs: 5_000,
+      until: this.clock.wallNow() + 10_000,
+      acknowledged: [],
+      ...given,
+    };
+    return new Promise((resolve, reject) => {
+      const settle = (outcome: Outcome) => {
+        if (outcome.type === 'answer') return resolve(outcome.value);
+        if (outcome.type === 'moved') return reject(new Error('moved'));
+        const { reason, delivered, error: cause } = outcome;
+        reject(new EntityError(`${KIND}/${this.#key}`, reason, delivered, { cause }));
+      };
+      const caller = { givenUpAt, isRepeated: false, work: undefined, settle, notify: () => {} };
+      this.entity.add(request, caller);
+    });
+  };
+
+  /** Of the machine in memory, once it has done what it can. */
+  readonly snapshot = async (): Promise<Snapshot<unknown> | undefined> => {
+    await tick();
+    return this.entity.root?.getSnapshot();
+  };
+
+  /** The process writes nothing any more, and hears nothing of the store. */
+  die(): void {
+    this.#session.isDead = true;
+  }
+
+  /** Like `MemoryStore.diesAfterWrite`, for this process alone. */
+  dieAfterWrite(): void {
+    this.#session.diesAfterWrite = true;
+  }
 }
 
-/** A process that serves the entity of the store: the next one, if another has died. */
+/** The next process that serves the entity. The one before it dies. */
 export function openShop(
   machine: AnyActorLogic,
   memory: MemoryStore = new MemoryStore(),
-  given: Opening & { readonly clock?: VirtualClock } = {},
+  given: Opening = {},
 ): Shop {
-  const clock = given.clock ?? new VirtualClock();
-  const { store, record } = memory.revive();
-  const execution = open(machine, { store, record, ...given, clock });
-  return {
-    ...{ execution, clock },
-    ask: (event, about) => execution.ask(event, question(clock, about)),
-  };
+  const { key = '1' } = given;
+  memory.shops.get(key)?.die();
+  const shop = new Shop(machine, memory, given);
+  memory.shops.set(key, shop);
+  return shop;
 }

@@ -16,12 +16,10 @@ import {
   stopChild,
 } from 'xstate';
 import { invocationKey } from '../../../src/durable/executor/logic/invoked-logic.ts';
-import { MemoryStore, openShop, stateIn } from './process.ts';
+import { MemoryStore, never, openShop, SETTLED_MS } from './process.ts';
 import { muteWarnings, tick, VirtualClock } from './world.ts';
 
 muteWarnings();
-
-const never = new Promise<never>(() => {});
 
 test('keys of promises and actions stay the same when a crash repeats them', async () => {
   const seen: unknown[] = [];
@@ -69,12 +67,13 @@ test('an action that is repeated gets the context, the event and the parameters 
   });
   const memory = new MemoryStore();
   const first = openShop(machine, memory);
+  await tick();
   memory.diesAfterWrite = true;
   void first.ask(Object.assign({ type: 'PAY' }, { by: 'bob' }));
   await tick();
   expect(seen).toEqual([]);
   const second = openShop(machine, memory);
-  await second.clock.advance(10);
+  await second.clock.advance(SETTLED_MS);
   openShop(machine, memory);
   await tick();
   expect(seen).toEqual([[1, 'bob', 'ann']]);
@@ -145,21 +144,21 @@ test('an overdue event that another one cancels does not come', async () => {
   const memory = new MemoryStore();
   openShop(machine, memory, { clock: new VirtualClock(0) });
   await tick();
-  const { execution, clock } = openShop(machine, memory, { clock: new VirtualClock(100) });
+  const { snapshot, clock } = openShop(machine, memory, { clock: new VirtualClock(100) });
   await clock.advance(100);
-  expect(execution.snapshot).toMatchObject({ value: 'b' });
+  expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
 test('a corrected date moves no delay of a running entity', async () => {
   const machine = createMachine({ initial: 'a', states: { a: { after: { 100: 'b' } }, b: {} } });
   const clock = new VirtualClock();
-  const { execution } = openShop(machine, new MemoryStore(), {
+  const { snapshot } = openShop(machine, new MemoryStore(), {
     clock: Object.assign(clock, {
       wallNow: () => clock.time - (clock.time > 1_050 ? 3_600_000 : 0),
     }),
   });
   await clock.advance(100);
-  expect(execution.snapshot).toMatchObject({ value: 'b' });
+  expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
 test('actors in a context survive, and one that has ended takes events as before', async () => {
@@ -227,11 +226,11 @@ test('children that are over stay so, and system.get finds the others', async ()
   });
   const memory = new MemoryStore();
   const first = openShop(machine, memory);
-  await first.clock.advance(10);
-  const { ask, execution } = openShop(machine, memory);
+  await first.clock.advance(SETTLED_MS);
+  const { ask, snapshot } = openShop(machine, memory);
   await ask({ type: 'HEY' });
   expect(seen).toEqual(['good', 'bad', 'heard']);
-  expect(execution.snapshot).toMatchObject({ status: 'active' });
+  expect(await snapshot()).toMatchObject({ status: 'active' });
 });
 
 test('children without ids keep theirs, and new ones get others', async () => {
@@ -247,7 +246,7 @@ test('children without ids keep theirs, and new ones get others', async () => {
   });
   const memory = new MemoryStore();
   for (const type of ['SPAWN', 'ASSIGN', 'SPAWN']) await openShop(machine, memory).ask({ type });
-  const { children } = Object(openShop(machine, memory).execution.snapshot);
+  const { children } = Object(await openShop(machine, memory).snapshot());
   expect(Object.keys(children)).toEqual(['actor-1', 'actor-2', 'actor-3', 'actor-4', 'actor-5']);
 });
 
@@ -260,8 +259,8 @@ test('a context may hold what a message may', async () => {
   };
   const machine = createMachine({ context: values });
   const memory = new MemoryStore();
-  await openShop(machine, memory).execution.read();
-  expect(openShop(machine, memory).execution.snapshot).toMatchObject({ context: values });
+  await openShop(machine, memory).snapshot();
+  expect(await openShop(machine, memory).snapshot()).toMatchObject({ context: values });
 });
 
 test('conditions of `always` are looked at with the next event, not by a restart', async () => {
@@ -271,30 +270,30 @@ test('conditions of `always` are looked at with the next event, not by a restart
     states: { a: { always: { guard: () => isOpen, target: 'b' } }, b: {} },
   });
   const memory = new MemoryStore();
-  await openShop(machine, memory).execution.read();
+  await openShop(machine, memory).snapshot();
   isOpen = true;
-  const { execution, ask } = openShop(machine, memory);
+  const { snapshot, ask } = openShop(machine, memory);
   await tick();
-  expect(execution.snapshot).toMatchObject({ value: 'a' });
+  expect(await snapshot()).toMatchObject({ value: 'a' });
   await ask({ type: 'X' });
-  expect(execution.snapshot).toMatchObject({ value: 'b' });
+  expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
 test('what a new version adds to the present state begins with its next entry', async () => {
   const on = { AGAIN: { target: 'a', reenter: true } };
   const memory = new MemoryStore();
   const first = createMachine({ initial: 'a', states: { a: { on }, b: {} } });
-  await openShop(first, memory).execution.read();
+  await openShop(first, memory).snapshot();
   const next = createMachine({
     initial: 'a',
     states: { a: { on, after: { 10: 'b' } }, b: {} },
   });
-  const { execution, ask, clock } = openShop(next, memory);
+  const { snapshot, ask, clock } = openShop(next, memory);
   await clock.advance(50);
-  expect(execution.snapshot).toMatchObject({ value: 'a' });
+  expect(await snapshot()).toMatchObject({ value: 'a' });
   await ask({ type: 'AGAIN' });
   await clock.advance(50);
-  expect(execution.snapshot).toMatchObject({ value: 'b' });
+  expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
 test('others see the stored state, with an id for each actor and question', async () => {
@@ -307,7 +306,7 @@ test('others see the stored state, with an id for each actor and question', asyn
   const memory = new MemoryStore();
   void openShop(machine, memory).ask({ type: 'ASK' }, { id: 'asked' });
   await tick();
-  expect(stateIn(memory)).toEqual({
+  expect(memory.state).toEqual({
     ...{ status: 'active', value: 'on' },
     context: { kid: { id: 'kid' }, asker: { id: 'asked' } },
   });

@@ -31,10 +31,11 @@ test.each(STRANGE)('%s is refused in a context, by its place', async (_, value) 
   await openShop(machine, memory).ask({ type: 'SET' });
   const set = openShop(machine, memory).ask(Object.assign({ type: 'SET' }, { value }));
   await expect(set).rejects.toMatchObject({
-    path: expect.stringMatching(/^context\.at\.list\[0\]/),
+    reason: 'not_storable',
+    cause: { path: expect.stringMatching(/^context\.at\.list\[0\]/) },
   });
-  const { execution } = openShop(machine, memory);
-  expect(execution.snapshot).toMatchObject({ context: { at: { list: [undefined] } } });
+  const { snapshot } = openShop(machine, memory);
+  expect(await snapshot()).toMatchObject({ context: { at: { list: [undefined] } } });
 });
 
 test.each(STRANGE)(
@@ -54,8 +55,9 @@ test.each(STRANGE)(
     memory.diesAfterWrite = true;
     void first.ask(Object.assign({ type: 'GO' }, { value }));
     await tick();
-    const { clock } = openShop(machine, memory);
+    const { clock, warnings } = openShop(machine, memory);
     await clock.advance(20);
+    expect(warnings).toMatchObject([{ code: 'NOT_DURABLE' }]);
     expect(seen).toEqual([stored]);
   },
 );

@@ -1,8 +1,7 @@
 /** Records that do not fit a machine. */
 import { expect, test } from 'vitest';
-import { assign, createMachine, fromPromise, setup } from 'xstate';
+import { assign, createMachine, fromPromise, type StateValue, setup } from 'xstate';
 import { type Migrations, migrate } from '../../../src/durable/executor/migrations.ts';
-import type { StoredActor } from '../../../src/durable/record/entity-record.ts';
 import { MemoryStore, openShop } from './process.ts';
 import { tick, VirtualClock } from './world.ts';
 
@@ -44,8 +43,13 @@ test.each([
   memory.diesAfterWrite = true;
   openShop(old, memory);
   await tick();
-  expect(() => openShop(machine, memory)).toThrow(message);
+  await expect(openShop(machine, memory).ask({ type: 'GO' })).rejects.toMatchObject({
+    reason: 'unreadable',
+    cause: { message: expect.stringContaining(message) },
+  });
 });
+
+const into = (value: StateValue): Migrations => ({ 1: ({ context }) => ({ value, context }) });
 
 const patient = setup({ delays: { patience: 100 } });
 
@@ -79,16 +83,15 @@ test.each([
     states: { old: { after: { patience: 'late' } }, late: {} },
   });
   await openShop(before, memory).clock.advance(40);
-  const migrate = (root: StoredActor) => ({ ...root, value: 'new' });
-  const { clock, execution } = openShop(machine, memory, {
-    migrate,
+  const migrations = into('new');
+  const { clock, snapshot } = openShop(machine, memory, {
+    migrations,
     clock: new VirtualClock(1_040),
   });
   await clock.advance(59);
-  expect(execution.snapshot).toMatchObject({ value: 'new' });
+  expect(await snapshot()).toMatchObject({ value: 'new' });
   await clock.advance(2);
-  expect(execution.snapshot).toMatchObject({ value });
-  execution.halt(null);
+  expect(await snapshot()).toMatchObject({ value });
 });
 
 test('parallel states with new names keep their own delays', async () => {
@@ -105,17 +108,14 @@ test('parallel states with new names keep their own delays', async () => {
   await before.ask({ type: 'OPEN' });
   await before.clock.advance(40);
   await before.ask({ type: 'OPEN_LATER' });
-  const migrate = (root: StoredActor) => ({
-    ...{ ...root, value: { money: 'waiting', parcel: 'waiting' } },
-  });
-  const { clock, execution } = openShop(machineWith('waiting'), memory, {
-    ...{ migrate, clock: new VirtualClock(1_050) },
+  const { clock, snapshot } = openShop(machineWith('waiting'), memory, {
+    migrations: into({ money: 'waiting', parcel: 'waiting' }),
+    clock: new VirtualClock(1_050),
   });
   await clock.advance(51);
-  expect(execution.snapshot).toMatchObject({ value: { money: 'waiting', parcel: 'late' } });
+  expect(await snapshot()).toMatchObject({ value: { money: 'waiting', parcel: 'late' } });
   await clock.advance(40);
-  expect(execution.snapshot).toMatchObject({ value: { money: 'late', parcel: 'late' } });
-  execution.halt(null);
+  expect(await snapshot()).toMatchObject({ value: { money: 'late', parcel: 'late' } });
 });
 
 test('nested states keep their own delays when the machine gets another id', async () => {
@@ -140,12 +140,11 @@ test('nested states keep their own delays when the machine gets another id', asy
     });
   const memory = new MemoryStore();
   await openShop(machineWith('old'), memory).ask({ type: 'DEEPER' });
-  const { clock, execution } = openShop(machineWith('new'), memory);
+  const { clock, snapshot } = openShop(machineWith('new'), memory);
   await clock.advance(51);
-  expect(execution.snapshot).toMatchObject({ value: { open: 'deeper' } });
+  expect(await snapshot()).toMatchObject({ value: { open: 'deeper' } });
   await clock.advance(50);
-  expect(execution.snapshot).toMatchObject({ value: 'late' });
-  execution.halt(null);
+  expect(await snapshot()).toMatchObject({ value: 'late' });
 });
 
 test('an invocation with an `id` goes on in a state with a new name, too', async () => {
@@ -164,12 +163,12 @@ test('an invocation with an `id` goes on in a state with a new name, too', async
   const memory = new MemoryStore();
   openShop(machineWith('old'), memory);
   await tick();
-  const migrate = (root: StoredActor) => ({ ...root, value: 'new' });
-  const { execution } = openShop(machineWith('new'), memory, { migrate });
+  const migrations = into('new');
+  const { snapshot } = openShop(machineWith('new'), memory, { migrations });
   await tick();
   finish('done');
   await tick();
-  expect(execution.snapshot).toMatchObject({ value: 'over' });
+  expect(await snapshot()).toMatchObject({ value: 'over' });
 });
 
 test('logic that `spawn` gets in place is refused when it starts', async () => {

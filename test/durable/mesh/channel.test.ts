@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import { Channel } from '../../../src/durable/mesh/channel.ts';
+import type { Listener } from '../../../src/durable/mesh/entity-mesh.ts';
 import type { EntityAnswer } from '../../../src/durable/mesh/frames.ts';
+import { Routes } from '../../../src/durable/mesh/routes.ts';
+import { systemRandom } from '../../../src/system/random.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
 /** A channel to an entity, and what it sends. */
@@ -9,18 +12,24 @@ function begin() {
   const state: { owner: string | undefined; problem?: string } = { owner: 'a' };
   const sent: { readonly node: string; readonly done: (answer: EntityAnswer | null) => void }[] =
     [];
-  const channel = new Channel({
-    ...{ clock, number: 1, owner: () => state.owner, guess: () => undefined },
-    problem: () => state.problem,
-    send: (node, _request, _sequence, done) => sent.push({ node, done }) > 0,
-    ...{ expect: () => {}, givenUp: () => {}, stopped: () => {} },
+  const routes = Object.assign(new Routes(), {
+    ownerOf: () => state.owner,
+    problemOf: () => state.problem,
   });
+  const ask = (node: string, _frame: unknown, { answered }: Listener) =>
+    sent.push({ node, done: answered }) > 0;
+  const channel = new Channel(
+    { clock, random: systemRandom, mesh: { routes, ask } },
+    { kind: 'orders', key: 'o-17', shard: 7, number: 1 },
+  );
   const answers: unknown[] = [];
   const giveUp = channel.ask({
-    ...{ request: { type: 'read' }, until: 10_000 },
+    request: { type: 'read' },
+    until: 10_000,
     answered: (answer, hasCopy) => answers.push([answer, hasCopy]),
     unserved: (...found) => answers.push(found),
-    ...{ timedOut: () => {}, refused: () => {} },
+    timedOut: () => {},
+    refused: () => {},
   });
   const move = (to: string) => {
     state.owner = to;
@@ -63,13 +72,13 @@ test('a request that the former owner may have run is not told as undelivered', 
   const { sent, move, giveUp } = begin();
   move('b');
   sent[0]?.done({ ...MOVED, mayHaveRun: true });
-  expect(giveUp()).toBe(true);
+  expect(giveUp()).toBe('maybe');
 });
 
 test('an event that the last node may have stored is not told as undelivered', () => {
   const { answers, lose } = begin();
   lose('no store here');
-  expect(answers).toEqual([['no store here', true]]);
+  expect(answers).toEqual([['no store here', 'maybe']]);
 });
 
 test.each([
@@ -83,14 +92,14 @@ test.each([
 ])('after a silent owner the next one fails with %s, delivered: %s', (reason, delivered) => {
   const { sent, answers, move } = begin();
   move('b');
-  const failure = { type: 'failed', reason, error: null } as const;
+  const failure = { type: 'failed', reason, error: 'why' } as const;
   sent[1]?.done({ ...failure, delivered: 'no' });
   expect(answers).toEqual([[{ ...failure, delivered }, true]]);
 });
 
 test('the only owner knows that it has not run the event', () => {
   const { sent, answers } = begin();
-  const failure = { type: 'failed', reason: 'halted', delivered: 'no', error: null } as const;
+  const failure = { type: 'failed', reason: 'halted', delivered: 'no', error: 'why' } as const;
   sent[0]?.done(failure);
   expect(answers).toEqual([[failure, false]]);
 });

@@ -29,7 +29,7 @@ test('a request that only a later release knows is refused at once', async () =>
   await simulation.settle(entities(cluster, options).started);
   const internals = checkEntityOptions(ActorsOwner.internals(cluster.actors), { name: 'orders' });
   const later: string = 'merge';
-  const merged = serviceOf(cluster, internals).order('orders', 'o-17', later as 'retry');
+  const merged = serviceOf(cluster, internals).router.order('orders', 'o-17', later as 'retry');
   await expect(simulation.settle(merged, { withinMs: 100 })).rejects.toMatchObject({
     ...{ reason: 'not_served', delivered: 'no' },
     cause: { message: 'the node does not know this request: its release may be older' },

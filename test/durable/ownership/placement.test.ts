@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { candidatesFor, evenOut, heirOf } from '../../../src/durable/ownership/placement.ts';
+import { evenOut, heirOf } from '../../../src/durable/ownership/placement.ts';
+import { candidatesFor } from '../../../src/durable/ownership/ranks.ts';
 import type { Life } from '../../../src/durable/store/entity-store.ts';
 
 const KIND = 'orders';

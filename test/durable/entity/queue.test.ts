@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import type { Outcome } from '../../../src/durable/entity/outcome.ts';
+import { Queue } from '../../../src/durable/entity/queue.ts';
+
+/** A queue whose inbox is read, and the outcomes of its requests by their ids. */
+function begin(givenUpAtById: Readonly<Record<string, number>>) {
+  const queue = new Queue();
+  const outcomes: Record<string, Outcome> = {};
+  queue.putRows([], false);
+  for (const [id, givenUpAt] of Object.entries(givenUpAtById)) {
+    const settle = (outcome: Outcome) => {
+      outcomes[id] = outcome;
+    };
+    const caller = { givenUpAt, isRepeated: false, work: undefined, settle, notify: () => {} };
+    queue.add({ type: 'forget', id }, caller);
+  }
+  return { queue, outcomes };
+}
+
+test('tells truly whether a request may have run that its caller has given up', () => {
+  const { queue, outcomes } = begin({ tried: 100, never: 100, patient: 101 });
+  const away = new Error('away');
+  queue.inFlight = 1;
+  queue.abort(true);
+  queue.expire(99, away);
+  expect(outcomes).toEqual({});
+  queue.expire(100, away);
+  expect(outcomes).toEqual({
+    tried: { type: 'failed', reason: 'timeout', delivered: 'maybe', error: away },
+    never: { type: 'failed', reason: 'timeout', delivered: 'no', error: away },
+  });
+  expect([queue.at(0)?.request, queue.at(1)]).toEqual([
+    { type: 'forget', id: 'patient' },
+    undefined,
+  ]);
+});
+
+test('a request in the write under way does not expire, and may have run when its entity moves', () => {
+  const { queue, outcomes } = begin({ running: 100, patient: 101 });
+  queue.inFlight = 1;
+  queue.expire(100, undefined);
+  expect(outcomes).toEqual({});
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual({
+    running: { type: 'moved', mayHaveRun: true },
+    patient: { type: 'moved' },
+  });
+});

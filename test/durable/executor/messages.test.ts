@@ -1,0 +1,148 @@
+/** Messages to other entities are stored with the state of their sender, as rows of the inbox. */
+import { expect, test } from 'vitest';
+import { createMachine, fromTransition, type MachineContext, sendTo, setup } from 'xstate';
+import { reply } from '../../../src/actors/refs/reply.ts';
+import { entity, MemoryStore, openShop, outside } from './process.ts';
+import { tick } from './world.ts';
+
+const other = entity('other');
+
+const sender = createMachine({
+  on: {
+    TELL: { actions: sendTo(other, ({ self }) => ({ type: 'HELLO', from: self })) },
+    LATER: { actions: sendTo(other, { type: 'HELLO' }, { delay: 50 }) },
+    PASS: { actions: sendTo(other, ({ event }) => event) },
+  },
+});
+
+const receiver = createMachine({
+  on: { HELLO: {}, PASS: { actions: reply(() => 'from the other') } },
+});
+
+test('a message is stored with the state, and the next process does not repeat it', async () => {
+  const memory = new MemoryStore();
+  const first = openShop(sender, memory);
+  await tick();
+  first.dieAfterWrite();
+  void first.ask({ type: 'TELL' }, { id: 'told' });
+  await tick();
+  const hello = { type: 'HELLO', from: entity('1') };
+  expect(memory.inbox('other')).toEqual([hello]);
+  expect(memory.last?.due).toBeNull();
+  await openShop(sender, memory).ask({ type: 'TELL' }, { id: 'told' });
+  expect(memory.inbox('other')).toEqual([hello]);
+});
+
+test('a message waits in the inbox until its receiver has run it', async () => {
+  const memory = new MemoryStore();
+  await openShop(sender, memory).ask({ type: 'TELL' });
+  expect(memory.inbox('other')).toHaveLength(1);
+  const { letters } = openShop(receiver, memory, { key: 'other' });
+  await tick();
+  expect([memory.inbox('other'), letters]).toEqual([[], []]);
+});
+
+test('a message that is refused leaves the inbox as a dead letter', async () => {
+  const memory = new MemoryStore();
+  const { letters } = openShop(createMachine({}), memory, { key: 'other' });
+  await tick();
+  await openShop(sender, memory).ask({ type: 'TELL' });
+  await tick();
+  expect(memory.inbox('other')).toEqual([]);
+  expect(letters).toMatchObject([{ event: { type: 'HELLO' }, error: { reason: 'no_transition' } }]);
+  expect(memory.tables.deadLetters('shop', 9)).toMatchObject([
+    { key: 'other', reason: 'no_transition' },
+  ]);
+});
+
+test('a delayed message survives its process', async () => {
+  const memory = new MemoryStore();
+  await openShop(sender, memory).ask({ type: 'LATER' });
+  const { clock } = openShop(sender, memory);
+  await clock.advance(49);
+  expect(memory.inbox('other')).toEqual([]);
+  await clock.advance(1);
+  expect(memory.inbox('other')).toEqual([{ type: 'HELLO' }]);
+});
+
+test('another entity answers a question that is passed on, also after a restart', async () => {
+  const memory = new MemoryStore();
+  void openShop(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
+  await tick();
+  const answer = openShop(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
+  await tick();
+  expect(memory.inbox('other')).toMatchObject([{ type: 'PASS' }]);
+  openShop(receiver, memory, { key: 'other' });
+  expect(await answer).toBe('from the other');
+});
+
+test('a question fails when the entity that should answer refuses it', async () => {
+  const memory = new MemoryStore();
+  openShop(createMachine({}), memory, { key: 'other' });
+  await expect(openShop(sender, memory).ask({ type: 'PASS' })).rejects.toMatchObject({
+    reason: 'no_transition',
+    delivered: 'yes',
+  });
+});
+
+test('an actor outside gets its message when the state is stored, also after a crash', async () => {
+  const machine = createMachine({ on: { TELL: { actions: sendTo(outside, { type: 'HELLO' }) } } });
+  outside.got.length = 0;
+  const memory = new MemoryStore();
+  const first = openShop(machine, memory);
+  await tick();
+  memory.diesAfterWrite = true;
+  void first.ask({ type: 'TELL' });
+  await tick();
+  expect(outside.got).toEqual([]);
+  await openShop(machine, memory).clock.advance(10);
+  expect(outside.got).toEqual([{ type: 'HELLO' }]);
+});
+
+test('an actor outside may answer a question that is passed on', async () => {
+  const machine = createMachine({
+    on: { PASS: { actions: sendTo(outside, ({ event }) => event) } },
+  });
+  outside.got.length = 0;
+  let isClosed = false;
+  const closed = () => {
+    isClosed = true;
+  };
+  outside.write = (event) => Object(event).replyTo.lend(closed);
+  const shop = openShop(machine, new MemoryStore(), { sleeps: true });
+  const answer = shop.ask({ type: 'PASS' });
+  await shop.clock.advance(5_000);
+  const { replyTo } = Object(outside.got[0]);
+  expect([isClosed, shop.isGone]).toEqual([false, false]);
+  replyTo.send('from outside');
+  expect(await answer).toBe('from outside');
+  expect(isClosed).toBe(true);
+});
+
+test('a child has no address outside', async () => {
+  const kid = fromTransition((state: number) => state, 0);
+  const machine = setup({ actors: { kid } }).createMachine({
+    context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),
+    on: {
+      TELL: { actions: sendTo(other, ({ context }) => ({ type: 'HELLO', kid: context.kid })) },
+    },
+  });
+  await expect(openShop(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
+    cause: { path: 'kid', reason: expect.stringContaining('no address outside') },
+  });
+});
+
+test('the refusal of a child names its place in the message', async () => {
+  const kid = fromTransition((state: number) => state, 0);
+  const machine = setup({ actors: { kid } }).createMachine({
+    context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),
+    on: {
+      TELL: {
+        actions: sendTo(outside, ({ context }) => ({ type: 'KIDS', list: [{}, context] })),
+      },
+    },
+  });
+  await expect(openShop(machine).ask({ type: 'TELL' })).rejects.toMatchObject({
+    cause: { path: 'list[1].kid' },
+  });
+});

@@ -4,6 +4,7 @@ import { edit } from './bundle.mjs';
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const SESSION = 'src/durable/store/memory/memory-session.ts';
 const RECORD = 'src/durable/entity/stored-entity.ts';
+const BATCH = 'src/durable/entity/batch.ts';
 const REACH = 'src/durable/ownership/reach-watch.ts';
 const SCOPE = 'src/durable/executor/logic/holding-scope.ts';
 const ACTORS = 'src/durable/executor/entity-actors.ts';
@@ -18,7 +19,7 @@ const UNLOCKED_WRITES = edit(
    return this.run('write', (tables) => isMine && tables.write(storable));`,
 );
 
-/** A node answers from the last record that it knows, if `trust` holds. */
+/** A node answers from the last record that it has written, if `trust` holds. */
 const memoryReads = (trust) => [
   edit(
     RECORD,
@@ -36,35 +37,23 @@ const memoryReads = (trust) => [
   ),
   edit(
     RECORD,
-    'this.#envelope = body && this.#host.envelopes.read(body);',
-    `this.#envelope = body && this.#host.envelopes.read(body);
-     memoryOf(this.#host).set(this.#memoryKey, { tag, envelope: this.#envelope });`,
+    'const tag = this.#nextTag();',
+    'const tag = this.#nextTag(); memoryOf(this.#host).delete(this.#memoryKey);',
   ),
   edit(
     RECORD,
-    'return this.#stateOf(tag, body && this.#host.envelopes.read(body));',
-    `const envelope = body && this.#host.envelopes.read(body);
-     const memory = memoryOf(this.#host);
-     if (!memory.has(this.#memoryKey)) memory.set(this.#memoryKey, { tag, envelope });
-     return this.#stateOf(tag, envelope);`,
+    'this.#adopt(tag, row, envelope);',
+    'this.#adopt(tag, row, envelope); memoryOf(this.#host).set(this.#memoryKey, { tag, row });',
   ),
   edit(
     RECORD,
-    'const writing = store.write({',
-    'memoryOf(this.#host).delete(this.#memoryKey); const writing = store.write({',
-  ),
-  edit(
-    RECORD,
-    'for (const written of this.#lookUps) written.push(...once);',
-    `for (const written of this.#lookUps) written.push(...once);
-     memoryOf(this.#host).set(this.#memoryKey, { tag, envelope });`,
-  ),
-  edit(
-    RECORD,
-    'const known = { tag: this.#tag, envelope: this.#envelope };',
+    'const found = await store.read({',
     `const kept = memoryOf(this.#host).get(this.#memoryKey);
-     if (kept && (${trust})) return this.#stateOf(kept.tag, kept.envelope);
-     const known = { tag: this.#tag, envelope: this.#envelope };`,
+     if (kept && once.length === 0 && inbox === 0 && (${trust})) {
+       const { body, due, columns } = kept.row;
+       return { tag: kept.tag, body, columns: { ...columns, due }, once: [], inbox: [] };
+     }
+     const found = await store.read({`,
   ),
 ];
 
@@ -212,9 +201,10 @@ const OWNERSHIP = [
 ];
 
 /** XState's own ways to send, in `HoldingScope`. */
-const SENT = 'return isOutside(to) ? () => defer(() => host.sendOut(self, to, event)) : exec;';
+const SENT =
+  'return isOutside(to) ? () => this.#defer(() => host.sendOut(self, to, event)) : exec;';
 const sentLater = (run) =>
-  `if (isOutside(to)) return () => defer(() => host.sendOut(self, to, event));
+  `if (isOutside(to)) return () => this.#defer(() => host.sendOut(self, to, event));
    return () => host.hold({ self, step: null, kind: 'other', run: ${run}, store: () => null });`;
 
 const MACHINES = [
@@ -259,15 +249,17 @@ const MACHINES = [
     edits: [
       edit(
         'src/durable/executor/logic/machine-logic.ts',
-        'export type WrapLogic =',
-        "import { transition } from 'xstate'; export type WrapLogic =",
+        'export interface Kind {',
+        "import { transition } from 'xstate'; export interface Kind {",
       ),
       edit(
         'src/durable/executor/logic/machine-logic.ts',
-        'return step(snapshot, event, inside);',
-        `const [next, actions] = transition(inner, snapshot, event);
-         for (const action of actions) inside.actionExecutor(action);
-         return next;`,
+        '(inside) => logic.transition(snapshot, event, inside)',
+        `(inside) => {
+           const [next, actions] = transition(logic, snapshot, event);
+           for (const action of actions) inside.actionExecutor(action);
+           return next;
+         }`,
       ),
     ],
   },
@@ -284,39 +276,50 @@ const MACHINES = [
     edits: [edit(ACTORS, 'this.#counter = stored?.counter ?? 0;', 'this.#counter = 0;')],
   },
   {
-    name: 'machines: records have no messages for other entities',
-    edits: [
-      edit('src/durable/executor/outbox.ts', 'return this.#messages.values();', 'return [];'),
-    ],
-  },
-  {
     name: 'machines: a repeated event runs again',
-    edits: [
-      edit(
-        'src/durable/executor/asks.ts',
-        'return ask !== undefined;\n  }',
-        'return ask !== undefined && ask.isOpen;\n  }',
-      ),
-      edit(
-        'src/durable/executor/asks.ts',
-        'return ask?.isStored ? ask.answer : null;',
-        'return null;',
-      ),
-    ],
+    edits: [edit(BATCH, 'if (known) return this.#repeated(request, known);', '')],
   },
   {
-    name: 'machines: an answer that comes during a write leaves with that write',
+    name: 'machines: the answer to a kept question leaves before its write',
     edits: [
       edit(
-        'src/durable/executor/asks.ts',
-        'ask.isStored = ask.isWritten;',
-        'ask.isStored = !ask.isOpen;',
+        'src/durable/entity/entity.ts',
+        'this.#computed = null;',
+        `this.#computed = null;
+         for (const { ask, reply } of written?.answered ?? []) {
+           queue.answer(ask.id, { type: 'answer', value: reply.answer.value });
+         }`,
       ),
     ],
   },
 ];
 
-export const ENTITY_MUTANTS = [...OWNERSHIP, ...MACHINES].map(({ name, edits }) => ({
+const WRITES = [
+  {
+    name: 'writes: messages for other entities are not inserted into the inbox',
+    edits: [edit(RECORD, 'sent: sent ?? [],', 'sent: [],')],
+  },
+  {
+    name: 'writes: messages that have run stay in the inbox',
+    edits: [edit(RECORD, 'ran: ran ?? [],', 'ran: [],')],
+  },
+  {
+    name: 'writes: one without a reply counts as stored',
+    edits: [edit(RECORD, 'if (!isStored) throw error;', '')],
+  },
+  {
+    name: 'writes: no fence after a lost reply',
+    edits: [
+      edit(
+        RECORD,
+        'if (found === fence || (await this.#send(fence, row, { once: [] }))) break;',
+        'return false;',
+      ),
+    ],
+  },
+];
+
+export const ENTITY_MUTANTS = [...OWNERSHIP, ...MACHINES, ...WRITES].map(({ name, edits }) => ({
   name: `entities, ${name}`,
   edits,
   entities: true,

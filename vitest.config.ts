@@ -27,7 +27,7 @@ const short = [
   'test/actors/renewal.test.ts',
   'test/api/guests.test.ts',
   'test/durable/ownership/{mistakes,ownership}.test.ts',
-  'test/durable/record/stored-format.test.ts',
+  'test/durable/record/format-{1,2}.test.ts',
   'test/machines/{cluster,peer}-random.test.ts',
   'test/sharding/carriers/{memory,nats}.test.ts',
   'test/sharding/partition.test.ts',

@@ -7,6 +7,7 @@ const OWN_FOLDERS = [
   ...['architecture', 'compatibility', 'contract', 'docs', 'examples', 'gate', 'integration'],
   ...['long', 'networks', 'package', 'readme', 'seeds', 'simulation', 'support'],
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
+  'durable/store/format-2',
 ];
 
 /**

@@ -1,9 +1,10 @@
-/** An entity that the first release of each stored format wrote goes on in this release. */
+/** An entity that the first release of stored format 1 wrote goes on in this release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
+import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import {
   type EntityStore,
   entities,
@@ -11,7 +12,6 @@ import {
   postgresStore,
   sqliteStore,
 } from '../../../src/durable/index.ts';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { inGate } from '../../support/gate.ts';
@@ -81,7 +81,16 @@ test('format 1 in memory', async () => {
   await session.claim(life, await session.shards());
   await session.write({
     ...{ kind: ROW.kind, key, shard, life, was: null, tag, body, due, once: [] },
-    columns: { state, since, version, halted },
+    columns: {
+      state,
+      since,
+      version,
+      halted,
+      status: null,
+      born: null,
+      revision: null,
+      attempts: 0,
+    },
   });
   await session.end(life, null);
   await expectToGoOn(store);

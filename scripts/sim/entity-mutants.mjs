@@ -277,7 +277,7 @@ const MACHINES = [
   },
   {
     name: 'machines: a repeated event runs again',
-    edits: [edit(BATCH, 'if (known) return this.#repeated(request, known);', '')],
+    edits: [edit(BATCH, 'const known = this.#known(id);', 'const known = null;')],
   },
   {
     name: 'machines: the answer to a kept question leaves before its write',

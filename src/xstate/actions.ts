@@ -1,5 +1,6 @@
 /** Parameters of the actions that XState brings along. Its types leave them open. */
 import type { AnyActorRef, EventObject } from 'xstate';
+import { fieldsOf } from '../fields.ts';
 
 /** Of `raise` and `sendTo`: XState would plan the event itself, and forget it in a crash. */
 export interface Delayed {
@@ -11,26 +12,26 @@ export interface Delayed {
 }
 
 export function isDelayed(params: unknown): params is Delayed {
-  return typeof Object(params).delay === 'number';
+  return typeof fieldsOf(params).delay === 'number';
 }
 
 /** Of `sendTo`: the target may be outside of the stored actors. `raise` has none. */
 export function isSent(
   params: unknown,
 ): params is { readonly to: unknown } & Pick<Delayed, 'event'> {
-  return Object(params).to !== undefined;
+  return fieldsOf(params).to !== undefined;
 }
 
 /** Of `cancel`: who plans delayed events has to take them back, too. */
 export function cancelledId(params: unknown): string | null {
-  const id: unknown = Reflect.get(Object(params), 'sendId');
+  const id = fieldsOf(params).sendId;
   return typeof id === 'string' ? id : null;
 }
 
 /** Of `spawnChild` without an id. XState keeps each such child in the place of the one before. */
 export function unnamedChild(params: unknown): AnyActorRef | null {
-  const { id, actorRef } = Object(params);
-  return id === undefined && actorRef !== undefined ? actorRef : null;
+  const { id, actorRef } = fieldsOf(params);
+  return id === undefined && actorRef !== undefined ? (actorRef as AnyActorRef) : null;
 }
 
 /** Of `spawnChild`: the name for which the machine has no logic, else null. XState only warns. */

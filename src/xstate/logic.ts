@@ -1,5 +1,6 @@
 /** Marks of logic, actions and guards, where XState has no documented ones. */
 import type { AnyActorLogic, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
+import { fieldsOf } from '../fields.ts';
 
 /** XState stops an actor that gets this event. `stop` does so for a root actor only. */
 export const STOP_EVENT = 'xstate.stop';
@@ -60,6 +61,6 @@ export function spawnedBy(action: unknown): { readonly src: unknown } | null {
 
 /** The guards inside `and`, `or` and `not`. Null for other guards. */
 export function guardsIn(guard: unknown): readonly unknown[] | null {
-  const guards: unknown = Reflect.get(Object(guard), 'guards');
+  const guards = fieldsOf(guard).guards;
   return Array.isArray(guards) ? guards : null;
 }

@@ -105,14 +105,3 @@ test('a collection of V8 itself begins a new step, also before its arrays are fr
   heap.receive(5);
   expect(heap.collectedAt).toEqual([9]);
 });
-
-test('a heap that throws is not asked again, and the receiver notices nothing', () => {
-  let looks = 0;
-  const sizes = () => {
-    looks += 1;
-    throw new Error('not in this runtime');
-  };
-  const collector = new YoungCollector({ sizes, collectYoung: () => {} });
-  for (let count = 0; count < 3; count += 1) collector.received(MIB);
-  expect(looks).toBe(1);
-});

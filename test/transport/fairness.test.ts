@@ -48,7 +48,7 @@ test.each([
     const { dialled, accepted, close } = await linked(network());
     if (isKept) accepted.keep();
     dialled.open({ ...silent, data: () => {} });
-    // Members read into the shared buffer from their first short read on.
+    // A member is in the middle of its session.
     dialled.write(new Uint8Array(isKept ? 1 : FLOOD_BYTES));
     // Before the first read, the system has received as much as it can hold.
     for (let turn = 0; turn < 20; turn += 1) await new Promise(setImmediate);
@@ -190,27 +190,27 @@ test.each([
   },
 );
 
-test('members read into one buffer, and a member that waits for its turn keeps its bytes', async () => {
+test('dialled links read into one buffer, and a member that waits for its turn keeps its bytes', async () => {
   const links = await Promise.all([0, 1, 2].map(() => linked(tcpNetwork())));
   const heard: string[] = [];
   const buffers: unknown[] = [];
   let busyMs = 0;
-  for (const { accepted } of links) {
-    accepted.keep();
+  for (const { dialled } of links) {
+    dialled.keep();
     const data = (chunk: Uint8Array) => {
       work(busyMs);
       heard.push(String.fromCharCode(...chunk));
       buffers.push(chunk.buffer);
     };
-    accepted.open({ ...silent, data });
+    dialled.open({ ...silent, data });
   }
   const say = async (...texts: string[]) => {
     heard.length = 0;
-    for (const [at, text] of texts.entries()) links[at]?.dialled.write(Buffer.from(text));
+    for (const [at, text] of texts.entries()) links[at]?.accepted.write(Buffer.from(text));
     while (heard.length < texts.length) await new Promise(setImmediate);
     return heard.toSorted();
   };
-  // A slow turn delays the change of the buffer.
+  // After a slow turn, chunks wait as copies.
   for (let tries = 0; tries < 100 && new Set(buffers.slice(-3)).size !== 1; tries += 1) {
     await say('1', '2', '3');
   }

@@ -1,5 +1,5 @@
 /**
- * Wakes entities that sleep, at the times that the store has for them: a delay is due, or a crash
+ * Wakes the entities of a kind that sleep, at the times that the store has for them: a delay is due, or a crash
  * has left work over.
  */
 import type { Clock, Timer } from '../../ports.ts';
@@ -67,7 +67,7 @@ export class Alarms {
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const ring = () => {
       this.#timers.delete(kind, shard, key);
-      this.#wake(kind, key);
+      this.#wake(key);
     };
     this.#timers.set(kind, shard, key, this.#clock.setTimeout(ring, Math.ceil(waitMs)));
   }
@@ -86,8 +86,8 @@ export class Alarms {
     this.#timers.clear();
   }
 
-  #wake(kind: string, key: string): void {
-    if (!this.#waking.add(kind, key, false)) this.#nextLook.setWithin(RETRY_MS);
+  #wake(key: string): void {
+    if (!this.#waking.add(key, false)) this.#nextLook.setWithin(RETRY_MS);
   }
 
   /** Several shards come in a turn, and share a statement. */
@@ -118,7 +118,7 @@ export class Alarms {
       const now = this.#clock.wallNow();
       for (const { kind, key, shard, due, isUnreadable } of this.#isStopped ? [] : found) {
         if (isUnreadable && !this.#fresh.has(idOf(kind, shard))) continue;
-        if (due <= now) this.#wake(kind, key);
+        if (due <= now) this.#wake(key);
         else this.set(kind, shard, key, due);
         if (due > now) timers += 1;
       }

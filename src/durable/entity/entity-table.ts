@@ -43,8 +43,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   /** Of the kinds with `maxAwake`. */
   readonly #places = new Map<Kind, AwakePlaces>();
   readonly #watchers: Watchers;
-  readonly #waking: Waking;
-  readonly #alarms: Alarms;
+  /** By the name of each kind that this node has served. */
+  readonly #sleepers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
   /** `since`: see `EntityPlace`. */
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
   readonly #cleaning: Alarm;
@@ -56,13 +56,11 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#host = host;
     this.#ownership = ownership;
     this.#watchers = new Watchers(clock);
-    this.#waking = new Waking(clock, (kind, key, hasRows) => this.#wake(kind, key, hasRows));
-    this.#alarms = new Alarms(store, clock, this.#waking);
     this.poll = new InboxPoll({
       store,
       clock,
-      waking: this.#waking,
-      shardsOf: (kind) => (this.#kinds.has(kind) ? this.shardsOf(kind) : []),
+      wakingOf: (kind) => (this.#kinds.has(kind) ? this.#sleepers.get(kind)?.waking : undefined),
+      shardsOf: (kind) => this.shardsOf(kind),
       found: host.waiting,
     });
     this.#cleaning = new Alarm(clock, () => void this.#clean());
@@ -70,7 +68,17 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   serve(kind: Kind): void {
-    this.#kinds.set(kind.name, kind);
+    const { name } = kind;
+    this.#kinds.set(name, kind);
+    if (!this.#sleepers.has(name)) {
+      const { store, clock } = this.#host;
+      const waking = new Waking(
+        clock,
+        (key, hasRows) => this.#wake(name, key, hasRows),
+        (key) => this.#entities.get(name, shardOf(key), key),
+      );
+      this.#sleepers.set(name, { waking, alarms: new Alarms(store, clock, waking) });
+    }
     if (Number.isFinite(kind.maxAwake)) this.#places.set(kind, new AwakePlaces(kind.maxAwake));
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
     // No other node has taken these since `withdraw`.
@@ -138,10 +146,9 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /** The inbox has rows for the entity. */
   nudge(kind: string, key: string): void {
-    const present = this.#entities.get(kind, shardOf(key), key);
-    if (present) present.look(true);
     // A node that gets the shard later looks into the inbox by itself.
-    else if (this.#placeOf(kind, key) && !this.#waking.add(kind, key, true)) this.poll.soon();
+    if (!this.#ownership().isMine(kind, shardOf(key))) return;
+    if (!this.#sleepers.get(kind)?.waking.add(key, true)) this.poll.soon();
   }
 
   /** See `Entity.sweep`. */
@@ -225,9 +232,10 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   rested(entity: Entity): boolean {
     const places = this.#places.get(entity.place.kind);
-    const isCrowded = this.#waking.hasBacklog && !entity.wasAsked;
+    const waking = this.#sleepers.get(entity.place.kind.name)?.waking;
+    const isCrowded = waking?.hasBacklog === true && !entity.wasAsked;
     places?.rested(entity);
-    if (entity.isQuiet) this.#waking.done(entity);
+    if (entity.isQuiet) waking?.done(entity);
     return isCrowded || places?.areWanted === true;
   }
 
@@ -236,9 +244,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     if (this.#entities.get(kind.name, shard, key) === entity) {
       this.#entities.delete(kind.name, shard, key);
     }
-    if (due !== null) this.#alarms.set(kind.name, shard, key, due);
+    const { alarms, waking } = this.#sleepers.get(kind.name) ?? {};
+    if (due !== null) alarms?.set(kind.name, shard, key, due);
     this.#places.get(kind)?.leave(entity);
-    this.#waking.done(entity);
+    waking?.done(entity);
   }
 
   changed(place: EntityPlace, record: StoredEntity): void {
@@ -261,7 +270,7 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   lost(kind: string, shard: number): void {
     this.#owned.delete(idOf(kind, shard));
-    this.#alarms.remove(kind, shard);
+    this.#sleepers.get(kind)?.alarms.remove(kind, shard);
     for (const entity of this.#entities.take(kind, shard)) entity.drop();
     this.#watchers.lost(kind, shard);
     this.#host.moved(kind, shard);
@@ -276,7 +285,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   async finish(kind: string, shards: readonly number[]): Promise<void> {
-    for (const shard of shards) this.#alarms.remove(kind, shard);
+    for (const shard of shards) this.#sleepers.get(kind)?.alarms.remove(kind, shard);
     const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
     await Promise.all(entities.map((entity) => entity.leave()));
   }
@@ -284,7 +293,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   kept(kind: string, shard: number): void {
     // Those whose last write has outlasted a hand-over that has failed.
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
-    this.#alarms.add(kind, shard);
+    this.#sleepers.get(kind)?.alarms.add(kind, shard);
     this.poll.gained();
     for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
       if (shardOf(key) === shard) this.#wake(kind, key, false);
@@ -300,7 +309,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   reached(reach: StoreReach): void {
     this.#host.reached(reach);
     if (reach.state === 'reachable') {
-      this.#alarms.look();
+      for (const { alarms } of this.#sleepers.values()) alarms.look();
       this.poll.soon();
     } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
@@ -318,9 +327,11 @@ export class EntityTable implements ShardHost, EntityOwner {
   stop(): void {
     this.#isStopped = true;
     this.#cleaning.stop();
-    this.#alarms.stop();
     this.poll.stop();
-    this.#waking.stop();
+    for (const { alarms, waking } of this.#sleepers.values()) {
+      alarms.stop();
+      waking.stop();
+    }
     for (const entity of this.#entities.all()) entity.drop();
     this.#watchers.stop();
   }

@@ -79,7 +79,6 @@ export class Entity {
   /** A singleton has thrown at its start, and waits for an event or a `retry`. */
   #cannotBegin: { readonly cause: unknown } | null = null;
   #usedAt: number;
-  #sleepsAt = 0;
   #leaving: Deferred<void> | null = null;
 
   constructor(place: EntityPlace, host: EntityHost, owner: EntityOwner) {
@@ -196,8 +195,7 @@ export class Entity {
     }
     if (this.#record.isClosed) return;
     this.#failures = 0;
-    this.#planAlarm();
-    if (this.#owner.rested(this)) this.trySleep();
+    this.#rest();
   }
 
   #step(): string | Promise<string> {
@@ -638,22 +636,25 @@ export class Entity {
 
   // ---- sleep ------------------------------------------------------------------------------------
 
-  #planAlarm(): void {
+  /** Sleeps now or later. The end of running code leads here again. */
+  #rest(): void {
+    const isWanted = this.#owner.rested(this);
     if (this.#isKeptAwake || this.#execution?.hasRunningCode) return;
     const { idleMs, forgetAfterMs } = this.place.kind;
     // A finished entity may have to be forgotten before it would sleep.
     const isOver = this.#execution?.isFinished === true && forgetAfterMs !== null;
     const restMs = isOver ? Math.min(idleMs, forgetAfterMs) : idleMs;
-    this.#sleepsAt = this.#usedAt + restMs;
-    const waitMs = Math.max(0, this.#sleepsAt - this.#host.clock.now());
-    this.#alarm.setWithin(Math.min(waitMs, FIXED.maxTimerMs));
+    const waitMs = this.#usedAt + restMs - this.#host.clock.now();
+    if ((isWanted || waitMs <= 0) && this.trySleep()) return;
+    // Questions end by time, too, and then the entity may have to make room.
+    const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#lent.size > 0;
+    const limitMs = isAwaiting ? AWAITING_MS : FIXED.maxTimerMs;
+    this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
   }
 
   #rang(): void {
-    if (this.#execution?.isUnsettled) return this.#execution.touch();
-    if (!this.#isAtRest) return;
-    if (this.#host.clock.now() < this.#sleepsAt) return this.#planAlarm();
-    if (!this.trySleep() && !this.#execution?.hasRunningCode) this.#alarm.setWithin(AWAITING_MS);
+    if (this.#execution?.isUnsettled) this.#execution.touch();
+    else if (this.#isAtRest) this.#rest();
   }
 
   /** Sleeps now, if it has nothing to do. False when it stays awake, or has to write first. */

@@ -24,7 +24,8 @@ const GATHER_MS = 10;
 export interface PollHost {
   readonly store: Pick<StoreSession, 'waitingKinds' | 'waiting' | 'park'>;
   readonly clock: Clock;
-  readonly waking: Pick<Waking, 'add' | 'room'>;
+  /** Undefined for a kind that this node does not serve. */
+  wakingOf(kind: string): Pick<Waking, 'add' | 'hasRoom' | 'room'> | undefined;
   /** The shards of the kind that this node serves. */
   shardsOf(kind: string): readonly number[];
   /** After each look: all kinds with messages. Some may have no node here, or another store. */
@@ -40,6 +41,8 @@ export class InboxPoll {
   #sweepsAt = 0;
   /** This node has got shards, and its machine may read records that the last one could not. */
   #isFresh = false;
+  /** Kinds whose look goes on when their backlog is short again. */
+  readonly #crowded = new Set<string>();
   #isLooking = false;
   #mustLook = false;
   #isStopped = false;
@@ -95,12 +98,12 @@ export class InboxPoll {
   }
 
   async #lookAt({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
-    const { store, waking, shardsOf } = this.#host;
+    const { store, wakingOf, shardsOf } = this.#host;
     let after: InboxPlace | null = null;
     do {
-      await waking.room();
-      const shards = shardsOf(kind);
-      if (shards.length === 0 || this.#isStopped) return;
+      const [waking, shards] = [wakingOf(kind), shardsOf(kind)];
+      if (waking === undefined || shards.length === 0 || this.#isStopped) return;
+      if (!waking.hasRoom) return void this.#lookAgain(kind, waking.room(), isParked && isFresh);
       const query = { kind, isParked, shards, after, limit: PAGE };
       const page: WaitingPage = await this.#timed(store.waiting(query));
       const stopped: InboxPlace[] = [];
@@ -108,12 +111,21 @@ export class InboxPoll {
         if (shard === -1 && !shards.includes(shardOf(key))) continue;
         const isStopped = status === 'halted' || (status === 'unreadable' && !isFresh);
         if (isStopped) stopped.push({ shard, key });
-        else if (!waking.add(kind, key, true)) this.#mustLook = true;
+        else if (!waking.add(key, true)) this.#mustLook = true;
       }
       if (page.keys.length > stopped.length) this.#pauseMs = FIRST_PAUSE_MS / 2;
       if (!isParked) await this.#park(kind, stopped);
       after = page.next;
     } while (after !== null);
+  }
+
+  async #lookAgain(kind: string, room: Promise<void>, isFresh: boolean): Promise<void> {
+    this.#isFresh ||= isFresh;
+    if (this.#crowded.has(kind)) return;
+    this.#crowded.add(kind);
+    await room;
+    this.#crowded.delete(kind);
+    this.soon();
   }
 
   /** Hides the messages of halted entities from the frequent looks. */

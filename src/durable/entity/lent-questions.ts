@@ -10,6 +10,11 @@ export class LentQuestions {
   /** Those that are over are looked for at this size. */
   #maxSize = 1;
 
+  /** Some may be over. */
+  get size(): number {
+    return this.#until?.size ?? 0;
+  }
+
   add(replyTo: ReplyTo, until: number, now: number): void {
     this.#until ??= new Map();
     if (this.#until.size >= this.#maxSize) this.areOpen(now);

@@ -69,7 +69,7 @@ export class StoredEntity {
   /** By id, as the last read has found them and later writes have stored them. */
   #answers: Map<string, StoredAnswer | null> | null = null;
 
-  /** `changed` hears of each write. */
+  /** `changed` hears of each new row, but for the first one that is read. */
   constructor(place: EntityPlace, host: EntityHost, changed: (record: StoredEntity) => void) {
     this.id = `${place.kind.name}/${place.key}`;
     this.#place = place;
@@ -124,7 +124,9 @@ export class StoredEntity {
     const { tag, body, columns } = found;
     if (tag === this.tag) return found;
     if (this.exists && isBefore(columns, this.row?.columns)) this.#host.rewound();
+    const wasKnown = this.tag !== null || this.isInDoubt;
     this.#adopt(tag, columns && { body, due: columns.due, columns });
+    if (wasKnown) this.#changed(this);
     return found;
   }
 
@@ -136,14 +138,15 @@ export class StoredEntity {
 
   /** Stores the record of an execution. */
   async save(written: Written, life: string, attempts: number, parts: Parts) {
-    const { body, due, nextDelay, snapshot } = written;
+    const { body, due, nextDelay, awaitedUntil, snapshot } = written;
     const { version, forgetAfterMs } = this.#place.kind;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
     const since = state === before?.state ? before.since : this.#host.clock.wallNow();
     const isOver = snapshot.status === 'done';
-    const forgetAt = isOver && forgetAfterMs !== null ? since + forgetAfterMs : null;
+    const forgetAt =
+      isOver && forgetAfterMs !== null ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const envelope = { version, isOver, state, since, due: due ?? forgetAt, record: body };
     const bytes = this.#host.envelopes.write(envelope);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
@@ -253,6 +256,7 @@ export class StoredEntity {
       await pause(this.#host.clock, backoffMs(failures));
     }
     this.#adopt(fence, row, this.#envelope);
+    this.#changed(this);
     return false;
   }
 

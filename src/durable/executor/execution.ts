@@ -66,6 +66,8 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly due: number | null;
   /** When its next delay ends. */
   readonly nextDelay: number | null;
+  /** Until this date, askers wait for answers that others are to give. */
+  readonly awaitedUntil: number;
   /** Of the root machine. */
   readonly snapshot: { readonly status: string; readonly value?: unknown };
   readonly messages: readonly Outgoing[];
@@ -227,6 +229,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const unwritten = { life: this.life, at, counter, root, delays, effects, asks };
     const body = form.write(unwritten, this.#places, this.#recordBytes);
     const { answered, receipts } = stored;
+    let awaitedUntil = 0;
+    for (const ask of stored.asks)
+      if (!ask.answer) awaitedUntil = Math.max(awaitedUntil, ask.until);
     const messages = this.#messages;
     for (const { ask, reply } of answered) {
       if (ask.back) messages.push(answerTo(ask.back, reply.bytes));
@@ -244,6 +249,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       body,
       due,
       nextDelay,
+      awaitedUntil,
       snapshot: tree.root.getSnapshot(),
       messages,
       answered,

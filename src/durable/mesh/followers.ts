@@ -63,6 +63,8 @@ class Follower {
   readonly #sinks = new Set<StateSink>();
   /** Those that wait for their first state, which must have been read after their subscription. */
   readonly #joiners = new Set<StateSink>();
+  /** Of the open request for the next state. */
+  #request = new AbortController();
   #last: ShownState | null = null;
   #isFollowing = false;
   #isChecking = false;
@@ -84,12 +86,14 @@ class Follower {
     if (!isKnown || this.#sinks.size + this.#joiners.size > 0) return;
     this.#ended();
     this.#ending.abort();
+    this.#request.abort();
   }
 
   async #follow(): Promise<void> {
-    const { signal } = this.#ending;
     this.#isFollowing = true;
-    while (!signal.aborted) {
+    while (!this.#ending.signal.aborted) {
+      this.#request = new AbortController();
+      const { signal } = this.#request;
       const joiners = [...this.#joiners];
       const tag = joiners.length > 0 || this.#last === null ? NO_TAG : this.#last.tag;
       try {
@@ -102,7 +106,7 @@ class Follower {
         this.#take(answer);
         this.#admit(joiners);
       } catch (error) {
-        if (signal.aborted) return;
+        if (signal.aborted) continue;
         // Nobody serves the entity for the moment, or this node does not run.
         if (isRetryable(error)) await pause(this.#clock, AGAIN_MS);
         else for (const sink of [...this.#sinks, ...this.#joiners]) this.#end(sink)?.error(error);
@@ -111,8 +115,8 @@ class Follower {
   }
 
   /**
-   * Admits the joiners if the last state is still the present one. Otherwise the open request is
-   * about to be answered, and the request after that one is for them.
+   * Admits the joiners if the last state is still the present one. Otherwise the open request gives
+   * way to one for the present state.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -124,6 +128,7 @@ class Follower {
         const answer = await this.#ask({ type: 'read' }, { signal });
         isSame = answer.type === 'state' && answer.tag === this.#last.tag;
         if (isSame) this.#admit(joiners);
+        else if (joiners.some((sink) => this.#joiners.has(sink))) this.#request.abort();
       } catch {
         if (!signal.aborted) await pause(this.#clock, AGAIN_MS);
       }

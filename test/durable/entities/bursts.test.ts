@@ -4,7 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine, enqueueActions, fromPromise, sendTo, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { Site, upTo } from './site.ts';
+import { Site, sender, upTo } from './site.ts';
 
 const SEATS = upTo(100).map((seat) => ({ seat, row: 1, cents: 900, isFree: true }));
 const counter = createMachine({
@@ -186,4 +186,48 @@ test('sends beyond the limit of a node are dead letters at once', async () => {
   for (let left = 100_002; left > 0; left -= 1) ref.send({ type: 'add' });
   await site.sim.advance(1);
   expect(site.letters).toEqual(['counters/c add overloaded', 'counters/c add overloaded']);
+});
+
+const never = fromPromise(() => new Promise(() => {}));
+const endless = setup({ actors: { never } }).createMachine({ invoke: { src: 'never' } });
+
+test.each([
+  ['wait for a place', { maxAwake: 2 }],
+  ['run long promises', {}],
+])('2,500 entities that %s make no delay of a sleeping entity late', async (_, options) => {
+  const rang: number[] = [];
+  const site: Site = await Site.start((life) => {
+    const tick = { target: 'on', reenter: true, actions: () => rang.push(site.sim.clock.now()) };
+    const clock = createMachine({ initial: 'on', states: { on: { after: { 500: tick } } } });
+    return [
+      { name: 'jobs', machine: endless, ...options },
+      { name: 'clocks', machine: clock, idleMs: 1 },
+      { name: 'senders', machine: sender(life, 'jobs') },
+    ];
+  });
+  for (const to of upTo(2_500)) {
+    site.get('senders', 's').send({ type: 'tell', to: `${to}`, events: [{ type: 'begin' }] });
+  }
+  site.get('clocks', 'c').send({ type: 'begin' });
+  await site.sim.advance(65_000);
+  expect(rang.length).toBeGreaterThan(125);
+  expect(Math.max(...rang.slice(1).map((at, n) => at - (rang[n] ?? 0)))).toBeLessThan(520);
+});
+
+test('an entity whose asker has given up makes room for one that waits for its place', async () => {
+  const machine = createMachine({
+    on: { look: {}, keep: { actions: assign(({ event }) => ({ event })) } },
+  });
+  const site = await Site.start(() => [{ name: 'desks', machine, maxAwake: 1, idleMs: 3_600_000 }]);
+  const kept = site
+    .get('desks', 'a')
+    .ask({ type: 'keep' }, { timeoutMs: 2_000 })
+    .catch(() => {});
+  await site.sim.advance(100);
+  const ask = (timeoutMs: number) =>
+    site.outcome(site.get('desks', 'b').ask({ type: 'look' }, { timeoutMs }));
+  expect(await ask(1_000)).toMatchObject({
+    cause: { message: 'all places of `maxAwake` are taken' },
+  });
+  expect([await ask(5_000), await kept]).toEqual([undefined, undefined]);
 });

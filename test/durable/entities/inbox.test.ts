@@ -62,7 +62,7 @@ test('a message whose nudge dies with its node arrives within two seconds', asyn
   site.sim.store.loseReply('n1');
   site.get('senders', 's').send({ type: 'tell', to: 'a', events: adds(1) });
   await site.sim.advance(100);
-  site.sim.kill('n1', { power: false });
+  site.sim.kill('n1');
   await site.sim.advance(2_000);
   expect(await site.context('lists', 'a', 'n2')).toEqual({ seen: [1] });
 });
@@ -211,4 +211,28 @@ test('messages for a finished entity are dead letters, and an ask gets its outpu
     'lists/a add finished',
   ]);
   expect(await site.deadRows('lists')).toEqual(['a finished finished']);
+});
+
+test('a finished entity is not forgotten by time while its passed question is open', async () => {
+  const site = await Site.start(({ to }) => {
+    const pass = { target: 'over', actions: sendTo(to('slows', 's'), ({ event }) => event) };
+    const front = createMachine({
+      initial: 'new',
+      states: { new: { on: { ask: pass } }, over: { type: 'final' } },
+    });
+    const slow = createMachine({
+      context: { asker: null },
+      on: { ask: { actions: assign({ asker: ({ event }) => event.replyTo }) } },
+      after: { 3000: { actions: sendTo(({ context }) => context.asker ?? '', { type: 'done' }) } },
+    });
+    return [
+      { name: 'fronts', machine: front, forgetAfterMs: 1_000 },
+      { name: 'slows', machine: slow },
+    ];
+  });
+  expect(await site.outcome(site.get('fronts', 'f').ask({ type: 'ask' }))).toEqual({
+    type: 'done',
+  });
+  await site.sim.advance(1_000);
+  expect(await site.outcome(site.get('fronts', 'f').snapshot())).toBeUndefined();
 });

@@ -1,0 +1,65 @@
+/** A store whose renewals work may still fail its writes, lose commits, or fall behind in cleaning. */
+import { afterEach, expect, test, vi } from 'vitest';
+import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
+import { StoreError } from '../../../src/errors/stores.ts';
+import { list, Site } from './site.ts';
+
+const lists = () => [{ name: 'lists', machine: list }];
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+test('writes that keep failing are told, reach the ask, and make the node not ready', async () => {
+  const site = await Site.start(lists);
+  const { cluster } = site.sim.node('n1');
+  const full = new StoreError('memory', 'full', 'undone', { cause: new Error('No space left') });
+  const write = vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(full);
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 1 }))).toMatchObject({
+    cause: { cause: { message: 'No space left' } },
+  });
+  expect(await cluster.ready()).toMatchObject({
+    isReady: false,
+    detail: expect.stringContaining('No space left'),
+  });
+  await site.sim.advance(1_000);
+  write.mockRestore();
+  await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 2 }));
+  expect(await cluster.ready()).toMatchObject({ isReady: true });
+  expect(site.told).toEqual(['store.failed', 'store.recovered']);
+  expect(await site.context('lists', 'a')).toEqual({ seen: [2] });
+});
+
+test('a write that fails for a moment is not told', async () => {
+  const site = await Site.start(lists);
+  vi.spyOn(MemorySession.prototype, 'write').mockRejectedValueOnce(
+    new StoreError('memory', 'timeout', 'undone'),
+  );
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toEqual([]);
+  await site.sim.advance(60_000);
+  expect(site.told).toEqual([]);
+});
+
+test('a store that has an earlier beat of the node is told once as rewound', async () => {
+  const site = await Site.start(lists);
+  const { renew } = MemorySession.prototype;
+  await site.sim.advance(10_000);
+  vi.spyOn(MemorySession.prototype, 'renew').mockImplementation(async function (
+    this: MemorySession,
+    life,
+  ) {
+    const { isMine, lives } = await renew.call(this, life);
+    return { isMine, lives: lives.map((row) => ({ ...row, beat: row.beat - 5 })) };
+  });
+  await site.sim.advance(60_000);
+  expect(site.told).toEqual(['store.rewound']);
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toEqual([]);
+});
+
+test('a cleaning goes on until a call leaves nothing behind', async () => {
+  const site = await Site.start(lists);
+  const clean = vi.spyOn(MemorySession.prototype, 'clean');
+  for (const rows of [1_000, 2_000, 1_000, 999]) clean.mockResolvedValueOnce(rows);
+  await site.sim.advance(65_000);
+  expect(clean).toHaveBeenCalledTimes(4);
+});

@@ -32,6 +32,9 @@ const COPIES_MS = 60_000;
 /** Between two looks whether an entity that waits for an answer may sleep. */
 const AWAITING_MS = 1_000;
 
+/** Events in a batch that have thrown. For each of them, all before it are computed again. */
+const MAX_SPOILERS = 8;
+
 const NO_IDS: readonly string[] = [];
 
 /** The table of a node's entities. */
@@ -72,6 +75,8 @@ export class Entity {
   #trouble: Trouble | null = null;
   /** The entries up to this `order` were here before the last read began. */
   #readUpTo = -1;
+  /** Entries in the next write. Fewer while the one that spoils it is looked for. */
+  #batchSize: number = DURABLE.maxEventsInWrite;
   /** In a row. */
   #failures = 0;
   /** The store may have work that only a read can show. */
@@ -378,7 +383,7 @@ export class Entity {
     }
     if (type === 'forget') return 'forget';
     if (type === 'retry') return this.#endRetry(first);
-    return this.#compute(isAlone || this.#suspect.isAlone ? 1 : DURABLE.maxEventsInWrite);
+    return this.#compute(isAlone || this.#suspect.isAlone ? 1 : this.#batchSize);
   }
 
   /** A last record says that the effects have run. */
@@ -405,15 +410,13 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const batch = new Batch(this.place, this.#host, record, this.#execution, this.#begin);
     const now = this.#host.clock.now();
-    for (let place = 0; place < most; place += 1) {
+    for (let place = 0, spoilers = 0; place < most && spoilers < MAX_SPOILERS; place += 1) {
       const entry = queue.at(place);
       if (entry === undefined || (place > 0 && !this.#mayFollow(entry))) break;
-      const wasRefused = entry.refusal !== null;
+      if (entry.refusal !== null) spoilers += 1;
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
       if (this.#execution?.spoiled) return this.#again();
-      // The entries before a refused one are computed twice, and must not be again and again.
-      if (wasRefused) break;
     }
     // A new entity begins with an event that it takes.
     const isWanted = record.exists || batch.taken.length > 0 || batch.hasOwnWork;
@@ -436,13 +439,13 @@ export class Entity {
     return !this.#execution?.isFull && !this.#needsRead(entry);
   }
 
-  /** No store can hold the record of the batch. Finds out whose fault that is. */
-  #blame({ taken, hasOwnWork }: Batch, cause: unknown): 'again' | 'broken' {
+  /** No store can hold the record of the batch. Halves it until one event is to blame. */
+  #blame({ taken, verdicts, hasOwnWork }: Batch, cause: unknown): 'again' | 'broken' {
     const [only] = taken;
     if (only === undefined) return this.#failOwnWork(cause);
-    const isSure = taken.length === 1 && (only.isSuspect || !hasOwnWork);
-    if (isSure) only.refusal = { reason: 'not_storable', cause };
-    else for (const entry of taken) entry.isSuspect = true;
+    if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
+    else if (hasOwnWork && !only.isSuspect) only.isSuspect = true;
+    else only.refusal = { reason: 'not_storable', cause };
     return this.#again();
   }
 
@@ -536,6 +539,7 @@ export class Entity {
       return this.#blame(batch, error);
     }
     this.#failures = 0;
+    this.#batchSize = Math.min(2 * this.#batchSize, DURABLE.maxEventsInWrite);
     if (attempts === 0) this.#suspect.clear();
     const opened = batch.commit(queue, written);
     if (written === null) return 'stored';

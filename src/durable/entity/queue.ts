@@ -68,7 +68,7 @@ export class Entry {
   delivered: Delivered = 'no';
   /** The entry has spoiled an execution, and does not run again on the same record. */
   refusal: Refusal | null = null;
-  /** One of several entries has made a write fail, so each gets a write of its own. */
+  /** The entry or the entity's own work has made a write fail, so each gets a write of its own. */
   isSuspect = false;
   /** The entity's own work was stored first, for an entry that runs alone. */
   hasWaited = false;

@@ -31,8 +31,6 @@ export interface ActorsHost {
   readonly watchesContext: boolean;
   /** A delay of the entity has passed, so much too late. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
-  /** For `log` actions. Default: the console. */
-  readonly logger?: ((...values: unknown[]) => void) | undefined;
   /** The root machine has been made, and has not started. `stored`: null for a new entity. */
   created?(root: AnyActorRef, stored: Pick<EntityRecord, 'at'> | null): void;
   /** A part of the work has failed, and the entity goes on. */
@@ -84,13 +82,12 @@ export class EntityActors implements EffectHost {
     this.#counter = stored?.counter ?? 0;
     this.effects = new EffectQueue((effect, error) => this.#failed(effect, error));
     this.delays = new Delays(host.clock, host.wake);
-    const { id, input, logger } = host;
+    const { id, input } = host;
     const root = createRoot(this, () =>
       createActor(machine.logic, {
         id,
         input,
         clock: NO_CLOCK,
-        ...(logger && { logger }),
         ...(stored && { snapshot: persisted(stored.root) }),
       }),
     );

@@ -114,6 +114,11 @@ export class Channel {
     return next;
   }
 
+  /** Gives up all requests, as if their time were over. */
+  giveUp(): void {
+    this.expire(Number.POSITIVE_INFINITY);
+  }
+
   /**
    * Some owners have become known. A former owner may be silent; what it still has can change
    * nothing, as its writes are refused.

@@ -8,6 +8,9 @@ import type { EntityStore } from '../store/entity-store.ts';
 import { EntitySession } from './entity-session.ts';
 import { Router } from './router.ts';
 
+/** How long a stop waits for the events of `send`. The rest are dead letters. */
+const SENDS_MS = 1_000;
+
 export interface ServiceHost {
   readonly actors: Actors;
   readonly clock: Clock;
@@ -22,6 +25,8 @@ export class EntityService {
   readonly #host: ServiceHost;
   readonly #served = new Map<string, { readonly kind: Kind; readonly store: EntityStore }>();
   #session: EntitySession | null = null;
+  /** The present life of the node, or the last one. */
+  #life: Life | null = null;
   readonly #waiting: ((session: EntitySession) => void)[] = [];
 
   constructor(host: ServiceHost) {
@@ -31,11 +36,11 @@ export class EntityService {
       clock,
       counters,
       random,
-      dead: (...letter) => actors.openLife?.node.deadLetters.unanswerable(...letter),
+      dead: (...letter) => this.#life?.node.deadLetters.unanswerable(...letter),
     });
     actors.entities = this.router;
     actors.lives.add((life) => this.#begin(life));
-    actors.beforeLeaving.add(async () => this.#session?.leave());
+    actors.beforeLeaving.add(() => this.#leave());
     const session = () => this.#session;
     actors.serving.add({
       get obstacle() {
@@ -95,6 +100,14 @@ export class EntityService {
     return new EntityRef(this.#host.actors, kind, key);
   }
 
+  /** Nobody waits for a `send`, so the stop does: also for those of the entities' last actions. */
+  async #leave(): Promise<void> {
+    const sent = this.router.sent(SENDS_MS);
+    if (sent) await sent;
+    await this.#session?.leave();
+    await this.router.sent(SENDS_MS);
+  }
+
   #begin(life: Life): void {
     const { router } = this;
     const session: EntitySession = new EntitySession(life, {
@@ -104,10 +117,10 @@ export class EntityService {
       stopped: () => {
         if (this.#session !== session) return;
         this.#session = null;
-        router.mesh = null;
-        router.rest();
+        router.stop();
       },
     });
+    this.#life = life;
     this.#session = session;
     router.mesh = session.mesh;
     for (const { kind, store } of this.#served.values()) {

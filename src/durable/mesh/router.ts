@@ -22,7 +22,9 @@ import {
 } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
+import { Deferred } from '../containers/deferred.ts';
 import { shardOf } from '../entity/shard-of.ts';
+import { atMost } from '../ownership/waits.ts';
 import { keyFault } from '../store/storable.ts';
 import { Acknowledgements } from './acknowledgements.ts';
 import { Channel } from './channel.ts';
@@ -58,6 +60,9 @@ export class Router implements EntityRouter {
   #maxChannels = MAX_IDLE;
   /** Requests without an outcome. */
   #open = 0;
+  /** Those of `send`, and the wait for their end. */
+  #sends = 0;
+  #sent: Deferred<void> | null = null;
 
   constructor(host: RouterHost) {
     this.#host = host;
@@ -88,9 +93,15 @@ export class Router implements EntityRouter {
   }
 
   send(kind: string, key: string, event: unknown): void {
-    this.deliver(kind, key, event).catch((error) =>
-      this.#host.dead(`${kind}/${key}`, event, error),
-    );
+    const ended = () => {
+      this.#sends -= 1;
+      if (this.#sends === 0) this.#sent?.resolve();
+    };
+    this.#sends += 1;
+    this.deliver(kind, key, event).then(ended, (error) => {
+      this.#host.dead(`${kind}/${key}`, event, error);
+      ended();
+    });
   }
 
   /** Resolves when the event is stored. Rejects with EntityError. */
@@ -143,8 +154,23 @@ export class Router implements EntityRouter {
     for (const channel of [...this.#channels.values()]) channel.routed();
   }
 
-  /** The node has stopped: without open requests, no timer has to keep the process alive. */
-  rest(): void {
+  /** Resolves when no `send` is under way, or after the time. Null when none is. */
+  sent(limitMs: number): Promise<void> | null {
+    if (this.#sends === 0) return null;
+    this.#sent = new Deferred();
+    return atMost(this.clock, limitMs, this.#sent.promise);
+  }
+
+  /** The node has stopped, and its calls fail. Later calls, and watchers, wait for its next start. */
+  stop(): void {
+    this.mesh = null;
+    for (const [name, channel] of [...this.#channels])
+      if (!name.startsWith('next/')) channel.giveUp();
+    this.#rest();
+  }
+
+  /** Without a node and open requests, no timer has to keep the process alive. */
+  #rest(): void {
     if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
   }
 
@@ -192,7 +218,7 @@ export class Router implements EntityRouter {
       const ended = () => {
         detach?.();
         this.#open -= 1;
-        this.rest();
+        this.#rest();
       };
       const refused = (error: unknown) => {
         ended();

@@ -1,10 +1,18 @@
 /** Writes, memory and links stay bounded however much comes at once. */
 import { Subject, takeUntil } from 'rxjs';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { assign, createMachine, enqueueActions, fromPromise, sendTo, setup } from 'xstate';
+import {
+  type AnyEventObject,
+  assign,
+  createMachine,
+  enqueueActions,
+  fromPromise,
+  sendTo,
+  setup,
+} from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { Site, sender, upTo } from './site.ts';
+import { fail, Site, sender, upTo } from './site.ts';
 
 const SEATS = upTo(100).map((seat) => ({ seat, row: 1, cents: 900, isFree: true }));
 const counter = createMachine({
@@ -231,3 +239,23 @@ test('an entity whose asker has given up makes room for one that waits for its p
   });
   expect([await ask(5_000), await kept]).toEqual([undefined, undefined]);
 });
+
+test.each([
+  ['cannot be stored', 200, () => ({ n: () => {} })],
+  ['throw', 5, fail],
+])(
+  'events that %s cost a burst few writes, and none of its good events',
+  async (_, every, spoil) => {
+    const add = assign<{ n: unknown }, AnyEventObject, undefined, AnyEventObject, never>(
+      ({ context, event }) => (event.isBad ? spoil() : { n: Number(context.n) + 1 }),
+    );
+    const machine = createMachine({ context: { n: 0 as unknown }, on: { add: { actions: add } } });
+    const site = await Site.start(() => [{ name: 'counters', machine }]);
+    const writes = spyOnStore('write');
+    for (const n of upTo(2_000))
+      site.get('counters', 'c').send({ type: 'add', isBad: n % every === 1 });
+    await site.sim.advance(2_000);
+    expect(await site.context('counters', 'c')).toEqual({ n: 2_000 - 2_000 / every });
+    expect(writes.mock.calls.length).toBeLessThan(100);
+  },
+);

@@ -305,3 +305,23 @@ test.each([
     expect(await site.outcome(ref.ask({ type: 'enter' }, options))).toBeUndefined();
   },
 );
+
+test('a stop stores the sends before it', async () => {
+  const site = await Site.start(lists);
+  for (const n of [1, 2, 3]) site.get('lists', 'a').send({ type: 'add', n });
+  site.sim.stop('n1');
+  await site.sim.advance(1_000);
+  await site.crash();
+  expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2, 3] });
+});
+
+test('calls that are open at the end of a stop fail, and sends are dead letters', async () => {
+  const site = await Site.start(({ name }) => (name === 'n2' ? lists() : []), 2);
+  const ref = site.get('lists', 'a');
+  site.sim.store.cut();
+  ref.send({ type: 'add', n: 1 });
+  const asked = ref.ask({ type: 'look' }, { timeoutMs: 90_000 }).catch((error) => error);
+  await site.sim.settle(site.sim.node('n1').cluster.stop());
+  expect(await site.sim.settle(asked, { withinMs: 1 })).toMatchObject({ reason: 'stopped' });
+  expect(site.letters).toEqual(['lists/a add stopped']);
+});

@@ -6,6 +6,7 @@ import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
 import type { Kind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
+import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
@@ -45,6 +46,7 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
         type: 'event',
         event: { type: 'add' },
         id,
+        callId: id,
         print: null,
         isSent: false,
         from: NODE,
@@ -81,6 +83,7 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
       form: new RecordForm(NOTHING_FOREIGN),
       envelopes: new EnvelopeCodec(),
       probation: new Probation(),
+      refusals: new Refusals(),
       inventory: null,
       refTo: (name, key) => new EntityRef({ entities: null }, name, key),
       posted: ignore,

@@ -13,6 +13,7 @@ import {
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { OnceConflictError } from '../../../src/errors/durable.ts';
+import { StoreError } from '../../../src/errors/stores.ts';
 import { type About, entity, MemoryStore, openShop, SETTLED_MS } from './process.ts';
 import { count, tick, VirtualClock } from './world.ts';
 
@@ -101,6 +102,23 @@ test('a known answer is given only while its record is the last one', async () =
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
   memory.giveAway();
   await expect(ask({ type: 'ADD' }, { id: 'same' })).rejects.toThrow('moved');
+});
+
+test('a write without a reply cannot arrive after its asker has heard that nothing came of it', async () => {
+  const memory = new MemoryStore();
+  let late: (() => boolean) | undefined;
+  const write = async (run: () => boolean) => {
+    if (memory.writes === 0 || late) return run();
+    late = run;
+    throw new StoreError('memory', 'timeout', 'unknown');
+  };
+  const { ask, clock } = openShop(counter, memory, { write });
+  await tick();
+  const answer = settled(ask({ type: 'ADD' }, { givenUpAt: clock.now() + 10 }));
+  await clock.advance(100);
+  expect(answer).toMatchObject([{ reason: 'timeout', delivered: 'no' }]);
+  expect(late?.()).toBe(false);
+  expect(memory.state).toMatchObject({ context: { n: 0 } });
 });
 
 test('an event that nothing answers resolves with undefined', async () => {

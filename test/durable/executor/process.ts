@@ -8,6 +8,7 @@ import type { Kind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
 import type { Caller, EventRequest } from '../../../src/durable/entity/queue.ts';
+import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import {
   type PreparedMachine,
@@ -263,6 +264,7 @@ export class Shop {
       form,
       envelopes,
       probation: new Probation(),
+      refusals: new Refusals(),
       inventory: null,
       refTo: (_, key) => entity(key),
       posted: (rows) => {
@@ -279,11 +281,12 @@ export class Shop {
   /** Resolves with the answer. Rejects with an `EntityError`, or with the text `moved`. */
   readonly ask = (event: EventObject, about: About = {}): Promise<unknown> => {
     questions += 1;
-    const { givenUpAt = Number.POSITIVE_INFINITY, ...given } = about;
+    const { id = `q${questions}`, givenUpAt = Number.POSITIVE_INFINITY, ...given } = about;
     const request: EventRequest = {
       type: 'event',
       event,
-      id: `q${questions}`,
+      id,
+      callId: id.startsWith('=') ? `q${questions}` : id,
       print: null,
       isSent: false,
       from: ASKER,

@@ -6,11 +6,25 @@ import { ago, number } from './words.js';
 
 /** By the kind of a finding or the type of an event. */
 const SIGNS = {
-  ...{ pile: 'silent', halted: 'silent', silent: 'silent', mute: 'silent', seed: 'lost' },
-  ...{ lost: 'lost', cut: 'lost', refused: 'refused', 'peer.refused': 'refused' },
-  ...{ 'node.down': 'lost', 'peer.unreachable': 'lost', 'seed.unreachable': 'lost' },
-  ...{ 'node.up': 'fine', 'peer.fresh': 'fine', 'guest.joined': 'fine', 'guest.left': 'fine' },
-  ...{ 'store.recovered': 'fine', 'health.changed': 'fine', 'seed.self': 'fine' },
+  pile: 'silent',
+  halted: 'silent',
+  silent: 'silent',
+  mute: 'silent',
+  seed: 'lost',
+  lost: 'lost',
+  cut: 'lost',
+  refused: 'refused',
+  'peer.refused': 'refused',
+  'node.down': 'lost',
+  'peer.unreachable': 'lost',
+  'seed.unreachable': 'lost',
+  'node.up': 'fine',
+  'peer.fresh': 'fine',
+  'guest.joined': 'fine',
+  'guest.left': 'fine',
+  'store.recovered': 'fine',
+  'health.changed': 'fine',
+  'seed.self': 'fine',
 };
 
 /** Shapes used by all views. */

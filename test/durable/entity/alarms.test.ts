@@ -18,7 +18,7 @@ function begin(dueIn: readonly DueEntity[] = []) {
     return dueIn.filter(({ shard }) => shards.some((each) => each.shard === shard));
   };
   const alarms = new Alarms({ due }, clock, {
-    add: (_, key) => woken.push(key) > 0,
+    add: (key) => woken.push(key) > 0,
     room: async () => {},
   });
   const advance = async (ms: number) => {

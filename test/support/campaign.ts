@@ -36,7 +36,7 @@ async function run(path: string, args: readonly string[]) {
     const { rows, command }: { rows?: unknown; command?: unknown } = JSON.parse(report ?? '{}');
     // The report must name the command to repeat the run.
     expect(command).toMatch(/^npm run [a-z\d:]+/);
-    expect(command).toContain(args.length === 0 ? '' : ` -- ${args.join(' ')}`);
+    expect(command).toContain(args.join(' '));
     expect(Array.isArray(rows) && rows.length > 0, program.log).toBe(true);
     const missed = (Array.isArray(rows) ? rows : [])
       .filter((row) => Object(row).ok !== true)

@@ -10,7 +10,13 @@ import { groupBy, historiesOf } from './history.mjs';
 import { judgeCall } from './rules/calls.mjs';
 import { judgeFate, judgeOrder, offersOf } from './rules/events.mjs';
 import { isOverflow } from './rules/failures.mjs';
-import { judgeEffects, judgeRemovals, judgeRest } from './rules/lives.mjs';
+import {
+  judgeBirths,
+  judgeEffects,
+  judgeRemovals,
+  judgeRest,
+  judgeStandstill,
+} from './rules/lives.mjs';
 import { WAY_MS, Weather } from './weather.mjs';
 
 export const KINDS = ['order', 'doubling', 'overflow', 'stalling', 'loss', 'wrong'];
@@ -45,6 +51,8 @@ export function judge(plan, diary) {
     judgeOrder(own, offersTo.get(history) ?? []);
     judgeRemovals(own, offersTo.get(history) ?? []);
     judgeEffects(own, effects.get(history.entity) ?? []);
+    judgeBirths(own, offersTo.get(history) ?? []);
+    judgeStandstill(own);
     judgeRest(own);
   }
   // A passed question is judged with the places that `judgeOrder` has found at other entities.

@@ -124,14 +124,7 @@ function isRightFailure({ weather }, way, call) {
       return isKeptLong || waits;
     }
     case 'forgotten':
-      return way.some(({ history, at: offeredAt }) =>
-        history.calls.some(
-          (other) =>
-            other.how === 'forget' &&
-            other.at <= endedAt &&
-            latestEffect(other) >= offeredAt - WAY_MS,
-        ),
-      );
+      return way.some((offer) => mayBeRemoved(offer, endedAt));
     case 'once_conflict':
       return way[0].history.calls.some(
         (other) => other.once === once && other.event.id !== call.event.id,
@@ -139,6 +132,14 @@ function isRightFailure({ weather }, way, call) {
     default:
       return step === undefined && refusalsOf(last, endedAt).includes(error.reason);
   }
+}
+
+/** Whether the entity may have been removed between the offer and that time. */
+function mayBeRemoved({ history, at, steps: [step] }, by) {
+  const isForget = (call) => call.how === 'forget' && call.at <= by && latestEffect(call) >= at;
+  const last = step?.life.last;
+  const hasExpired = last?.after.state === DONE && last.at + history.design.forgetAfterMs <= by;
+  return hasExpired || history.calls.some(isForget);
 }
 
 /** A read gives a stored state, and none older than what was known when the read began. */
@@ -177,7 +178,7 @@ function judgeWatcher({ diary, weather, history, find }, call) {
   } else if (error !== undefined) {
     if (!isTooLarge(history, call)) find(kindOf(error), 'a watcher failed', what);
   } else if (last?.after.state !== DONE) {
-    const mayBeRemoved = last ? last.life.hasEnded : history.mayBeAbsent(call.at, endedAt);
-    if (!mayBeRemoved) find('wrong', 'a watcher completed too early', what);
+    const isRemoved = last ? last.life.hasEnded : history.mayBeAbsent(call.at, endedAt);
+    if (!isRemoved) find('wrong', 'a watcher completed too early', what);
   }
 }

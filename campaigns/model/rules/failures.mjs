@@ -3,11 +3,10 @@
 /** The reasons of calls that no entity has answered. */
 export const SILENCES = ['timeout', 'not_served', 'stopped', 'store'];
 
-export function isOverflow({ reason, codes }) {
-  return (
-    ['not_storable', 'too_large', 'overloaded'].includes(reason) ||
-    codes.some((code) => /NOT_STORABLE|OVERLOADED/.test(code))
-  );
+/** Whether the error speaks of a size or of a full queue. */
+export function isOverflow({ reason, codes, text }) {
+  if (['too_large', 'overloaded'].includes(reason) || /\d (bytes|values)/.test(text)) return true;
+  return codes.some((code) => /NOT_STORABLE|OVERLOADED/.test(code));
 }
 
 export function kindOf(error) {

@@ -47,6 +47,30 @@ export function judgeRemovals({ history, find }, offers) {
   }
 }
 
+/** An ask that is refused creates no entity. A `send` or a message does. */
+export function judgeBirths({ history, find }, offers) {
+  const taken = offers.flatMap(({ steps }) => steps.map(({ life }) => life));
+  for (const life of history.lives) {
+    if (taken.includes(life) || history.unsure.length > 0) continue;
+    const mayCreate = ({ at, calls, steps }) =>
+      calls[0]?.how !== 'ask' && steps.length === 0 && at <= life.first.at;
+    if (!offers.some(mayCreate))
+      find('wrong', 'a refused ask created an entity', `at ${life.first.at}`);
+  }
+}
+
+/** A halted entity takes no step until `retry` or `forget`. */
+export function judgeStandstill({ diary, history, find }) {
+  const cures = history.calls.filter(({ how }) => how === 'retry' || how === 'forget');
+  for (const { entity, at } of diary.halts) {
+    if (entity !== history.entity) continue;
+    const step = history.steps.find((each) => each.at > at);
+    const isCure = (call) => call.at <= step.at && latestEffect(call) >= at - WAY_MS;
+    if (step && !cures.some(isCure))
+      find('wrong', 'a halted entity went on', `${step.id} at ${step.at}`);
+  }
+}
+
 /** Effects run at least once, with a key of their own, and again only after a fault or a throw. */
 export function judgeEffects({ weather, history, find }, effects) {
   const runsById = groupBy(effects, ({ id }) => id);

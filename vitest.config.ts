@@ -41,7 +41,7 @@ const unhurried = ['test/integration/{actor-*,guests,unopened-store}.test.ts'];
 /** The package as others install it, and programs of its users. */
 const users = below('examples', 'package', 'seeds');
 
-/** Today's build with nodes and programs of release 1a1867f. */
+/** Today's build with nodes and programs of the releases. */
 const compatibility = below('compatibility');
 
 const CHILDREN = 'test/support/child-bundle.ts';

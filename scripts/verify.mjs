@@ -39,7 +39,7 @@ const steps = [
     run: () => tests('gate'),
   },
   {
-    name: 'compatibility with release 1a1867f',
+    name: 'compatibility with the releases',
     run: () => tests('gate-compatibility'),
   },
 ];

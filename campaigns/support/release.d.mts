@@ -1,3 +1,6 @@
-export declare const RELEASE: string;
-export declare function releaseProblem(checkout?: string): string | null;
-export declare function buildRelease(): void;
+export type Release = '1a1867f' | '66eb89d5';
+
+export declare const RELEASES: readonly Release[];
+export declare function releaseFolder(release: Release, checkout?: string): string;
+export declare function releaseProblem(release: Release, checkout?: string): string | null;
+export declare function buildRelease(release: Release): void;

@@ -1,4 +1,4 @@
-/** Builds release 1a1867f from the git history, for tests and benchmarks beside today's build. */
+/** Builds the releases from the git history, for tests and benchmarks beside today's build. */
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -13,7 +13,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
-const COMMIT = '1a1867fbefab16968fc83556b7be455532da5233';
+const COMMITS = {
+  '1a1867f': '1a1867fbefab16968fc83556b7be455532da5233',
+  '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
+};
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
@@ -23,36 +26,40 @@ const PARTS = [
 /** Packages of the build; the release imports others. */
 const BUILD_TOOLS = ['esbuild', 'typescript', '@types/node'];
 
-const FOLDER = join('.tmp', `release-${COMMIT.slice(0, 7)}`);
-export const RELEASE = join(ROOT, FOLDER);
+export const RELEASES = Object.keys(COMMITS);
+
+export function releaseFolder(release, checkout = ROOT) {
+  return join(checkout, '.tmp', `release-${release}`);
+}
 
 /** The reason why the release cannot be built in this checkout, or null. */
-export function releaseProblem(checkout = ROOT) {
-  if (existsSync(join(checkout, FOLDER))) return null;
+export function releaseProblem(release, checkout = ROOT) {
+  if (existsSync(releaseFolder(release, checkout))) return null;
   try {
-    git(checkout, 'cat-file', '-e', `${COMMIT}^{commit}`);
+    git(checkout, 'cat-file', '-e', `${COMMITS[release]}^{commit}`);
     return null;
   } catch {
-    return `the git history has no commit ${COMMIT.slice(0, 7)}: a shallow clone, or no clone`;
+    return `the git history has no commit ${release}: a shallow clone, or no clone`;
   }
 }
 
 /** Builds the release, unless it is built already or cannot be built. */
-export function buildRelease() {
-  if (releaseProblem() !== null) return;
-  if (existsSync(RELEASE)) {
-    provideModules(RELEASE);
+export function buildRelease(release) {
+  if (releaseProblem(release) !== null) return;
+  const folder = releaseFolder(release);
+  if (existsSync(folder)) {
+    provideModules(folder);
     return;
   }
   // An interrupted build leaves no folder with the final name.
-  const fresh = `${RELEASE}.${process.pid}`;
+  const fresh = `${folder}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const archive = git(ROOT, 'archive', '--format=tar', COMMIT, ...PARTS);
+    const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...PARTS);
     execFileSync('tar', ['-x', '-C', fresh], { input: archive });
     provideModules(fresh);
     execFileSync(process.execPath, ['scripts/build.mjs'], { cwd: fresh, stdio: 'inherit' });
-    renameSync(fresh, RELEASE);
+    renameSync(fresh, folder);
   } finally {
     rmSync(fresh, { recursive: true, force: true });
   }
@@ -77,10 +84,12 @@ function hasSameVersions(folder) {
   const { dependencies, peerDependencies } = read(join(folder, 'package.json'));
   const { packages } = read(join(folder, 'package-lock.json'));
   const names = [...Object.keys({ ...dependencies, ...peerDependencies }), ...BUILD_TOOLS];
-  return names.every((name) => {
+  // An optional peer that the release has not locked, such as better-sqlite3, may have any version.
+  const locked = names.filter((name) => `node_modules/${name}` in packages);
+  return locked.every((name) => {
     const manifest = join(ROOT, 'node_modules', name, 'package.json');
     const installed = existsSync(manifest) ? read(manifest).version : undefined;
-    return installed === packages[`node_modules/${name}`]?.version;
+    return installed === packages[`node_modules/${name}`].version;
   });
 }
 

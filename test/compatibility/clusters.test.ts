@@ -1,4 +1,4 @@
-/** Nodes of release 1a1867f and nodes of today's build form one cluster. */
+/** Nodes of each release and nodes of today's build form one cluster. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
@@ -18,7 +18,7 @@ import { Insider } from '../support/insider.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Collected } from '../support/telemetry.ts';
 import { type Build, Member, type StartedMember } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeRelease, describeReleases } from './release.ts';
 
 /** Nodes send these only after messages were lost, or in pieces of a large one. */
 const RARE_MESSAGES = [
@@ -36,21 +36,22 @@ function downAt(member: Member, nodeId: string) {
 }
 
 const SECRET = 'a secret that both builds share';
-const ORDERS: readonly (readonly [first: Build, second: Build])[] = [
-  ['release', 'today'],
-  ['today', 'release'],
-];
 
-describeRelease('clusters with nodes of release 1a1867f', () => {
-  const started: StartedMember[] = [];
-  const start = async (build: Build, config: ClusterConfig) => {
-    const member = await Member.start(build, config);
-    started.push(member);
-    return member;
-  };
-  afterAll(() => Promise.all(started.map((member) => member.kill())));
+const started: StartedMember[] = [];
+const start = async (build: Build, config: ClusterConfig) => {
+  const member = await Member.start(build, config);
+  started.push(member);
+  return member;
+};
+afterAll(() => Promise.all(started.map((member) => member.kill())));
 
-  describe.each(ORDERS)('%s first, then %s', (first, second) => {
+describeReleases('clusters with nodes of release', (release) => {
+  const orders: readonly (readonly [first: Build, second: Build])[] = [
+    [release, 'today'],
+    ['today', release],
+  ];
+
+  describe.each(orders)('%s first, then %s', (first, second) => {
     let a: StartedMember;
     let b: StartedMember;
     let c: StartedMember;
@@ -79,33 +80,43 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
       expect(await b.run(({ cluster }, id) => cluster.ping(id), a.id)).toBe(true);
     });
 
-    test('a guest leaves nodes that would take it for a member, and uses the others', async () => {
-      const [older, newer] = first === 'release' ? [a, b] : [b, a];
-      const refused = createGuest({ seeds: older.id, clusterSecret: SECRET });
-      await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'version' });
-      const guest = await createGuest({ seeds: newer.id, clusterSecret: SECRET });
-      expect(guest.getConnectedNodes().map(({ id }) => id)).toEqual([newer.id]);
-      expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
-      await expect(guest.connect(older.id)).rejects.toMatchObject({ reason: 'version' });
-      const members = [a, b, c, d].map((member) =>
-        member.run(({ cluster }) => cluster.getNodes().length),
-      );
-      expect(await Promise.all(members)).toEqual([3, 3, 3, 3]);
-      await guest.stop();
-    });
+    // Release 1a1867f knows no guests.
+    if (release === '1a1867f') {
+      test('a guest leaves nodes that would take it for a member, and uses the others', async () => {
+        const [older, newer] = first === release ? [a, b] : [b, a];
+        const refused = createGuest({ seeds: older.id, clusterSecret: SECRET });
+        await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'version' });
+        const guest = await createGuest({ seeds: newer.id, clusterSecret: SECRET });
+        expect(guest.getConnectedNodes().map(({ id }) => id)).toEqual([newer.id]);
+        expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
+        await expect(guest.connect(older.id)).rejects.toMatchObject({ reason: 'version' });
+        const members = [a, b, c, d].map((member) =>
+          member.run(({ cluster }) => cluster.getNodes().length),
+        );
+        expect(await Promise.all(members)).toEqual([3, 3, 3, 3]);
+        await guest.stop();
+      });
 
-    test('`chartmesh doctor` names the nodes that wait for an update', async () => {
-      const [newer, older] = first === 'release' ? [b, [a, c]] : [a, [b, d]];
-      const env = { CHARTMESH_SECRET: SECRET };
-      const called = await callProgram(['doctor', '--json', '--seed', newer.id], env);
-      expect(called).toMatchObject({ code: 1, stderr: '' });
-      const lines = called.stdout
-        .trimEnd()
-        .split('\n')
-        .map((line) => JSON.parse(line));
-      const found = lines.map(({ at, mistake }) => [mistake, at]);
-      expect(found.sort()).toEqual(older.map(({ id }) => ['release', id]).sort());
-    });
+      test('`chartmesh doctor` names the nodes that wait for an update', async () => {
+        const [newer, older] = first === release ? [b, [a, c]] : [a, [b, d]];
+        const env = { CHARTMESH_SECRET: SECRET };
+        const called = await callProgram(['doctor', '--json', '--seed', newer.id], env);
+        expect(called).toMatchObject({ code: 1, stderr: '' });
+        const lines = called.stdout
+          .trimEnd()
+          .split('\n')
+          .map((line) => JSON.parse(line));
+        const found = lines.map(({ at, mistake }) => [mistake, at]);
+        expect(found.sort()).toEqual(older.map(({ id }) => ['release', id]).sort());
+      });
+    } else {
+      test('a guest uses the nodes of both builds', async () => {
+        const guest = await createGuest({ seeds: a.id, clusterSecret: SECRET });
+        onTestFinished(() => guest.stop());
+        expect(guest.getNodeIds()).toEqual([a.id, b.id, c.id, d.id].sort());
+        expect(await Promise.all([guest.ping(a.id), guest.ping(b.id)])).toEqual([true, true]);
+      });
+    }
 
     test('a node with another secret is refused', async () => {
       const stranger = await start(second, {
@@ -131,7 +142,7 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
       expect(await answer).toEqual(values);
     });
 
-    test('a text that is cut inside an emoji arrives, or is refused for an older node', async () => {
+    test('a text that is cut inside an emoji arrives, or is refused for 1a1867f', async () => {
       const cut = 'cut 😀'.slice(0, -1);
       const asked = [a, b].map(({ id }) =>
         (first === 'today' ? a : b).run(
@@ -144,10 +155,10 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
         ),
       );
       const answers = [
-        ['text', 'more'],
+        [release === '1a1867f' ? 'text' : { text: cut }, 'more'],
         [{ text: cut }, 'more'],
       ];
-      expect(await Promise.all(asked)).toEqual(first === 'release' ? answers : answers.reverse());
+      expect(await Promise.all(asked)).toEqual(first === release ? answers : answers.reverse());
     });
 
     test('a function that throws fails the ask', async () => {
@@ -343,7 +354,7 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
     });
   });
 
-  test.each(ORDERS)('a node that stood still: %s first, then %s', async (first, second) => {
+  test.each(orders)('a node that stood still: %s first, then %s', async (first, second) => {
     const config = { heartbeatIntervalMs: 200, heartbeatMissThreshold: 15 };
     const a = await start(first, { nodeName: 'a', ...config });
     const b = await start(second, { nodeName: 'b', seeds: [a.id], ...config });
@@ -364,7 +375,7 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
     expect(await asked).toBe('hello');
   });
 
-  test.each(ORDERS)('a wrong address is told: %s first, then %s', async (first, second) => {
+  test.each(orders)('a wrong address is told: %s first, then %s', async (first, second) => {
     const a = await start(first, { nodeName: 'a', limits: { dialBackDelayMs: 1 } });
     const advertisePort = await freePort();
     const b = await start(second, { nodeName: 'b', advertisePort, seeds: [a.id] });
@@ -375,10 +386,27 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
     expect(await told).toBe('refused');
   });
 
+  test.each(orders)('TLS: %s first, then %s', async (first, second) => {
+    const { key, cert, ca } = new CertificateAuthority().issue('node', 'IP:127.0.0.1');
+    const tls = { key, cert, ca };
+    const a = await start(first, { nodeName: 'a', tls });
+    const b = await start(second, { nodeName: 'b', tls, seeds: [a.id] });
+    const answer = b.run(async ({ actors, cluster, until }, on) => {
+      await until(cluster.connectedNodes$, ({ length }) => length === 1);
+      return (await actors.spawn('echo', { on })).ask('hello');
+    }, a.id);
+    expect(await answer).toBe('hello');
+    const plain = await start(second, { nodeName: 'plain' });
+    const refused = plain.run(({ cluster }, id) => cluster.connect(id), a.id);
+    await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'plaintext' });
+  });
+});
+
+describeRelease('1a1867f', 'what came after release', () => {
   test('a node of the release skips news of addresses, and keeps the link', async () => {
     // No dial leads back to the insider, which does not listen.
     const limits = { dialBackDelayMs: 60_000 };
-    const older = await start('release', { nodeName: 'older', clusterSecret: SECRET, limits });
+    const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET, limits });
     const { port } = NodeId.components(older.id);
     const insider = await Insider.join(port, { secret: SECRET });
     const { id, uid } = insider.self;
@@ -401,7 +429,7 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
 
   test('asks and requests of a trace reach a node that knows no traces', async () => {
     const collected = new Collected();
-    const older = await start('release', { nodeName: 'older', clusterSecret: SECRET });
+    const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET });
     const { cluster, journal } = await LocalNode.start({
       ...{ nodeName: 'newer', clusterSecret: SECRET, seeds: [older.id] },
     });
@@ -421,20 +449,5 @@ describeRelease('clusters with nodes of release 1a1867f', () => {
     });
     const answer = await meshTransport(cluster).request({ shard: 1, type: 'names' });
     expect(Buffer.from(answer).toString()).toBe('traceparent');
-  });
-
-  test.each(ORDERS)('TLS: %s first, then %s', async (first, second) => {
-    const { key, cert, ca } = new CertificateAuthority().issue('node', 'IP:127.0.0.1');
-    const tls = { key, cert, ca };
-    const a = await start(first, { nodeName: 'a', tls });
-    const b = await start(second, { nodeName: 'b', tls, seeds: [a.id] });
-    const answer = b.run(async ({ actors, cluster, until }, on) => {
-      await until(cluster.connectedNodes$, ({ length }) => length === 1);
-      return (await actors.spawn('echo', { on })).ask('hello');
-    }, a.id);
-    expect(await answer).toBe('hello');
-    const plain = await start(second, { nodeName: 'plain' });
-    const refused = plain.run(({ cluster }, id) => cluster.connect(id), a.id);
-    await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'plaintext' });
   });
 });

@@ -8,11 +8,11 @@ interface Errand {
   readonly to: { send(event: object): void; ask(event: object): Promise<unknown> };
 }
 
-describeRelease('entities beside nodes of release 1a1867f', () => {
+describeRelease('1a1867f', 'entities beside nodes of release', () => {
   test('an actor of the release reaches an entity through the node that sent the reference', async () => {
     const clusterSecret = 'a secret that both builds share';
     const today = await Member.start('today', { nodeName: 'today', clusterSecret });
-    const release = await Member.start('release', {
+    const release = await Member.start('1a1867f', {
       ...{ nodeName: 'release', clusterSecret, seeds: [today.id] },
     });
     try {

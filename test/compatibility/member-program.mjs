@@ -1,20 +1,22 @@
-// Runs one node of the build whose folder is the argument. The parent process sends functions as
-// text; each is called with a `Scene` (see member.ts) and its result is sent back.
+// Runs one node of the build whose folder and name are the arguments. The parent process sends
+// functions as text; each is called with a `Scene` (see member.ts) and its result is sent back.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { createKinds } from './kinds.mjs';
 
-const [, , build] = process.argv;
+const [, , build, buildName] = process.argv;
 const load = (entry) => import(join(build, 'dist', entry, 'index.js'));
 const [chartmesh, sharding, { createTestCluster }] = await Promise.all(
   ['', 'sharding', 'testing'].map(load),
 );
-// The release has no entities.
+// Release 1a1867f has no entities.
 const durable = existsSync(join(build, 'dist', 'durable')) ? await load('durable') : undefined;
 // The build uses these copies of both packages.
 const require = createRequire(join(build, 'package.json'));
 const { filter, firstValueFrom, ReplaySubject, timeout } = require('rxjs');
-const { assign, setup } = require('xstate');
+const xstate = require('xstate');
+const { assign, setup } = xstate;
 
 const cluster = createTestCluster();
 const events$ = new ReplaySubject();
@@ -65,7 +67,14 @@ behaviors.register('visitor', {
 });
 
 const scene = {
-  ...{ cluster, actors: cluster.actors, sharding, durable, counter, events$, serving: [] },
+  cluster,
+  actors: cluster.actors,
+  sharding,
+  durable,
+  counter,
+  events$,
+  serving: [],
+  kinds: createKinds({ build: buildName, cluster, chartmesh, durable, xstate }),
   until: (values$, accept) =>
     firstValueFrom(values$.pipe(filter(accept), timeout({ first: 30_000 }))),
 };

@@ -1,28 +1,31 @@
-/** Starts a node of either build in a child process, which runs member-program.mjs. */
+/** Starts a node of any build in a child process, which runs member-program.mjs. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Observable } from 'rxjs';
 import type { AnyStateMachine } from 'xstate';
 import { fork } from '../../campaigns/support/child-process.mjs';
+import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
 import type * as durable from '../../src/durable/index.ts';
 import type { ClusterConfig, ClusterEvent, LocalCluster, NodeId } from '../../src/index.ts';
 import type * as sharding from '../../src/sharding/index.ts';
-import { RELEASE } from './release.ts';
+import type { Kinds } from './kinds.mjs';
 
 const PROGRAM = fileURLToPath(new URL('member-program.mjs', import.meta.url));
-const BUILDS = { release: RELEASE, today: fileURLToPath(new URL('../..', import.meta.url)) };
+const TODAY = fileURLToPath(new URL('../..', import.meta.url));
 const ANSWER_LIMIT_MS = 45_000;
 
-export type Build = keyof typeof BUILDS;
+export type Build = Release | 'today';
 
 /** The first argument of a task, in the process of the node. */
 export interface Scene {
   readonly cluster: LocalCluster;
   readonly actors: LocalCluster['actors'];
   readonly sharding: typeof sharding;
-  /** Only in today's build. */
+  /** Release 1a1867f lacks this. */
   readonly durable: typeof durable;
+  /** The entities of the tests of an upgrade. */
+  readonly kinds: Kinds;
   /** The machine of the behavior `counter`. */
   readonly counter: AnyStateMachine;
   /** Replays all events since the process began. */
@@ -49,11 +52,13 @@ export class Member {
   #log = '';
 
   private constructor(build: Build) {
-    this.#process = fork(PROGRAM, [BUILDS[build]], {
+    this.#process = fork(PROGRAM, [build === 'today' ? TODAY : releaseFolder(build), build], {
       serialization: 'advanced',
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
+    // Each task under way listens for the end of the process.
+    this.#process.setMaxListeners(0);
     this.#process.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#log += text;
     });
@@ -76,9 +81,11 @@ export class Member {
     task: (scene: Scene, ...args: TArgs) => TResult,
     ...args: TArgs
   ): Promise<Awaited<TResult>> {
+    if (!this.isRunning) throw new Error(`the process has ended\n${this.#log}`);
     this.#tasks += 1;
     const replied = this.#reply(this.#tasks, String(task));
-    this.#process.send({ number: this.#tasks, task: String(task), args });
+    // A process that ends fails the reply, so the error of the channel adds nothing.
+    this.#process.send({ number: this.#tasks, task: String(task), args }, () => {});
     return (await replied) as Awaited<TResult>;
   }
 
@@ -90,12 +97,19 @@ export class Member {
     this.#process.kill('SIGCONT');
   }
 
+  get isRunning(): boolean {
+    return this.#process.exitCode === null && this.#process.signalCode === null;
+  }
+
+  /** Resolves when the process has ended. */
+  async ended(): Promise<void> {
+    if (this.isRunning) await once(this.#process, 'exit');
+  }
+
   /** Ends the process without a goodbye. */
-  async kill(): Promise<void> {
-    if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
-    const exited = once(this.#process, 'exit');
+  kill(): Promise<void> {
     this.#process.kill('SIGKILL');
-    await exited;
+    return this.ended();
   }
 
   #reply(number: number, task: string): Promise<unknown> {

@@ -1,18 +1,27 @@
-/** Programs that were written for release 1a1867f compile and run with today's package. */
+/** Programs that were written for a release compile and run with today's package. */
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { releaseFolder } from '../../campaigns/support/release.mjs';
 import { type Consumer, installConsumer, packTarball } from '../package/packed.ts';
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { namesProgram } from './names.ts';
-import { describeRelease, RELEASE } from './release.ts';
+import { describeReleases } from './release.ts';
 
 const OLD_NAME = 'chartmesh-release';
-const PACKAGES = ['@nats-io/transport-node', '@statelyai/inspect', '@types/ws', 'ws'];
-/** The examples import the source of the release; here they import the package, as users do. */
+const PACKAGES = [
+  '@nats-io/transport-node',
+  '@statelyai/inspect',
+  '@types/ws',
+  'ws',
+  '@opentelemetry/api',
+  '@opentelemetry/exporter-prometheus',
+  '@opentelemetry/sdk-metrics',
+];
+/** The examples of 1a1867f import its source; here they import the package, as users do. */
 const ENTRIES = [
   ['../src/index.ts', 'chartmesh'],
   ['../src/testing/index.ts', 'chartmesh/testing'],
@@ -27,22 +36,23 @@ export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
 
 /** Reads the expected lines of each example from the tests of the release. */
-function readExamples(): [name: string, lines: readonly string[]][] {
-  if (!existsSync(RELEASE)) return [];
-  const text = readFileSync(join(RELEASE, 'test/examples/examples.test.ts'), 'utf8');
+function readExamples(folder: string): [name: string, lines: readonly string[]][] {
+  if (!existsSync(folder)) return [];
+  const text = readFileSync(join(folder, 'test/examples/examples.test.ts'), 'utf8');
   const [, table] = /^const EXPECTED = (\{.*?^\});/ms.exec(text) ?? [];
   return Object.entries(JSON.parse(runInNewContext(`JSON.stringify(${table})`)));
 }
 
-describeRelease('programs written for release 1a1867f', () => {
+describeReleases('programs written for release', (release) => {
+  const folder = releaseFolder(release);
   let consumer: Consumer;
   beforeAll(() => {
     const tarball = packTarball();
     consumer = installConsumer(tarball.path, PACKAGES);
     tarball.remove();
-    symlinkSync(RELEASE, join(consumer.folder, 'node_modules', OLD_NAME), 'dir');
+    symlinkSync(folder, join(consumer.folder, 'node_modules', OLD_NAME), 'dir');
     const examples = join(consumer.folder, 'examples');
-    cpSync(join(RELEASE, 'examples'), examples, { recursive: true });
+    cpSync(join(folder, 'examples'), examples, { recursive: true });
     for (const name of readdirSync(examples).filter((each) => each.endsWith('.ts'))) {
       const text = readFileSync(join(examples, name), 'utf8');
       const imports = (changed: string, [from, to]: readonly [string, string]) =>
@@ -59,8 +69,9 @@ describeRelease('programs written for release 1a1867f', () => {
   /** Returns one line for each error, with the compiler options of the release. */
   function compile(file: string): readonly string[] {
     const config = {
-      extends: join(RELEASE, 'tsconfig.json'),
-      compilerOptions: { noErrorTruncation: true },
+      extends: join(folder, 'tsconfig.json'),
+      // The `paths` of the release would lead the name of the package to its own sources.
+      compilerOptions: { noErrorTruncation: true, paths: {} },
       include: [file],
     };
     consumer.write('tsconfig.json', JSON.stringify(config));
@@ -68,7 +79,7 @@ describeRelease('programs written for release 1a1867f', () => {
   }
 
   test('find every name that it exports', async () => {
-    const program = await namesProgram(RELEASE, OLD_NAME);
+    const program = await namesProgram(folder, OLD_NAME);
     consumer.write('names.ts', program);
     expect(compile('names.ts')).toEqual([]);
     consumer.write('names.ts', program + MISTAKE);
@@ -81,11 +92,15 @@ describeRelease('programs written for release 1a1867f', () => {
     expect(compile('examples')).toEqual([]);
   });
 
-  test.concurrent.for(readExamples())(
+  test.concurrent.for(readExamples(folder))(
     'do what they did, as its example %s',
+    // An example looks for free ports before it listens, and another one may take them meanwhile.
+    { retry: { count: 2, condition: /EADDRINUSE/ } },
     async ([name, lines], { expect, onTestFinished, skip }) => {
       if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
-      const example = new Program([join(consumer.folder, 'built', `${name}.js`)]);
+      // Node.js 22 warns of its SQLite.
+      const quiet = '--disable-warning=ExperimentalWarning';
+      const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
       onTestFinished(() => example.dispose());
       expect(await example.exit(), example.log).toBe(0);
       expect(example.stderr).toBe('');

@@ -9,7 +9,7 @@ test('a history without the release is named as the reason why nothing is built'
   const checkout = mkdtempSync(join(tmpdir(), 'chartmesh-history-'));
   onTestFinished(() => rmSync(checkout, { recursive: true }));
   execFileSync('git', ['init', '--quiet', checkout]);
-  expect(releaseProblem(checkout)).toBe(
+  expect(releaseProblem('1a1867f', checkout)).toBe(
     'the git history has no commit 1a1867f: a shallow clone, or no clone',
   );
 });

@@ -1,0 +1,68 @@
+/** Who runs the entities of a kind while nodes of the release and of today's build serve it. */
+import { expect, test } from 'vitest';
+import { Load } from './load.ts';
+import { describeRelease } from './release.ts';
+import { ask, describeStores, snapshot, stop } from './site.ts';
+
+const OLD = '66eb89d5';
+
+/** Nodes look at the store every second. So one that wants shards has got some after this time. */
+const SHARING_MS = 4_000;
+
+describeRelease(OLD, 'new nodes beside those of release', () => {
+  describeStores((openSite) => {
+    test('a canary runs no entity while one old node serves, and can be taken back', async () => {
+      const site = await openSite();
+      const load = new Load();
+      const [first, second] = [await site.start(OLD), await site.start(OLD)];
+      await ask(first, 'orders', 'resting', { type: 'reserve' });
+      await load.start(first, 'ab');
+      await load.round();
+
+      const canary = await site.start('today');
+      await load.start(canary, 'cd');
+      await load.round(SHARING_MS);
+      // The shards of this node are free for a moment.
+      await stop(second);
+      await load.round(SHARING_MS);
+      expect(await snapshot(canary, 'orders', 'resting')).toMatchObject({ value: 'reserved' });
+      await load.stop(canary);
+      await stop(canary);
+
+      // An old node can still start, take all shards, and read every record.
+      const third = await site.start(OLD);
+      await load.start(third, 'cd');
+      await load.stop(first);
+      await stop(first);
+      await load.round();
+      expect(await load.judge(third)).toEqual(new Set([OLD]));
+      expect(await ask(third, 'orders', 'resting', { type: 'add', text: 'a' })).toBe(1);
+    });
+
+    test('old senders reach receivers that were upgraded first', async () => {
+      const site = await openSite();
+      const load = new Load();
+      const tellers = await site.start(OLD, ['tellers']);
+      const ledgers = await site.start(OLD, ['ledgers']);
+      await load.start(tellers, 'abcd');
+      await load.round();
+      await site.start('today', ['ledgers']);
+      await stop(ledgers);
+      await load.round();
+      expect(await load.judge(tellers)).toEqual(new Set([OLD, `${OLD} today`]));
+    });
+
+    test('messages of senders that were upgraded first wait for their receivers', async () => {
+      const site = await openSite();
+      const ledgers = await site.start(OLD, ['ledgers']);
+      const tellers = await site.start('today', ['tellers']);
+      for (const n of [1, 2, 3]) await ask(tellers, 'tellers', 't', { type: 'note', n, to: 'l' });
+      await site.start('today', ['ledgers']);
+      await stop(ledgers);
+      await ask(tellers, 'tellers', 't', { type: 'question', n: 4, to: 'l' });
+      expect(await snapshot(tellers, 'ledgers', 'l')).toMatchObject({
+        context: { got: { t: [1, 2, 3, 4] } },
+      });
+    });
+  });
+});

@@ -1,0 +1,31 @@
+/** A cluster of the release becomes one of today's build, while its entities are in use. */
+import { expect, test } from 'vitest';
+import { Load } from './load.ts';
+import { describeRelease } from './release.ts';
+import { describeStores, stop } from './site.ts';
+
+const OLD = '66eb89d5';
+
+describeRelease(OLD, 'a rolling upgrade from release', () => {
+  describeStores((openSite) => {
+    test('five nodes are replaced one by one, and no ask or message suffers', async () => {
+      const site = await openSite();
+      const load = new Load();
+      const places = [];
+      for (const lanes of ['ab', 'cd', 'ef', 'gh', 'ij'])
+        places.push({ lanes, member: await site.start(OLD) });
+      for (const { member, lanes } of places) await load.start(member, lanes);
+      await load.round();
+
+      for (const place of places) {
+        await load.stop(place.member);
+        await stop(place.member);
+        place.member = await site.start('today');
+        await load.start(place.member, place.lanes);
+        await load.round();
+      }
+      const reader = await site.start('today', []);
+      expect(await load.judge(reader)).toEqual(new Set([`${OLD} today`]));
+    }, 300_000);
+  });
+});

@@ -1,0 +1,132 @@
+/** A fresh store for one test, and the nodes of both builds that use it. */
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import pg from 'pg';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { type ClusterConfig, NodeId } from '../../src/index.ts';
+import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
+import { describeSqlite } from '../support/sqlite.ts';
+import type { Effect, KindName, Place } from './kinds.mjs';
+import { type Build, Member, type StartedMember } from './member.ts';
+
+const CONFIG = {
+  clusterSecret: 'a secret that both builds share',
+  // Other tests use 127.0.0.1, where one of them could take the port of an ended node.
+  host: '127.0.0.66',
+  // A busy machine must not look like a dead node.
+  heartbeatMissThreshold: 60,
+};
+const ALL: readonly KindName[] = ['tellers', 'ledgers', 'orders'];
+
+/** The same tests for PostgreSQL and for SQLite. */
+export function describeStores(tests: (openSite: () => Promise<Site>) => void): void {
+  describePostgres('in PostgreSQL', () => {
+    let server: PostgresServer;
+    let databases = 0;
+    beforeAll(async () => {
+      server = await PostgresServer.start();
+    });
+    afterAll(() => server?.stop());
+    tests(async () => {
+      databases += 1;
+      const database = `site_${databases}`;
+      await queryPostgres(server.options, `create database ${database}`);
+      return new Site(() => ({ ...server.options, database }));
+    });
+  });
+  describeSqlite('in SQLite', () => {
+    tests(async () => new Site((folder) => join(folder, 'entities.db')));
+  });
+}
+
+export class Site {
+  readonly #place: Place;
+  readonly #members: StartedMember[] = [];
+
+  constructor(storeIn: (folder: string) => Place['store']) {
+    const folder = mkdtempSync(join(tmpdir(), 'chartmesh-upgrade-'));
+    this.#place = { store: storeIn(folder), effects: join(folder, 'effects') };
+    onTestFinished(async () => {
+      await Promise.all(this.#members.map((member) => member.kill()));
+      rmSync(folder, { recursive: true });
+    });
+  }
+
+  /** Resolves once the node serves. Its seeds are the nodes that run at that time. */
+  start(build: Build, serves = ALL): Promise<StartedMember> {
+    const seeds = this.#members.filter(({ isRunning }) => isRunning).map(({ id }) => id);
+    return this.#start(build, { nodeName: `n${this.#members.length + 1}`, seeds }, serves);
+  }
+
+  /** Starts today's build with the name and port of an ended node, so it need not wait for that. */
+  upgrade(ended: StartedMember): Promise<StartedMember> {
+    const { name, port } = NodeId.components(ended.id);
+    return this.#start('today', { nodeName: name, port }, ALL);
+  }
+
+  async #start(build: Build, config: ClusterConfig, serves: readonly KindName[]) {
+    const member = await Member.start(build, { ...CONFIG, ...config });
+    this.#members.push(member);
+    await member.run(({ kinds }, place, names) => kinds.serve(place, names), this.#place, serves);
+    return member;
+  }
+
+  effects(): readonly Effect[] {
+    const { effects } = this.#place;
+    const lines = existsSync(effects) ? readFileSync(effects, 'utf8').split('\n') : [];
+    return lines.slice(0, -1).map((line) => JSON.parse(line));
+  }
+
+  /** The rows of the query that docs/durable.md of the release gives for lists. */
+  async list(kind: KindName): Promise<readonly unknown[]> {
+    const { store } = this.#place;
+    const text = `select key, state, since, due, halted from chartmesh_entity
+      where kind = '${kind}' and body is not null order by key`;
+    if (typeof store !== 'string') return queryPostgres(store, text);
+    const database = await openDatabase(store);
+    try {
+      database.exec('pragma busy_timeout = 30000');
+      return database.prepare(text).all({});
+    } finally {
+      database.close();
+    }
+  }
+}
+
+/** Resolves to the answer, or to the reason of the failure. */
+export function ask(member: Member, kind: KindName, key: string, event: object, once?: string) {
+  return member.run(
+    ({ kinds }, name, id, message, options) =>
+      kinds
+        .of(name)
+        .get(id)
+        .ask(message, options)
+        .catch(({ reason }) => ({ failed: reason })),
+    kind,
+    key,
+    event,
+    { timeoutMs: 30_000, ...(once === undefined ? {} : { once }) },
+  );
+}
+
+export function snapshot(member: Member, kind: KindName, key: string) {
+  return member.run(({ kinds }, name, id) => kinds.of(name).get(id).snapshot(), kind, key);
+}
+
+/** Ends the node as a deploy does. */
+export async function stop(member: Member): Promise<void> {
+  await member.run(({ cluster }) => cluster.stop());
+  await member.kill();
+}
+
+async function queryPostgres(options: object, text: string): Promise<readonly unknown[]> {
+  const client = new pg.Client(options);
+  await client.connect();
+  try {
+    return (await client.query(text)).rows;
+  } finally {
+    await client.end();
+  }
+}

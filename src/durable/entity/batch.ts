@@ -188,13 +188,16 @@ export class Batch implements Parts {
     return this.execution?.asks.get(id) ?? inBatch ?? this.#record.answerTo(id) ?? null;
   }
 
-  #repeated({ id, print, until }: EventRequest, known: Known): Verdict {
+  #repeated({ id, print, until, isSent }: EventRequest, known: Known): Verdict {
     if (print !== null && known.print !== print) {
       return failed('once_conflict', 'no', new OnceConflictError(id.slice(1)));
     }
     const ask = this.execution?.asks.get(id);
     if (ask) ask.until = Math.max(ask.until, until);
-    return known.answer === null ? id : this.#outcomeOf(known.answer);
+    if (known.answer === null) return id;
+    // Without `once`, the caller has repeated nothing, and would take `undefined` for the reply.
+    const isErased = known.answer.length === 0 && !isSent && !isLasting(id);
+    return isErased ? failed('forgotten', 'yes', undefined) : this.#outcomeOf(known.answer);
   }
 
   #outcomeOf(answer: Uint8Array): Outcome {

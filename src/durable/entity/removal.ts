@@ -24,12 +24,8 @@ export function removalOf(
   for (const { id, print, until, answer, back } of record?.asks ?? []) {
     if (back && answer === null) messages.push(answerTo(back, forgotten));
     if (back && !isLasting(id)) continue;
-    receipts.push({
-      id,
-      print,
-      until,
-      answer: answer === null ? forgotten : isErased ? EMPTY : answer,
-    });
+    const isKept = answer && (!isErased || Buffer.compare(answer, form.nothing.bytes) === 0);
+    receipts.push({ id, print, until, answer: isKept ? answer : answer ? EMPTY : forgotten });
   }
   for (const { key: once, to, event } of record?.messages ?? []) {
     if (!(to instanceof EntityRef)) continue;

@@ -132,7 +132,8 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  const self = tree.find(stored.at);
+  // Format 1 gives an invocation that has ended the path of the root.
+  const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {
     return held.find((effect) => effect.kind === 'start' && effect.self === self) ?? null;

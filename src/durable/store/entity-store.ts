@@ -188,9 +188,10 @@ export interface WriteRequest extends EntityName {
   /** Rows that move from the inbox to the dead letters, with the `born` of `columns`, or 0. */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The `born` of an entity that is erased. Its dead letters and history are removed, and its
-   * answers emptied, with those of format 1 and those without a `born`. The ids of the answers stay.
-   * The write itself does so for `DURABLE.maxCleaned` rows of each table, and `clean` for the rest.
+   * The `born` of an entity that is erased. The dead letters and history of its key are removed,
+   * and the answers emptied, also those of earlier lives. The ids of the answers stay. The write
+   * itself does so for `DURABLE.maxCleaned` rows of each table. `clean` does the rest, and spares
+   * the rows with another `born`, since the key may have a new entity by then.
    * The rows of `once` in the same request are stored as they are.
    */
   readonly erases?: number;

@@ -85,11 +85,11 @@ test.each([
     expect(await simulation.settle(counter.ask({ type: 'add' }))).toBe(1);
     await simulation.advance(1_000);
 
-    // After a record that cannot be stored, each of its events runs alone.
     isSlow = true;
     const bad = counter.ask({ type: 'spoil' }).catch((error) => error);
     const before = counter.ask({ type }).catch((error) => error.reason);
-    const late = counter.ask({ type: 'add' }, { timeoutMs: 500 }).catch((error) => error.reason);
+    await simulation.advance(10);
+    const late = counter.ask({ type: 'add' }, { timeoutMs: 200 }).catch((error) => error.reason);
     expect(await simulation.settle(bad)).toMatchObject({ reason: 'not_storable' });
     expect(await simulation.settle(late)).toBe('timeout');
     await simulation.settle(before);

@@ -241,15 +241,19 @@ test('an entity whose asker has given up makes room for one that waits for its p
 });
 
 test.each([
-  ['cannot be stored', 200, () => ({ n: () => {} })],
+  ['cannot be stored', 200, () => ({ code: () => {} })],
   ['throw', 5, fail],
 ])(
   'events that %s cost a burst few writes, and none of its good events',
   async (_, every, spoil) => {
-    const add = assign<{ n: unknown }, AnyEventObject, undefined, AnyEventObject, never>(
-      ({ context, event }) => (event.isBad ? spoil() : { n: Number(context.n) + 1 }),
-    );
-    const machine = createMachine({ context: { n: 0 as unknown }, on: { add: { actions: add } } });
+    const add = assign<
+      { n: number; code?: unknown },
+      AnyEventObject,
+      undefined,
+      AnyEventObject,
+      never
+    >(({ context, event }) => (event.isBad ? spoil() : { n: context.n + 1 }));
+    const machine = createMachine({ context: { n: 0 }, on: { add: { actions: add } } });
     const site = await Site.start(() => [{ name: 'counters', machine }]);
     const writes = spyOnStore('write');
     for (const n of upTo(2_000))

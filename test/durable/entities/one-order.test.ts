@@ -1,6 +1,6 @@
 /** Asks, sends, `retry` and `forget` stand in one queue, and a failure is the trouble of one event. */
 import { afterEach, expect, test } from 'vitest';
-import { assign, createMachine, fromPromise, sendTo, setup } from 'xstate';
+import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { bug, fail, list, Site } from './site.ts';
 
 const lists = () => [{ name: 'lists', machine: list }];
@@ -42,6 +42,55 @@ test.each([
   site.sim.resetLinks('n1', 'n2');
   expect(await site.outcome(called)).toBeUndefined();
   expect(await site.context('lists', 'a')).toEqual({ seen });
+});
+
+test('an ask fails when its answer was lost, and a forget has erased the stored one', async () => {
+  const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
+  await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
+  site.sim.cut('n1', 'n2', { oneWay: true });
+  const called = site.get('lists', 'a', 'n2').ask({ type: 'look' });
+  await site.sim.advance(200);
+  await site.outcome(site.of('lists').forget('a'));
+  site.sim.heal();
+  site.sim.resetLinks('n1', 'n2');
+  expect(await site.outcome(called)).toMatchObject({ reason: 'forgotten', delivered: 'yes' });
+});
+
+test('a forget erases the answers of a life that forgetAfterMs has ended', async () => {
+  const site = await Site.start(() => [{ name: 'lists', machine: list, forgetAfterMs: 1_000 }]);
+  const ref = site.get('lists', 'a');
+  const look = () => site.outcome(ref.ask({ type: 'look' }, { once: 'look' }));
+  await site.outcome(ref.ask({ type: 'add', n: 'secret' }));
+  await look();
+  await site.outcome(ref.ask({ type: 'close' }));
+  await site.sim.advance(120_000);
+  expect(await site.context('lists', 'a')).toBeUndefined();
+  expect(await look()).toEqual(['secret']);
+  await site.outcome(site.of('lists').forget('a'));
+  expect(await look()).toBeUndefined();
+});
+
+test('after a crash, the root does not get the event for a callback that has ended', async () => {
+  const line = fromCallback(() => {});
+  const machine = setup({ actors: { line } }).createMachine({
+    initial: 'online',
+    on: { hi: {}, close: '.closed' },
+    states: {
+      online: {
+        invoke: { id: 'line', src: 'line' },
+        on: { bye: { actions: sendTo('line', { type: 'close' }) }, leave: 'offline' },
+      },
+      offline: {},
+      closed: {},
+    },
+  });
+  const site = await Site.start(() => [{ name: 'lines', machine }]);
+  await site.outcome(site.get('lines', 'a').ask({ type: 'hi' }));
+  await site.sim.advance(500);
+  site.get('lines', 'a').send({ type: 'bye' });
+  await site.outcome(site.get('lines', 'a').ask({ type: 'leave' }));
+  await site.crash('n1', 10_000);
+  expect(await site.outcome(site.get('lines', 'a').snapshot())).toMatchObject({ value: 'offline' });
 });
 
 test('watchers hear of a forget, also when the next life has begun by then', async () => {

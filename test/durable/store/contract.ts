@@ -819,7 +819,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('erasing', () => {
-    test('empties the answers and removes the dead letters of one entity', async () => {
+    test('empties the answers and removes the dead letters of all lives of one key', async () => {
       const { on, read, write, send, refuse } = await post();
       const answer = (id: string) => [{ id, print: 'p', answer: text('secret'), until: 9 }];
       await write('a', { once: answer('format 1'), columns: newColumns(FORMAT_1) });
@@ -835,14 +835,11 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       await write('a', { body: null, erases: BORN, once: answer('forget') });
       const { once, inbox } = await read('a', { once: ['format 1', 'earlier', 'own', 'forget'] });
       expect(once.map(({ id, print, answer }) => `${id} ${print}:${plain(answer)}`).sort()).toEqual(
-        ['earlier p:secret', 'forget p:secret', 'format 1 p:', 'own p:'],
+        ['earlier p:', 'forget p:secret', 'format 1 p:', 'own p:'],
       );
       expect(inbox).toHaveLength(1);
       expect(plain((await read('b', { once: ['own'] })).once[0]?.answer)).toBe('secret');
-      expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual([
-        'neighbour',
-        'earlier',
-      ]);
+      expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual(['neighbour']);
     });
 
     test('leaves rows beyond 1,000 to `clean`, which spares the next entity', {

@@ -84,7 +84,10 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       const host = hostOf(scope);
       const { self } = scope;
       if (isPromise) promises.add(self);
-      const store = () => ({ kind: 'start', at: host.pathOf(self) ?? [] }) as const;
+      const store = () => {
+        const at = host.pathOf(self);
+        return at && ({ kind: 'start', at } as const);
+      };
       host.hold({ self, step: null, kind: 'start', run: () => start(scope), store });
     },
     transition: (state, event: EventObject, scope) => {
@@ -101,7 +104,10 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         return { ...state, status: 'stopped', input: undefined };
       }
       if (!isCallback) return logic.transition(state, event, scope);
-      const store = () => ({ kind: 'tell', at: host.pathOf(self) ?? [], event }) as const;
+      const store = () => {
+        const at = host.pathOf(self);
+        return at && ({ kind: 'tell', at, event } as const);
+      };
       host.hold({ self, step: null, kind: 'other', run: pass, store });
       return state;
     },

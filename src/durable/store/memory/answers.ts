@@ -46,12 +46,13 @@ export class Answers {
     this.#byEnd.add(row);
   }
 
-  /** Empties answers with this `born` or with none, and returns their number. */
-  empty(entity: string, born: number, limit: number): number {
+  /** Empties answers with this `born` or with none, or all for null. Returns their number. */
+  empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;
     for (const row of this.#entities.get(entity)?.values() ?? []) {
       if (emptied === limit) break;
-      if (row.answer.length === 0 || (row.born ?? born) !== born) continue;
+      const isOwn = born === null || row.born === null || row.born === born;
+      if (row.answer.length === 0 || !isOwn) continue;
       row.answer = new Uint8Array();
       emptied += 1;
     }

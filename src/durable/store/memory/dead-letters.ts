@@ -38,9 +38,9 @@ export class DeadLetters {
     });
   }
 
-  /** Removes letters to one entity, and returns their number. */
-  erase(kind: string, key: string, born: number, limit: number): number {
-    const place = (letter: Letter) => byAddressee(letter, { kind, key, born });
+  /** Removes letters to one life of a key, or to all for null. Returns their number. */
+  erase(kind: string, key: string, born: number | null, limit: number): number {
+    const place = (letter: Letter) => byAddressee(letter, { kind, key, born: born ?? letter.born });
     const isReached = (letter: Letter) => place(letter) >= 0;
     return this.#remove(this.#byAddressee.range(isReached, (each) => place(each) === 0, limit));
   }

@@ -143,9 +143,9 @@ export class MemoryTables implements Tables {
     if (!this.#owns(request) || tag !== request.was) return false;
     this.#replace(present ?? this.#entities.set(kind, key, new Row(request)), request);
     if (erases !== undefined) {
-      const erased = { kind, key, born: erases };
-      const most = Math.max(...this.#erase(erased, DURABLE.maxCleaned, DURABLE.maxCleaned));
-      if (most === DURABLE.maxCleaned) this.#erased.add(erased);
+      const limit = DURABLE.maxCleaned;
+      const most = Math.max(...this.#erase({ kind, key }, null, limit, limit));
+      if (most === limit) this.#erased.add({ kind, key, born: erases });
     }
     for (const answer of once) this.#once.set(idOf(kind, key), answer, erases ?? columns.born);
     for (const id of ran) this.#inbox.take(kind, key, id);
@@ -286,7 +286,7 @@ export class MemoryTables implements Tables {
     let answersLeft: number = DURABLE.maxCleaned;
     let deadLeft: number = DURABLE.maxCleaned;
     for (const erased of this.#erased) {
-      const [answers, dead] = this.#erase(erased, answersLeft, deadLeft);
+      const [answers, dead] = this.#erase(erased, erased.born, answersLeft, deadLeft);
       answersLeft -= answers;
       deadLeft -= dead;
       if (answersLeft === 0 || deadLeft === 0) break;
@@ -296,7 +296,12 @@ export class MemoryTables implements Tables {
   }
 
   /** Returns the numbers of emptied answers and of removed dead letters. */
-  #erase({ kind, key, born }: Erased, maxAnswers: number, maxDead: number): [number, number] {
+  #erase(
+    { kind, key }: Omit<Erased, 'born'>,
+    born: number | null,
+    maxAnswers: number,
+    maxDead: number,
+  ): [number, number] {
     const answers = this.#once.empty(idOf(kind, key), born, maxAnswers);
     return [answers, this.#dead.erase(kind, key, born, maxDead)];
   }

@@ -270,10 +270,11 @@ select (select count(*) from forgotten) + (select count(*) from answers)
 
 /**
  * Parts of a statement that erase rows of the entities in its part `job`, at most `maxCleaned` of
- * each table and entity. `limit` bounds the rows of all entities together, and `spared` is a
- * further condition for answers. The part `erased` has the entity of each row that was found.
+ * each table and entity. `limit` bounds the rows of all entities together, `isOwn` is the condition
+ * on `born`, and `spared` is a further one for answers. The part `erased` has the entity of each
+ * row that was found.
  */
-export function erasing(limit: string, spared = ''): string {
+export function erasing(limit: string, isOwn: string, spared = ''): string {
   const found = (table: string, order: string, condition: string) => `
   ${table}_found as (
     select j.kind, j.key, j.born, x.* from job j cross join lateral (
@@ -282,11 +283,10 @@ export function erasing(limit: string, spared = ''): string {
       order by ${order} limit ${maxCleaned}
     ) x limit ${limit}
   )`;
-  const isOwn = "id >= j.emptied and coalesce(born, j.born) = j.born and answer <> ''";
   return `
-  ${found('once', 'id', `${isOwn} ${spared}`)},
-  ${found('dead', 'id', 'born = j.born')},
-  ${found('history', 'revision', 'born = j.born')},
+  ${found('once', 'id', `id >= j.emptied and (born is null or ${isOwn}) and answer <> '' ${spared}`)},
+  ${found('dead', 'id', isOwn)},
+  ${found('history', 'revision', isOwn)},
   once_erased as (
     update chartmesh_once set answer = '' where ctid = any (array(select place from once_found))
   ), dead_erased as (
@@ -305,7 +305,7 @@ export const ERASE = `
 with job as (
   select ctid place, * from chartmesh_erase where cluster = $1
   limit ${maxCleaned} for update skip locked
-), ${erasing(`${maxCleaned}`)}, unfinished as (
+), ${erasing(`${maxCleaned}`, 'born = j.born')}, unfinished as (
   select from erased group by source having count(*) = ${maxCleaned}
 ), done as (
   delete from chartmesh_erase

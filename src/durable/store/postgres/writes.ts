@@ -151,7 +151,7 @@ const erased: Part = (writes, to) => {
   return `
 job as (
   select kind, key, born, '' emptied from ${rowsOf('p', jobs)} where ${IS_STORED}
-), ${erasing('all', spared)}, unfinished as (
+), ${erasing('all', 'true', spared)}, unfinished as (
   insert into chartmesh_erase (cluster, kind, key, born)
   select $1, kind, key, born from erased
   group by source, kind, key, born having count(*) = ${DURABLE.maxCleaned}

@@ -196,15 +196,18 @@ export const CLEAN_ONCE = clean('chartmesh_once', 'until');
 
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 
+/** Without `:born`, the rows of all lives of the key. */
+const IS_OWN = 'coalesce(born = :born, true)';
+
 const erase = (table: string) => `
 delete from ${table} where rowid in (
-  select rowid from ${table} where ${OF_KEY} and born = :born limit :limit
+  select rowid from ${table} where ${OF_KEY} and ${IS_OWN} limit :limit
 )`;
 
 const EMPTY_ANSWERS = `
 update chartmesh_once set answer = x'' where rowid in (
   select rowid from chartmesh_once
-  where ${OF_KEY} and length(answer) > 0 and coalesce(born, :born) = :born limit :limit
+  where ${OF_KEY} and length(answer) > 0 and ${IS_OWN} limit :limit
 )`;
 
 export const ERASE = [EMPTY_ANSWERS, erase('chartmesh_dead'), erase('chartmesh_history')];

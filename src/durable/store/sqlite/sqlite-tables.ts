@@ -275,11 +275,15 @@ export class SqliteTables implements Tables {
   /** Leaves a row in chartmesh_erase when `clean` has to go on. */
   #erase(erased: Erased): void {
     const rooms = sql.ERASE.map((text) => ({ text, left: DURABLE.maxCleaned }));
-    if (!this.#eraseWithin(erased, rooms)) this.#statements.run(sql.ADD_ERASED, erased);
+    const isDone = this.#eraseWithin({ ...erased, born: null }, rooms);
+    if (!isDone) this.#statements.run(sql.ADD_ERASED, erased);
   }
 
   /** Each statement may change `left` rows, which it counts down. True when no row remains. */
-  #eraseWithin(erased: Erased, rooms: readonly { readonly text: string; left: number }[]): boolean {
+  #eraseWithin(
+    erased: Omit<Erased, 'born'> & { readonly born: number | null },
+    rooms: readonly { readonly text: string; left: number }[],
+  ): boolean {
     for (const room of rooms)
       room.left -= this.#statements.run(room.text, { ...erased, limit: room.left });
     return rooms.every(({ left }) => left > 0);

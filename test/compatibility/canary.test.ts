@@ -39,6 +39,26 @@ describeRelease(OLD, 'new nodes beside those of release', () => {
       expect(await ask(third, 'orders', 'resting', { type: 'add', text: 'a' })).toBe(1);
     });
 
+    test('an old node that comes after the last one runs no entity, but can ask', async () => {
+      const site = await openSite();
+      const load = new Load();
+      const last = await site.start(OLD);
+      await load.start(last, 'ab');
+      await load.round();
+      const today = await site.start('today');
+      await load.stop(last);
+      await stop(last);
+      await load.start(today, 'a');
+      await load.round();
+
+      const late = await site.start(OLD);
+      await load.start(late, 'bc');
+      await load.round(SHARING_MS);
+      const asked = await load.stopAll();
+      expect(new Set(asked.map(({ answer }) => answer.by))).toEqual(new Set(['today']));
+      expect(await load.judge(late)).toEqual(new Set([`${OLD} today`, 'today']));
+    });
+
     test('old senders reach receivers that were upgraded first', async () => {
       const site = await openSite();
       const load = new Load();

@@ -131,6 +131,24 @@ describeRelease(OLD, 'what was stored by release', () => {
       await expectLedger(today, [1, 2, 3, 4]);
     });
 
+    test.each(['note', 'question'])(
+      'a %s that has arrived, while its sender has not stored that, does not arrive again',
+      async (type) => {
+        const site = await openSite();
+        const old = await site.start(OLD);
+        const event = { type, n: 1, to: 'l', crash: true };
+        askInVain(old, 'tellers', 't', event, 'e');
+        await old.ended();
+        // The sender is still due, because it has a message to deliver.
+        expect(await site.list('tellers')).toMatchObject([{ due: expect.anything() }]);
+        expect(await site.list('ledgers')).toMatchObject([{ key: 'l' }]);
+
+        const today = await site.upgrade(old);
+        expect(await ask(today, 'tellers', 't', event, 'e')).toEqual({ n: 1, by: OLD });
+        await expectLedger(today, [1]);
+      },
+    );
+
     test('a passed-on question that its receiver keeps is answered', async () => {
       const site = await openSite();
       const old = await site.start(OLD);

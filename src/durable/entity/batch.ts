@@ -4,7 +4,7 @@
  */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
-import { EntityError, OnceConflictError } from '../../errors/durable.ts';
+import { EntityError, type EntityErrorReason, OnceConflictError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
 import type { Work } from '../../ports.ts';
@@ -156,7 +156,7 @@ export class Batch implements Parts {
     const refused = known ? null : this.#record.answerTo(request.callId);
     const before = known
       ? this.#repeated(request, known)
-      : refused && this.#outcomeOf(refused.answer);
+      : refused && this.#outcomeOfCall(request, refused.print, refused.answer);
     // The receipt of an ask to a finished entity lacks the output, which the entity still has.
     const isFinished =
       typeof before === 'object' && before?.type === 'failed' && before.reason === 'finished';
@@ -166,7 +166,8 @@ export class Batch implements Parts {
     // An actor that passes a question on has put the `replyTo` of its asker there.
     const isAsked = !isSent && !(Reflect.get(event, 'replyTo') instanceof ActorRefBase);
     const refusal = this.#run(entry, !isSent, entry.caller?.work, (execution) => {
-      execution.asks.begin({ id, print, until, back: null });
+      const ask = execution.asks.begin({ id, print, until, back: null });
+      if (execution.isFinished && !isSent) execution.close(ask, execution.output());
       const replyTo = isAsked && execution.replyTo({ id, from, timeoutMs, back: null });
       // After a spread with a further field, V8 makes a new shape for each object.
       return replyTo ? Object.assign({}, event, { replyTo }) : event;
@@ -188,16 +189,26 @@ export class Batch implements Parts {
     return this.execution?.asks.get(id) ?? inBatch ?? this.#record.answerTo(id) ?? null;
   }
 
-  #repeated({ id, print, until, isSent }: EventRequest, known: Known): Verdict {
+  #repeated(request: EventRequest, known: Known): Verdict {
+    const { id, print, until } = request;
     if (print !== null && known.print !== print) {
       return failed('once_conflict', 'no', new OnceConflictError(id.slice(1)));
     }
     const ask = this.execution?.asks.get(id);
     if (ask) ask.until = Math.max(ask.until, until);
     if (known.answer === null) return id;
-    // Without `once`, the caller has repeated nothing, and would take `undefined` for the reply.
-    const isErased = known.answer.length === 0 && !isSent && !isLasting(id);
-    return isErased ? failed('forgotten', 'yes', undefined) : this.#outcomeOf(known.answer);
+    if (isLasting(id)) return this.#outcomeOf(known.answer);
+    return this.#outcomeOfCall(request, known.print, known.answer);
+  }
+
+  /**
+   * Only the node has repeated the call, so its caller would take an erased answer for the reply
+   * `undefined`. `reason`: why the call was refused, if it was.
+   */
+  #outcomeOfCall({ isSent }: EventRequest, reason: string | null, answer: Uint8Array): Outcome {
+    if (answer.length > 0) return this.#outcomeOf(answer);
+    if (reason) return failed(reason as EntityErrorReason, 'no', undefined);
+    return isSent ? this.#outcomeOf(answer) : failed('forgotten', 'yes', undefined);
   }
 
   #outcomeOf(answer: Uint8Array): Outcome {
@@ -244,7 +255,10 @@ export class Batch implements Parts {
     const refusal = this.#run(entry, back !== null, work ?? undefined, (execution) => {
       const until = clock.wallNow() + kind.onceForMs;
       const isOpen = back !== null && execution.asks.get(idOf(back))?.answer === null;
-      if (back && !isOpen) execution.asks.begin({ id: idOf(back), print: null, until, back });
+      if (back && !isOpen) {
+        const ask = execution.asks.begin({ id: idOf(back), print: null, until, back });
+        if (execution.isFinished) execution.close(ask, execution.output());
+      }
       return message ? (execution.readEvent(message.event) as EventObject) : event;
     });
     if (work) this.works.push([work, refusal !== null]);

@@ -207,7 +207,9 @@ export class StoredEntity {
     const refused = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
     const once = [...refused, ...parts.receipts].map((receipt) => this.#storedAnswer(receipt));
     const sent = messages.map(({ kind, key, once: id, body }) => {
-      return { kind, key, shard: shardOf(key), once: id && storedId(id), body };
+      // The receiver's record of format 1 knows a message by its whole key.
+      const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
+      return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
     const tag = this.#nextTag();
     this.isInDoubt = false;
@@ -309,12 +311,9 @@ export class StoredEntity {
     const { clock, form } = this.#host;
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
-      return {
-        id,
-        print: null,
-        until,
-        answer: form.reply({ refused, reason, isUnrun: true }).bytes,
-      };
+      const { bytes } = form.reply({ refused, reason, isUnrun: true });
+      // A `forget` erases the answer, and leaves the print.
+      return { id, print: reason, until, answer: bytes };
     });
   }
 

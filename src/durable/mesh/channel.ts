@@ -110,6 +110,8 @@ export class Channel {
       if (exchange.until > now) next = Math.min(next, exchange.until);
       else exchange.timedOut(this.#remove(pending), errorIn(cause));
     }
+    // While no node takes them, the requests that were given up would keep their events in memory.
+    while (this.#unsent.first && !this.#open.get(this.#unsent.first)) this.#unsent.shift();
     this.#pump();
     return next;
   }

@@ -163,9 +163,11 @@ export class Balancer {
     const { shards, lives, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
+    // Owning a shard marks it, and the next look at the map may be far.
+    this.#needs.marked(kind);
     // Free shards first get an owner. Until then the shares are unknown.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
-    const candidates = candidatesFor(kind, lives.staying);
+    const candidates = candidatesFor(kind, lives.staying, true);
     const owners = all.map((shard) => shard.life);
     const targets = evenOut(kind, owners, candidates);
     // The other lives of a process that stops are about to end, too.

@@ -17,17 +17,24 @@ export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;
 }
 
-/** The lives that may own shards of a kind: they serve its newest version present. */
-export function candidatesFor(kind: string, lives: readonly LifeRow[]): readonly Life[] {
+/**
+ * The lives that may own shards of a kind: they serve its newest version present. `isMarked`: a
+ * node of format 2 is known to have had shards of the kind, whatever the ranks say so far.
+ */
+export function candidatesFor(
+  kind: string,
+  lives: readonly LifeRow[],
+  isMarked = false,
+): readonly Life[] {
   const serving = lives.flatMap(({ life, serves }) => {
     const served = serves.find((each) => each.kind === kind);
     return served ? [{ life, rank: served.version }] : [];
   });
-  const isUpgraded = serving.some(({ rank }) => rank >= FACTOR);
-  const ranked = serving.map(({ life, rank }) => {
+  const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
+  const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
     // The other nodes of format 2 are about to raise their ranks, too.
-    return { life, rank: isOld(rank) ? 0 : rank * FACTOR * FACTOR };
+    return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));
   return ranked.filter(({ rank }) => rank === highest).map(({ life }) => life);

@@ -44,16 +44,27 @@ test.each([
   expect(await site.context('lists', 'a')).toEqual({ seen });
 });
 
-test('an ask fails when its answer was lost, and a forget has erased the stored one', async () => {
+test.each([
+  ['look', { reason: 'forgotten', delivered: 'yes' }],
+  ['unknown', { reason: 'no_transition', delivered: 'no' }],
+])('the ask %s fails when its answer was lost, and a forget has erased it', async (type, error) => {
   const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
   await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
   site.sim.cut('n1', 'n2', { oneWay: true });
-  const called = site.get('lists', 'a', 'n2').ask({ type: 'look' });
+  const called = site.get('lists', 'a', 'n2').ask({ type });
   await site.sim.advance(200);
+  await site.outcome(site.get('lists', 'a').ask({ type: 'add', n: 'stored' }));
   await site.outcome(site.of('lists').forget('a'));
   site.sim.heal();
   site.sim.resetLinks('n1', 'n2');
-  expect(await site.outcome(called)).toMatchObject({ reason: 'forgotten', delivered: 'yes' });
+  expect(await site.outcome(called)).toMatchObject(error);
+});
+
+test('a machine that finishes at its start gives each ask its output', async () => {
+  const machine = createMachine({ initial: 'a', states: { a: { type: 'final' } }, output: 7 });
+  const site = await Site.start(() => [{ name: 'brief', machine }]);
+  const ask = () => site.outcome(site.get('brief', 'a').ask({ type: 'look' }));
+  expect([await ask(), await ask()]).toEqual([7, 7]);
 });
 
 test('a forget erases the answers of a life that forgetAfterMs has ended', async () => {

@@ -1,0 +1,34 @@
+/** The model campaign is worth its name only while it finds the known faults of a release. */
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { Program } from '../support/program.ts';
+import { describeRelease } from './release.ts';
+
+const CAMPAIGN = fileURLToPath(new URL('../../campaigns/model/run.mjs', import.meta.url));
+
+/** The lines of the campaign about that seed. */
+async function linesOf(seed: number): Promise<readonly string[]> {
+  const args = ['--package', releaseFolder('66eb89d5'), '--seeds', `${seed}`];
+  const program = new Program([CAMPAIGN, ...args]);
+  onTestFinished(() => program.dispose());
+  expect(await program.exit(), program.log).toBe(1);
+  return program.stdout.split('\n').filter((line) => line.startsWith('seed '));
+}
+
+describeRelease('66eb89d5', 'the model campaign against release', () => {
+  test.each([
+    [287, 'order: a forget ran out of its turn'],
+    [334, 'doubling: a message ran twice'],
+    [3, 'overflow: a healthy entity halted'],
+    [58, 'stalling: own work never ended'],
+  ])('seed %i finds a fault of %s', async (seed, finding) => {
+    expect(await linesOf(seed)).toContainEqual(expect.stringContaining(`seed ${seed}: ${finding}`));
+  });
+
+  test('a seed repeats exactly', async () => {
+    const [first, second] = await Promise.all([linesOf(334), linesOf(334)]);
+    expect(first[0]).toMatch(/ hash [\da-f]{12}$/);
+    expect(second).toEqual(first);
+  });
+});

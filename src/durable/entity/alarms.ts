@@ -1,6 +1,6 @@
 /**
- * Wakes the entities of a kind that sleep, at the times that the store has for them: a delay is due, or a crash
- * has left work over.
+ * Wakes the entities of a kind that sleep, at the times that the store has for them: a delay is
+ * due, or a crash has left work over.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
@@ -25,7 +25,9 @@ export class Alarms {
   readonly #shards = new Map<string, ShardName>();
   /** Those whose due work has to be read. */
   readonly #unread = new Map<string, ShardName>();
-  /** Never read since this node got them. Its machine may read records that the last one could not. */
+  /**
+   * Never read since this node got them. Its machine may read records that the last one could not.
+   */
   readonly #fresh = new Set<string>();
   readonly #nextLook: Alarm;
   #isReading = false;

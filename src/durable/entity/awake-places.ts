@@ -1,4 +1,6 @@
-/** The option `maxAwake` of one kind: who has a place, who waits for one, and who could give way. */
+/**
+ * The option `maxAwake` of one kind: who has a place, who waits for one, and who could give way.
+ */
 import type { Entity } from './entity.ts';
 
 export class AwakePlaces {

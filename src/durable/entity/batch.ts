@@ -132,7 +132,9 @@ export class Batch implements Parts {
     this.#notify(opened);
   }
 
-  /** The callers that still wait learn that their events are stored, and where their `replyTo` is. */
+  /**
+   * The callers that still wait learn that their events are stored, and where their `replyTo` is.
+   */
   #notify(opened: readonly Entry[]): void {
     let paths: ReadonlyMap<string, string> | undefined;
     for (const { request, caller } of opened) {

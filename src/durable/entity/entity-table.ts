@@ -344,7 +344,8 @@ export class EntityTable implements ShardHost, EntityOwner {
         isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;
       }
     } catch {
-      // What is left over goes with the next call. The watch of the store tells of lasting failures.
+      // What is left over goes with the next call. The watch of the store tells of lasting
+      // failures.
     }
     if (!this.#isStopped) this.#cleaning.set(CLEAN_MS);
   }

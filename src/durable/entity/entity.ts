@@ -1,6 +1,7 @@
 /**
- * One entity at the node that owns its shard. It does one thing at a time: `life.ts` has the states,
- * and this class a step for each. The machine comes and goes; the queue stays until the entity does.
+ * One entity at the node that owns its shard. It does one thing at a time: `life.ts` has the
+ * states, and this class a step for each. The machine comes and goes; the queue stays until the
+ * entity does.
  */
 import type { AnyActorRef } from 'xstate';
 import { PoisonError } from '../../errors/durable.ts';

@@ -5,7 +5,9 @@ import type { ReplyTo } from '../../actors/association/reply-to.ts';
  * process, so the entity stays awake until each has its answer or its time is over.
  */
 export class LentQuestions {
-  /** With their ends in milliseconds since 1970. Null until there is one: most entities have none. */
+  /**
+   * With their ends in milliseconds since 1970. Null until there is one: most entities have none.
+   */
   #until: Map<ReplyTo, number> | null = null;
   /** Those that are over are looked for at this size. */
   #maxSize = 1;

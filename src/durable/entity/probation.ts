@@ -67,7 +67,9 @@ export class Suspect {
     this.#passed = passed;
   }
 
-  /** No other suspect runs. Each event then gets its own write, which shows how far the work got. */
+  /**
+   * No other suspect runs. Each event then gets its own write, which shows how far the work got.
+   */
   get isAlone(): boolean {
     return this.#seat?.share === 1;
   }

@@ -18,7 +18,9 @@ export interface EventRequest {
   readonly event: EventObject;
   /** The same when the request is repeated. */
   readonly id: string;
-  /** Equal to `id`, unless that is a `once`: a refusal holds for this call, and not for the next. */
+  /**
+   * Equal to `id`, unless that is a `once`: a refusal holds for this call, and not for the next.
+   */
   readonly callId: string;
   /** A hash of an event with `once`: another event with its id is refused. */
   readonly print: string | null;

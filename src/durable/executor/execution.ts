@@ -83,7 +83,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** See `EntityRecord`. */
   readonly life: string;
   readonly asks: Asks;
-  /** The machine has thrown, or has sent what cannot be stored: this execution is of no more use. */
+  /**
+   * The machine has thrown, or has sent what cannot be stored: this execution is of no more use.
+   */
   spoiled: Refusal | null = null;
   /** Something has changed since the last record. */
   isDirty = false;

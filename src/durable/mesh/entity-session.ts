@@ -119,7 +119,9 @@ export class EntitySession {
     }
   }
 
-  /** Hands everything over and closes the stores. Requests learn the new owners until the goodbye. */
+  /**
+   * Hands everything over and closes the stores. Requests learn the new owners until the goodbye.
+   */
   async leave(): Promise<void> {
     this.#isLeaving = true;
     const leave = async (server: EntityServer) => {

@@ -1,4 +1,6 @@
-/** The states of entities for `snapshots$` and monitors. All watchers of a key share its requests. */
+/**
+ * The states of entities for `snapshots$` and monitors. All watchers of a key share its requests.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { DURABLE } from '../../limits.ts';

@@ -143,7 +143,8 @@ export class Post {
     const { store, clock, maxBytes } = this.#host;
     const send = (offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source: store.id, offset, total, bytes });
-    // The node has begun to serve the kind from this very store, and this node has yet to read that.
+    // The node has begun to serve the kind from this very store, and this node has yet to read
+    // that.
     if ((await send(0, 0, new Uint8Array())) === store.id) throw new Error('it has the same store');
     let arrived: number | null = null;
     while (lane.hasMore && !this.#isStopped) {

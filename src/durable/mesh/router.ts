@@ -161,7 +161,9 @@ export class Router implements EntityRouter {
     return atMost(this.clock, limitMs, this.#sent.promise);
   }
 
-  /** The node has stopped, and its calls fail. Later calls, and watchers, wait for its next start. */
+  /**
+   * The node has stopped, and its calls fail. Later calls, and watchers, wait for its next start.
+   */
   stop(): void {
     this.mesh = null;
     for (const [name, channel] of [...this.#channels])

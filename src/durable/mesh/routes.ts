@@ -107,7 +107,8 @@ export class Routes {
 
   /**
    * The asked node has sent a request back, and may have named another one. A store that has lost
-   * commits has lower epochs, so what this node knew of the asked node, or of a lost one, gives way.
+   * commits has lower epochs, so what this node knew of the asked node, or of a lost one, gives
+   * way.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

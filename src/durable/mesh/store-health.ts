@@ -1,4 +1,6 @@
-/** Tells when a store fails for long, whichever of its statements is hit, and when it works again. */
+/**
+ * Tells when a store fails for long, whichever of its statements is hit, and when it works again.
+ */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
 import type { StoreReach } from '../ownership/shard-host.ts';

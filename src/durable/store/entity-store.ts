@@ -374,10 +374,10 @@ export interface StoreSession {
   /** For people: reads an index as a whole, so callers should keep the answer for a while. */
   count(kind: string): Promise<KindTotals>;
   /**
-   * Removes entities forgotten more than an hour before `now`, answers whose `until` is as old, dead
-   * letters older than `DURABLE.keepDeadMs`, and what `erases` has left: at most
-   * `DURABLE.maxCleaned` rows of each. Returns the number of changed rows. Some node should call this
-   * every minute, and again while it returns `DURABLE.maxCleaned` or more.
+   * Removes entities forgotten more than an hour before `now`, answers whose `until` is as old,
+   * dead letters older than `DURABLE.keepDeadMs`, and what `erases` has left: at most
+   * `DURABLE.maxCleaned` rows of each. Returns the number of changed rows. Some node should call
+   * this every minute, and again while it returns `DURABLE.maxCleaned` or more.
    */
   clean(now: number): Promise<number>;
   /** Waits for the statements under way. Later calls reject. */

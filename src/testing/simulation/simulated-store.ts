@@ -146,8 +146,8 @@ export class SimulatedStore implements EntityStore {
   }
 
   /**
-   * For `Simulation.skip`: how long no entity has to run by any of these dates. Work that became due
-   * within the last `graceMs` counts, since it may not have begun.
+   * For `Simulation.skip`: how long no entity has to run by any of these dates. Work that became
+   * due within the last `graceMs` counts, since it may not have begun.
    */
   idleMs(dates: readonly number[], graceMs = 0): number {
     const after = Math.min(...dates) - graceMs;

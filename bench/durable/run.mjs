@@ -11,13 +11,16 @@ import { machine } from '../support/machine.mjs';
 import { Packages } from '../support/packages.mjs';
 import { short } from '../support/rounds.mjs';
 import { measureCluster } from './cluster.mjs';
+import { measureDue } from './due.mjs';
 import { goalsOf } from './goals.mjs';
 import { measureRates } from './rates.mjs';
 
 const SDK = '@dbos-inc/dbos-sdk';
 const SDK_VERSION = '5.3.0';
 /** `sleepers`: their memory, the time to wake one, and an idle node. `moves`: of shards. */
-const PARTS = ['rates', 'sleepers', 'moves'];
+const CLUSTER_PARTS = ['sleepers', 'moves'];
+/** `due`: all sleepers wake at once. */
+const PARTS = ['rates', ...CLUSTER_PARTS, 'due'];
 
 const { rounds, ms, json, sleepers, ...values } = readOptions({
   rounds: whole(3, { max: 100 }),
@@ -34,11 +37,12 @@ const callers = values.callers.split(',').map(Number);
 const has = (part) => values.only === undefined || values.only === part;
 
 const rates = has('rates') ? await onServer(ratesOn) : [];
-const parts = PARTS.slice(1).filter(has);
+const parts = CLUSTER_PARTS.filter(has);
 const cluster =
   parts.length > 0
     ? await onServer((server) => measureCluster({ server, sleepers, rounds, parts }))
     : {};
+if (has('due')) cluster.due = await onServer((server) => measureDue({ server, count: sleepers }));
 
 if (rates.length > 0) {
   console.table(

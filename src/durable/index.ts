@@ -9,6 +9,8 @@ export {
   NotStorableError,
   OnceConflictError,
   PoisonError,
+  ProbationError,
+  StoresDifferError,
   UnreadableRecordError,
   UnstorableMachineError,
 } from '../errors/durable.ts';

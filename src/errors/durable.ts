@@ -90,6 +90,30 @@ export class MessagesWaitError extends ClusterError {
   }
 }
 
+/** Two connected nodes keep one kind in different tables, so each has its own entity for a key. */
+export class StoresDifferError extends ClusterError {
+  readonly code = 'STORES_DIFFER';
+  readonly hint =
+    'Stop one of the nodes, and give both the same database and schema, or the same file. Then compare the entities in both stores.';
+
+  constructor(kind: string, node: string) {
+    super(`${preview(node)} serves the kind ${preview(kind)} from another store: keys run twice`);
+  }
+}
+
+/** After several deaths in a row, entities with unfinished work take turns. */
+export class ProbationError extends ClusterError {
+  readonly code = 'PROBATION';
+  readonly hint =
+    'The entities go on by themselves, a group every 3 s. One that ends its process is then halted.';
+
+  constructor() {
+    super(
+      'Processes have died during its work, so this entity and others wait to run on probation',
+    );
+  }
+}
+
 /** An event came with the `once` of another event. */
 export class OnceConflictError extends ClusterError {
   readonly code = 'ONCE_CONFLICT';

@@ -4,7 +4,7 @@
  * entity does.
  */
 import type { AnyActorRef } from 'xstate';
-import { PoisonError } from '../../errors/durable.ts';
+import { PoisonError, ProbationError } from '../../errors/durable.ts';
 import { thrownText } from '../../errors/short-text.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
@@ -18,7 +18,7 @@ import { launch } from './launch.ts';
 import { LentQuestions } from './lent-questions.ts';
 import { after, type Result, type State } from './life.ts';
 import { DONE, failed, MOVED } from './outcome.ts';
-import { MAX_ATTEMPTS, Suspect } from './probation.ts';
+import { MAX_ATTEMPTS, PROBATION_MS, Suspect } from './probation.ts';
 import { type Caller, type Entry, isGivenUp, Queue, type Request } from './queue.ts';
 import { refusedCalls } from './refusals.ts';
 import { removalOf } from './removal.ts';
@@ -325,7 +325,11 @@ export class Entity {
   async #beginTrial(): Promise<Result<'probation'>> {
     const record = this.#record;
     if (record.attempts >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(record.attempts));
-    await this.#suspect.begin(record.attempts, (attempts) => record.mark({ attempts }));
+    await this.#suspect.begin(
+      record.attempts,
+      (attempts) => record.mark({ attempts }),
+      () => this.#host.troubled(record.id, new ProbationError()),
+    );
     return 'admitted';
   }
 
@@ -343,7 +347,7 @@ export class Entity {
   #attempts(): number {
     const { attempts } = this.#suspect;
     if (attempts === 0 || this.#leaving) return 0;
-    return this.#execution?.hasInheritedWork || this.#queue.hasRows ? attempts : 0;
+    return this.#execution?.hasInheritedWork(PROBATION_MS) || this.#queue.hasRows ? attempts : 0;
   }
 
   // ---- running ----------------------------------------------------------------------------------

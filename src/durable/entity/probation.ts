@@ -12,7 +12,7 @@ const TOGETHER = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32,
 export const MAX_ATTEMPTS = TOGETHER.length;
 
 /** A suspect whose process lives for this time is cleared. The next suspects wait as long. */
-const PROBATION_MS = 3_000;
+export const PROBATION_MS = 3_000;
 
 interface Seat {
   readonly share: number;
@@ -26,10 +26,12 @@ export class Probation {
   /** From 0 to 1. The shares are powers of two, so the sum is exact. */
   #taken = 0;
 
-  enter(seat: Seat): void {
+  /** `beginsLine` hears when the seat is the only one that has to wait. */
+  enter(seat: Seat, beginsLine: () => void): void {
     if (seat.share === 0) return seat.admitted.resolve();
     this.#waiting.add(seat);
     this.#admit();
+    if (this.#waiting.size === 1 && this.#waiting.has(seat)) beginsLine();
   }
 
   leave(seat: Seat): void {
@@ -76,12 +78,16 @@ export class Suspect {
 
   /**
    * Waits for the turn of the entity, and lets `count` store the attempt. `before`: the attempts so
-   * far, fewer than `MAX_ATTEMPTS`.
+   * far, fewer than `MAX_ATTEMPTS`. `beginsLine`: see `Probation.enter`.
    */
-  async begin(before: number, count: (attempts: number) => Promise<void>): Promise<void> {
+  async begin(
+    before: number,
+    count: (attempts: number) => Promise<void>,
+    beginsLine: () => void,
+  ): Promise<void> {
     const seat = { share: 1 / (TOGETHER[before] ?? 1), admitted: new Deferred<void>() };
     this.#seat = seat;
-    this.#probation.enter(seat);
+    this.#probation.enter(seat, beginsLine);
     try {
       await seat.admitted.promise;
       await count(before + 1);

@@ -150,10 +150,16 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.delays.areDue;
   }
 
-  /** Some of the unfinished work of the record is still not done. */
-  get hasInheritedWork(): boolean {
-    const isRunning = (actor: AnyActorRef) => actor.getSnapshot().status === 'active';
-    return this.#hasInheritedEffects || this.hasDueDelays || this.#inherited.some(isRunning);
+  /**
+   * Some of the unfinished work of the record is still not done. Code that was stopped, as by a
+   * time limit, is not done while the machine may try it again within `soonMs`.
+   */
+  hasInheritedWork(soonMs: number): boolean {
+    const has = (status: string) =>
+      this.#inherited.some((each) => each.getSnapshot().status === status);
+    if (this.#hasInheritedEffects || this.hasDueDelays || has('active')) return true;
+    const due = this.#actors.delays.all[0]?.due ?? Number.POSITIVE_INFINITY;
+    return has('stopped') && (this.hasRunningCode || due <= this.#host.clock.wallNow() + soonMs);
   }
 
   /** The next write should take no further event. */

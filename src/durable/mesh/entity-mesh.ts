@@ -24,6 +24,9 @@ const KIND = 'chartmesh.entities';
 /** With the longest keys a frame has 50 kB. One that a link does not take is a lost nudge. */
 const KEYS_IN_NUDGE = 50;
 
+/** The id of the store of each kind that a node serves. Null for a node of format 1. */
+type StoreIds = ReadonlyMap<string, string | null>;
+
 export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** The inbox has rows for these entities. */
@@ -32,7 +35,7 @@ export interface MeshHost {
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
   /** A node has said which kinds it serves. */
-  announced(): void;
+  announced(node: string, stores: StoreIds): void;
   /** The owners of some shards have become known. */
   routed(): void;
   /** This life of the node is over. */
@@ -116,8 +119,9 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /** Tells all nodes which kinds this node serves. */
-  announce(kinds: readonly string[]): void {
-    this.#endpoint.announce(Buffer.from(JSON.stringify({ kinds })));
+  announce(served: StoreIds): void {
+    const notice = { kinds: [...served.keys()], stores: [...served.values()] };
+    this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
   }
 
   /**
@@ -195,13 +199,14 @@ export class EntityMesh implements EndpointHandler {
   announced(endpoint: Endpoint): void {
     const { nodeId } = endpoint.association;
     const isNew = this.routes.endpointOf(nodeId)?.association !== endpoint.association;
-    this.routes.set(endpoint, kindsIn(endpoint.notice));
+    const served = servedIn(endpoint.notice);
+    this.routes.set(endpoint, [...served.keys()]);
     if (isNew && endpoint.association.isGuest) {
       for (const [owner, shards] of this.routes.owners())
         tellOwner(endpoint, ownerMessage(0, shards), owner);
     }
     if (isNew && nodeId !== this.self) this.#host.nodeUp(nodeId);
-    this.#host.announced();
+    this.#host.announced(nodeId, served);
   }
 
   withdrawn(endpoint: Endpoint): void {
@@ -286,11 +291,16 @@ function trySend(
   }
 }
 
-function kindsIn(notice: Uint8Array): readonly string[] {
+function servedIn(notice: Uint8Array): StoreIds {
+  const served = new Map<string, string | null>();
   try {
-    const { kinds } = JSON.parse(Buffer.from(notice).toString());
-    return Array.isArray(kinds) ? kinds.filter((kind) => typeof kind === 'string') : [];
+    const { kinds, stores } = JSON.parse(Buffer.from(notice).toString());
+    for (const [place, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
+      const id: unknown = stores?.[place];
+      if (typeof kind === 'string') served.set(kind, typeof id === 'string' ? id : null);
+    }
+    return served;
   } catch {
-    return [];
+    return served;
   }
 }

@@ -1,7 +1,9 @@
 /** The entities of one store that this node serves, during one life of the node. */
+
 import type { Life } from '../../actors/actors.ts';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import { StoresDifferError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits.ts';
@@ -77,6 +79,8 @@ export class EntityServer {
   readonly #post: Post;
   readonly #forPeople: StoredKindHost;
   readonly #listed = new Map<string, StoredKind>();
+  /** The kinds of which this node has told that another node has another store. */
+  readonly #split = new Set<string>();
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
   /** Requests in the queues of entities, and those of them that only wait for an answer. */
@@ -278,6 +282,18 @@ export class EntityServer {
   }
 
   // ---- kinds ------------------------------------------------------------------------------------
+
+  get storeId(): string {
+    return this.#store.id;
+  }
+
+  /** That node serves the kind from the store with this id. */
+  compare(kind: string, node: string, storeId: string): void {
+    const isSame = storeId === this.storeId || node === this.#host.mesh.self;
+    if (isSame || this.#split.has(kind)) return;
+    this.#split.add(kind);
+    this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
+  }
 
   serve(kind: Kind): void {
     this.table.serve(kind);

@@ -65,8 +65,11 @@ export class EntitySession {
       nudged: (kind, keys) => {
         for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
       },
-      // Messages may wait for a kind in another store.
-      announced: () => this.#each(({ table }) => table.poll.soon()),
+      announced: (node, stores) => {
+        for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
+        // Messages may wait for a kind in another store.
+        this.#each(({ table }) => table.poll.soon());
+      },
       heard: (message, from) => this.#each(({ ownership }) => ownership.heard(message, from)),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
       nodeGone: (node, isGuest) =>
@@ -82,7 +85,7 @@ export class EntitySession {
         this.#each((server) => void server.stop().catch(() => {}));
       },
     });
-    this.mesh.announce([]);
+    this.#announce();
   }
 
   /** Resolves when the owners of all shards of the kind are known. */
@@ -200,7 +203,7 @@ export class EntitySession {
   }
 
   #announce(): void {
-    this.mesh.announce([...this.#serving.keys()]);
+    this.mesh.announce(new Map([...this.#serving].map(([kind, { storeId }]) => [kind, storeId])));
   }
 
   #each(run: (server: EntityServer) => void): void {

@@ -69,11 +69,38 @@ test('of many invocations that always run, the one that kills is halted, and ret
   for (const key of [...upTo(40).map(String), 'bad']) site.get('jobs', key).send({ type: 'begin' });
   await live(150_000);
   expect(state.deaths).toBe(7);
-  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/bad: PoisonError/)]);
+  expect(site.told.at(-1)).toMatch(/^entity.halted jobs\/bad: PoisonError/);
+  const others = site.told.slice(0, -1).map((line) => line.replace(/ .*?:( \w+).*/, '$1'));
+  expect(new Set(others)).toEqual(new Set(['entity.troubled ProbationError']));
   expect(running.size).toBe(40);
   state.isCured = true;
   await site.sim.settle(site.of('jobs').retry('bad'));
   expect(running.size).toBe(41);
+});
+
+test('a time limit that passes while no process runs does not clear an invocation', async () => {
+  let isRunning = false;
+  const work = fromCallback(() => {
+    isRunning = true;
+  });
+  const machine = setup({ actors: { work } }).createMachine({
+    initial: 'working',
+    states: {
+      working: { invoke: { src: 'work' }, after: { 5000: 'waiting' } },
+      waiting: { after: { 1000: 'working' } },
+    },
+  });
+  const site = await Site.start(() => [{ name: 'jobs', machine }]);
+  site.get('jobs', 'a').send({ type: 'begin' });
+  for (let deaths = 0; deaths < 10; deaths += 1) {
+    await site.sim.until(() => isRunning, { withinMs: 5_000 }).catch(() => {});
+    await site.sim.advance(200);
+    site.sim.kill('n1', { power: false });
+    isRunning = false;
+    await site.sim.advance(5_000);
+    site.sim.start('n1');
+  }
+  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
 test('kills from outside halt nothing when each process has lived through a probation', async () => {
@@ -84,7 +111,8 @@ test('kills from outside halt nothing when each process has lived through a prob
     crash();
   }
   await site.sim.advance(5_000);
-  expect([site.told, running.size]).toEqual([[], 5]);
+  expect(site.told.filter((line) => !line.includes('ProbationError'))).toEqual([]);
+  expect(running.size).toBe(5);
 });
 
 test('deploys that follow each other quickly count as no attempts', async () => {

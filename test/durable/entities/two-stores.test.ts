@@ -6,6 +6,7 @@ import { memoryStore } from '../../../src/durable/index.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
+import { list, Site } from './site.ts';
 
 const KINDS = ['orders', 'bills'];
 const KEYS = Array.from({ length: 20 }, (_, index) => `k${index}`);
@@ -76,4 +77,11 @@ describe.each([
     simulation.kill('n2');
     expect(await slowest()).toBeLessThan(500);
   });
+});
+
+test('connected nodes that serve one kind from different stores say so', async () => {
+  const site = await Site.start(() => [{ name: 'lists', machine: list, store: memoryStore() }], 2);
+  expect(site.told).toContainEqual(
+    expect.stringMatching(/^entity.troubled lists: StoresDifferError: "n\d@.* from another store/),
+  );
 });

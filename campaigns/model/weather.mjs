@@ -7,6 +7,8 @@ const RECOVERY_MS = 20_000;
 const PATIENCE_MS = 15_000;
 /** The way of a call and of its answer through a healthy cluster takes far less. */
 export const WAY_MS = 1_000;
+/** The default time limit of a call. */
+export const TIMEOUT_MS = 10_000;
 
 export class Weather {
   #diary;

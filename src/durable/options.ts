@@ -105,6 +105,9 @@ export function checkEntityOptions(
     throw wrong('a guest serves no entities: leave out machine and store, or start a node');
   }
   for (const key of keepAwake) checkKey(key);
+  if ((options.maxAwake ?? Number.POSITIVE_INFINITY) <= keepAwake.length) {
+    throw wrong('maxAwake must be above the number of keys in keepAwake, which never give way');
+  }
   return internals;
 }
 

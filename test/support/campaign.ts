@@ -1,12 +1,10 @@
 /** Runs the short form of a campaign by its npm command, and reads its report. */
-import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
+import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { Program } from './program.ts';
 
-const ROOT = new URL('../../', import.meta.url);
-const FOLDER = fileURLToPath(new URL('campaigns/', ROOT));
-const { scripts } = JSON.parse(readFileSync(new URL('package.json', ROOT), 'utf8'));
+const FOLDER = fileURLToPath(new URL('../../campaigns/', import.meta.url));
 const EXIT_TIMEOUT_MS = 60_000;
 
 /**
@@ -49,7 +47,7 @@ async function run(path: string, args: readonly string[]) {
 
 /** The flags for Node.js in the npm command. */
 function flagsOf(path: string): readonly string[] {
-  const lines = Object.values<string>(scripts);
+  const lines = Object.values<string>(COMMANDS.campaign ?? {});
   const line = lines.find((each) => each.includes(`campaigns/${path}`)) ?? '';
-  return /node (.*)campaigns/.exec(line)?.[1]?.match(/\S+/g) ?? [];
+  return /^(.*)campaigns/.exec(line)?.[1]?.match(/\S+/g) ?? [];
 }

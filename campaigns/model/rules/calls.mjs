@@ -2,12 +2,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { latestEffect } from '../history.mjs';
 import { DONE, exceedsMessage } from '../model.mjs';
-import { WAY_MS } from '../weather.mjs';
+import { TIMEOUT_MS, WAY_MS } from '../weather.mjs';
 import { refusalsOf } from './events.mjs';
 import { describe, kindOf, SILENCES } from './failures.mjs';
-
-/** The default time limit of a call. */
-const TIMEOUT_MS = 10_000;
 
 export function judgeCall(facts, call) {
   const { weather, history, find } = facts;

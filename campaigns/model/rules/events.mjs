@@ -1,7 +1,7 @@
 // Each event and each message runs once and in its turn, or is refused where the model refuses it.
 import { groupBy } from '../history.mjs';
 import { FIRST, refusal } from '../model.mjs';
-import { WAY_MS } from '../weather.mjs';
+import { TIMEOUT_MS, WAY_MS } from '../weather.mjs';
 import { kindOf } from './failures.mjs';
 
 const REFUSALS = ['threw', 'no_transition', 'not_storable', 'finished'];
@@ -99,7 +99,10 @@ export function judgeFate({ weather, history, offers, find }, offer) {
     }
     if (cause && step.at > deadline)
       find('stalling', 'a message was late', `${what} ran at ${step.at}`);
-    const isOver = ({ how, endedAt }) => how === 'ask' && step.at > endedAt + WAY_MS;
+    // An ask that was open at the stop of its node may run until its time limit.
+    const endOf = ({ at, endedAt, error }) =>
+      error?.reason === 'stopped' ? at + TIMEOUT_MS : endedAt;
+    const isOver = (call) => call.how === 'ask' && step.at > endOf(call) + WAY_MS;
     if (!cause && calls.every(isOver) && !weather.hasFault(at, step.at, HOLD_UPS)) {
       find('order', 'an ask ran after it had failed', `${what} ran at ${step.at}`);
     }

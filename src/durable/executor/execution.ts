@@ -157,7 +157,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   hasInheritedWork(soonMs: number): boolean {
     const has = (status: string) =>
       this.#inherited.some((each) => each.getSnapshot().status === status);
-    if (this.#hasInheritedEffects || this.hasDueDelays || has('active')) return true;
+    // Until a record says that the actions have run, a death makes them run again.
+    const hasEffects = this.#hasInheritedEffects || this.isUnsettled;
+    if (hasEffects || this.hasDueDelays || has('active')) return true;
     const due = this.#actors.delays.all[0]?.due ?? Number.POSITIVE_INFINITY;
     return has('stopped') && (this.hasRunningCode || due <= this.#host.clock.wallNow() + soonMs);
   }

@@ -1,8 +1,9 @@
 /** What the options of a kind do to its entities. */
 import { expect, test } from 'vitest';
 import { assign, fromTransition, setup } from 'xstate';
-import type { EntityOptions } from '../../../src/durable/index.ts';
+import { type EntityOptions, entities } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
+import { list, Site } from './site.ts';
 
 test('`fromTransition` makes entities, which get an input, sleep and migrate', async () => {
   const add = (state: object, { by }: { readonly type: 'add'; readonly by: number }) => ({
@@ -37,6 +38,12 @@ test('`fromTransition` makes entities, which get an input, sleep and migrate', a
   simulation.kill('n1');
   simulation.start('n1');
   expect(await count()).toEqual({ name: 'A', count: 6, isOld: true });
+});
+
+test('singletons may not take all places of maxAwake', async () => {
+  const { sim } = await Site.start(() => []);
+  const kind = { name: 'lists', machine: list, store: sim.store, keepAwake: ['a'], maxAwake: 1 };
+  expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });
 
 test('an entity that is kept awake starts by itself, runs once, and goes on elsewhere', async () => {

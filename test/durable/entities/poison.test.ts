@@ -103,6 +103,23 @@ test('a time limit that passes while no process runs does not clear an invocatio
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
+test('an action whose process dies just after its return is found', async () => {
+  let hasRun = false;
+  const open = () => {
+    hasRun = true;
+  };
+  const machine = setup({ actions: { open } }).createMachine({ on: { go: { actions: 'open' } } });
+  const site = await Site.start(() => [{ name: 'jobs', machine }]);
+  site.get('jobs', 'a').send({ type: 'go' });
+  for (let deaths = 0; deaths < 10; deaths += 1) {
+    await site.sim.until(() => hasRun, { withinMs: 5_000 }).catch(() => {});
+    await site.sim.advance(20);
+    hasRun = false;
+    await site.crash('n1', 0);
+  }
+  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
+});
+
 test('kills from outside halt nothing when each process has lived through a probation', async () => {
   const { site, running, crash } = await startJobs();
   for (const key of upTo(5)) site.get('jobs', `${key}`).send({ type: 'begin' });

@@ -275,16 +275,17 @@ select (select count(*) from forgotten) + (select count(*) from answers)
  * row that was found.
  */
 export function erasing(limit: string, isOwn: string, spared = ''): string {
-  const found = (table: string, order: string, condition: string) => `
+  // Each order is that of an index.
+  const found = (table: string, last: string, condition: string, order = `born, ${last}`) => `
   ${table}_found as (
     select j.kind, j.key, j.born, x.* from job j cross join lateral (
-      select ctid place, ${order} from chartmesh_${table}
+      select ctid place, ${last} from chartmesh_${table}
       where cluster = $1 and kind = j.kind and key = j.key and ${condition}
       order by ${order} limit ${maxCleaned}
     ) x limit ${limit}
   )`;
   return `
-  ${found('once', 'id', `id >= j.emptied and (born is null or ${isOwn}) and answer <> '' ${spared}`)},
+  ${found('once', 'id', `id >= j.emptied and (born is null or ${isOwn}) and answer <> '' ${spared}`, 'id')},
   ${found('dead', 'id', isOwn)},
   ${found('history', 'revision', isOwn)},
   once_erased as (

@@ -118,12 +118,16 @@ export class Batch implements Parts {
     tell(queue, answers);
     for (const entry of entries) if (entry.caller) opened.push(entry);
     const { id } = this.#record;
-    for (const { event, error } of this.letters) this.#host.dead(id, event, error);
+    this.tellLetters();
     for (const [work, hasFailed] of this.works) work.end(hasFailed);
     if (written === null) this.#notify(opened);
     const isUnstored = written === null && !this.hasParts;
     for (const call of isUnstored ? this.refusedCalls : []) this.#host.refusals.add(id, call);
     return opened;
+  }
+
+  tellLetters(): void {
+    for (const { event, error } of this.letters) this.#host.dead(this.#record.id, event, error);
   }
 
   /** Runs the effects of the record. `opened`: as `commit` has returned them. */

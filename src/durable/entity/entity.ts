@@ -531,12 +531,14 @@ export class Entity {
     const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
     const { batch, written } = this.#computed ?? unreachable();
     const [sentAt, dateSent] = [clock.now(), clock.wallNow()];
-    const wasStopped = record.isStopped;
+    const [wasStopped, was] = [record.isStopped, record.tag];
     const attempts = this.#attempts();
     this.#computed = null;
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
+      // The entity has left after its write, so the next node never sees the refused messages.
+      if (error instanceof MovedError && record.tag !== was) batch.tellLetters();
       const isRefused =
         error instanceof UnstorableTextError ||
         (error instanceof StoreError && error.reason === 'refused');

@@ -17,6 +17,7 @@ const PACKAGES = [
   '@statelyai/inspect',
   '@types/ws',
   'ws',
+  'libsql',
   '@opentelemetry/api',
   '@opentelemetry/exporter-prometheus',
   '@opentelemetry/sdk-metrics',
@@ -34,6 +35,9 @@ type Old = { ask(options: { timeoutMs: number; signal: string }): void };
 type New = { ask(options: { timeoutMs: number }): void };
 export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
+
+/** The tests of 66eb89d5 run this example without SQLite. Here it has to do its work. */
+const ORDERS = ['the service was killed', 'the bank has taken 420 cents'];
 
 /** Reads the expected lines of each example from the tests of the release. */
 function readExamples(folder: string): [name: string, lines: readonly string[]][] {
@@ -104,7 +108,7 @@ describeReleases('programs written for release', (release) => {
       onTestFinished(() => example.dispose());
       expect(await example.exit(), example.log).toBe(0);
       expect(example.stderr).toBe('');
-      const missing = [...lines];
+      const missing = [...(name === 'orders' ? ORDERS : lines)];
       for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();
       expect(missing, example.log).toEqual([]);
     },

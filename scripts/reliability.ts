@@ -194,7 +194,9 @@ const DETAILS: readonly (readonly [situation: string, campaign: string, figure: 
   ['The same with certificates', 'tls-join', 'mutual TLS'],
 ];
 
-const ADVICE = `- Nodes that start together need about 0.6 s of a core each in a mesh of 50, and 0.9 s in a mesh of
+const ADVICE = `- The results for entities were recorded with stored format 1. The gate runs short forms of these
+  campaigns with format 2.
+- Nodes that start together need about 0.6 s of a core each in a mesh of 50, and 0.9 s in a mesh of
   100, where live nodes can go down and up again while both cores are busy.
 - Change secrets with the default \`secretGraceMs\`: with 15 s, 50 nodes on two cores answered 1 in
   1,000 requests late.

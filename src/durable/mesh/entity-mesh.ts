@@ -209,6 +209,14 @@ export class EntityMesh implements EndpointHandler {
     this.#host.announced(nodeId, served);
   }
 
+  /** What each node has last announced. */
+  *announcements(): Iterable<readonly [node: string, stores: StoreIds]> {
+    for (const node of this.routes.nodes) {
+      const endpoint = this.routes.endpointOf(node);
+      if (endpoint) yield [node, servedIn(endpoint.notice)];
+    }
+  }
+
   withdrawn(endpoint: Endpoint): void {
     this.routes.delete(endpoint);
   }

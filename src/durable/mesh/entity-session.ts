@@ -115,6 +115,10 @@ export class EntitySession {
       this.#serving.set(kind.name, server);
       server.serve(kind);
       this.#announce();
+      for (const [node, stores] of this.mesh.announcements()) {
+        const id = stores.get(kind.name);
+        if (id) server.compare(kind.name, node, id);
+      }
       await server.start(kind.name);
     } catch (error) {
       if (isWanted()) routes.failed(kind.name, error);

@@ -2,7 +2,7 @@
  * Nodes whose kinds of entities have a store each, or a connection pool each to the same tables.
  */
 import { describe, expect, test } from 'vitest';
-import { memoryStore } from '../../../src/durable/index.ts';
+import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
@@ -79,9 +79,11 @@ describe.each([
   });
 });
 
-test('connected nodes that serve one kind from different stores say so', async () => {
-  const site = await Site.start(() => [{ name: 'lists', machine: list, store: memoryStore() }], 2);
-  expect(site.told).toContainEqual(
-    expect.stringMatching(/^entity.troubled lists: StoresDifferError: "n\d@.* from another store/),
-  );
+test('connected nodes that serve one kind from different stores both say so', async () => {
+  const kind = () => ({ name: 'lists', machine: list, store: memoryStore() });
+  const site = await Site.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
+  entities(site.sim.node('n2').cluster, kind());
+  await site.sim.advance(1_000);
+  const told = /^entity.troubled lists: StoresDifferError: "(n\d)@.* from another store/;
+  expect(site.told.flatMap((line) => told.exec(line)?.[1] ?? []).sort()).toEqual(['n1', 'n2']);
 });

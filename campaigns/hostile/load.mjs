@@ -16,9 +16,7 @@ const chosen = options({
   short: { slow: 128, connections: 500, seconds: 12, joins: 1 },
 });
 const HEARTBEAT_MS = 1_000;
-/** Of one core. The short form is part of the gate, which also runs on slower machines. */
-const SHARE = chosen.isShort ? 0.5 : 0.3;
-const GOALS = { cutMs: 3_000, joinMs: 2_000, heldBytes: 16 * MEBIBYTE, stallMs: 150 };
+const GOALS = { cutMs: 3_000, joinMs: 2_000, heldBytes: 16 * MEBIBYTE, share: 0.3, stallMs: 150 };
 const SOURCES = chosen.isShort
   ? ['from 250 addresses']
   : ['from 8 addresses', 'from 250 addresses', 'each from a new address'];
@@ -124,7 +122,7 @@ function judge(what, { share, latestJoinMs, latestProofMs, heldBytes, lost }, fi
       true,
     ),
     goal(`${what}: memory held`, 'below 16 MiB', mib(heldBytes), heldBytes < GOALS.heldBytes),
-    goal(`${what}: of one core`, `below ${SHARE * 100} %`, percent(share), share < SHARE),
+    goal(`${what}: of one core`, 'below 30 %', percent(share), share < GOALS.share),
     goal(`${what}: longest stall`, 'at most 150 ms', ms(stallMs), stallMs <= GOALS.stallMs),
   );
 }

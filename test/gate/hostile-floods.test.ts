@@ -8,8 +8,7 @@ import { WatchedMesh } from '../support/watched-mesh.ts';
 
 const IS_FULL = process.env.HOSTILE_FULL === '1';
 const FACTOR = IS_FULL ? 10 : 1;
-/** The gate runs on machines of any speed, and only asks that no heartbeat comes late by much. */
-const MAX_STALL_MS = IS_FULL ? 150 : 400;
+const MAX_STALL_MS = 150;
 const MAX_GROWTH_BYTES = 16 * 1_048_576;
 const MAX_NODES = 2_048;
 

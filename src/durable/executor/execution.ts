@@ -59,7 +59,7 @@ export interface LastRecord {
   migrate(root: StoredActor): StoredActor;
 }
 
-/** One record, and all that is stored with it. */
+/** A record with the messages and receipts that share its write. */
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   /** When the entity has work without being asked, in milliseconds since 1970; null: never. */

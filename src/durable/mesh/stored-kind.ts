@@ -128,7 +128,10 @@ export class StoredKind implements StoredInstances {
     const states = isHalted && filter.state === null ? undefined : await store.states(kind);
     const wanted = states?.filter((each) => this.#isIn(each, filter.state));
     const rows = await store.list({
-      ...{ kind, isHalted, limit, ...(wanted && { states: wanted }) },
+      kind,
+      isHalted,
+      limit,
+      ...(wanted && { states: wanted }),
       ...(text !== null && { text }),
       ...(olderThanMs > 0 && { before: clock.wallNow() - olderThanMs }),
       ...(after !== null && { after: readCursor(after) }),
@@ -158,8 +161,13 @@ export class StoredKind implements StoredInstances {
     const { offset, isSecret } = this.#inventory;
     const machine = `entity:${name}`;
     return {
-      ...{ key, since, due: delayIn(due), halted, node: this.#host.ownerOf(name, key) },
-      ...{ state: positionText(valueIn(state)), status: root.status },
+      key,
+      since,
+      due: delayIn(due),
+      halted,
+      node: this.#host.ownerOf(name, key),
+      state: positionText(valueIn(state)),
+      status: root.status,
       states: {
         ...Object.fromEntries(ids.map((id) => [id, since])),
         ...(instance && statesOf(instance, offset)),
@@ -225,7 +233,9 @@ function invocationsIn(
     const isInner = snapshot.value !== undefined;
     return [
       {
-        ...{ id, name: src, machine: isInner ? `${machine}/${src}` : null },
+        id,
+        name: src,
+        machine: isInner ? `${machine}/${src}` : null,
         key: isInner ? `${key}/${id}` : null,
       },
     ];

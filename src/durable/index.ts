@@ -25,7 +25,13 @@ export {
   entities,
 } from './entities.ts';
 export { invocationKey } from './executor/logic/invoked-logic.ts';
-export type { MigratedState, Migrations, OldState } from './executor/migrations.ts';
+export type {
+  MigratedState,
+  Migration,
+  Migrations,
+  OldState,
+  StatePath,
+} from './executor/migration.ts';
 export type { EntityOptions } from './options.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';

@@ -1,23 +1,8 @@
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import type { StoredActor } from '../record/entity-record.ts';
+import type { MigratedState, MigrationFunction, Migrations, OldState } from './migration.ts';
 
-/** The state of a machine as a migration gets it. */
-export interface OldState {
-  readonly value: unknown;
-  /** Of `fromTransition`, this is the whole state, which need not be an object. */
-  readonly context: Readonly<Record<string, unknown>>;
-}
-
-export interface MigratedState {
-  readonly value: unknown;
-  readonly context: unknown;
-}
-
-/**
- * By version: the way from there to the next version towards that of the machine. An entry of an
- * older version leads up; one of a newer version leads down, after a deploy was taken back.
- */
-export type Migrations = Readonly<Record<number, (old: OldState) => MigratedState>>;
+export type { Migrations };
 
 /** @throws UnreadableRecordError when a migration is missing or throws */
 export function migrate(
@@ -30,7 +15,7 @@ export function migrate(
   const step = Math.sign(to - from);
   for (let version = from; version !== to; version += step) {
     const change = migrations[version];
-    if (change === undefined) {
+    if (typeof change !== 'function') {
       const way = `from version ${version} to ${version + step}`;
       const versions = `version ${from} of its machine wrote it, and this node has version ${to}`;
       throw new UnreadableRecordError(`${versions}; there is no migration ${way}`);
@@ -41,7 +26,7 @@ export function migrate(
 }
 
 function changed(
-  change: Migrations[number],
+  change: MigrationFunction,
   { value, context }: StoredActor,
   version: number,
 ): MigratedState {

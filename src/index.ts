@@ -34,7 +34,14 @@ export type {
   WhereisOnOptions,
   WhereisOptions,
 } from './api/cluster-actors.ts';
-export type { ClusterConfig, Inspector, Pem, Secret, TlsOptions } from './api/config/config.ts';
+export type {
+  ClusterConfig,
+  Inspector,
+  Pem,
+  Secret,
+  StoreClusterConfig,
+  TlsOptions,
+} from './api/config/config.ts';
 export { BehaviorRegistry, Cluster, createCluster, retryPolicy } from './api/default-cluster.ts';
 export type { Group, GroupAskOptions, MemberChoice } from './api/group.ts';
 export { createGuest, type GuestConfig } from './api/guest.ts';

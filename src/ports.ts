@@ -233,3 +233,10 @@ export interface Ports {
   /** Missing where the process has not exposed `gc`. */
   readonly collector?: Collector | undefined;
 }
+
+/** A store, as far as a node knows it. The stores of `chartmesh/durable` are such stores. */
+export interface ClusterStore {
+  /** For messages: `postgres`, `sqlite` or `memory`. */
+  readonly name: string;
+  open(cluster: string, clock: Clock): Promise<{ close(): Promise<void> }>;
+}

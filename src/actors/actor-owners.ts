@@ -1,4 +1,4 @@
-import type { Clock, Counters, Random } from '../ports.ts';
+import type { Clock, ClusterStore, Counters, Random } from '../ports.ts';
 import type { Actors } from './actors.ts';
 
 /** The parts behind the public object `cluster.actors`. */
@@ -7,6 +7,11 @@ export interface ActorInternals {
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;
+  /**
+   * The store of the last call of `start`, from the moment of that call. Null before the first
+   * call, and after one without a store. A simulated node always has the store of its simulation.
+   */
+  store(): ClusterStore | null;
 }
 
 /**

@@ -8,6 +8,7 @@ import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import { isNodeId, type NodeId } from '../membership/node-id.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
+import type { ClusterStore } from '../ports.ts';
 import { ActorNode, type ActorNodeOwner } from './actor-node.ts';
 import { type AskOptions, Association } from './association/association.ts';
 import { Listeners } from './association/listeners.ts';
@@ -72,6 +73,8 @@ export class Actors implements ActorNodeOwner {
   inventory: Inventory | null = null;
   /** Set by the cluster object. */
   news: NewsSource | null = null;
+  /** Set by the cluster object: the option `store` of the last start. */
+  store: ClusterStore | null = null;
   /** Called with each new life of this node. */
   readonly lives = new Listeners<Life>();
   /** Awaited before the node says goodbye. */

@@ -95,8 +95,9 @@ export class ClusterActors extends ActorsOwner {
   /** Reports an error of a monitor's handler. */
   readonly #failed: (error: unknown) => void;
 
-  constructor({ actors, clock, random, counters }: ClusterPorts, failed: (error: unknown) => void) {
-    super({ actors, clock, random, counters });
+  constructor(ports: ClusterPorts, failed: (error: unknown) => void) {
+    const { actors, clock, random, counters, storeOfKinds = null } = ports;
+    super({ actors, clock, random, counters, store: () => actors.store ?? storeOfKinds });
     this.#actors = actors;
     this.#naming = new Naming(actors);
     this.#counters = counters;

@@ -15,7 +15,12 @@ import { type CallOptions, Calls, type ClusterHealth } from './calls.ts';
 import { ClusterActors } from './cluster-actors.ts';
 import { checkNodeId } from './config/arguments.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
-import { type ClusterConfig, parseSecrets, type Secret } from './config/config.ts';
+import {
+  type ClusterConfig,
+  parseSecrets,
+  type Secret,
+  type StoreClusterConfig,
+} from './config/config.ts';
 import { parseCertificates, type TlsOptions } from './config/tls-config.ts';
 import { weakSecrets } from './config/warnings.ts';
 import { NodeLifecycle } from './node-lifecycle.ts';
@@ -71,7 +76,7 @@ export class LocalCluster {
    *
    * @throws InvalidClusterConfigError, ClusterAlreadyStartedError, ClusterStartError
    */
-  start(config: ClusterConfig): Promise<void> {
+  start(config: ClusterConfig | StoreClusterConfig): Promise<void> {
     return this.#lifecycle.start(config);
   }
 

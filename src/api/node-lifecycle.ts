@@ -13,7 +13,7 @@ import { createLifecycle, type Lifecycle, startOptions } from '../node/charts/li
 import { ClusterNode, type RunningNode } from '../node/node.ts';
 import type { TlsCertificates } from '../transport/tls-settings.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
-import { type ClusterConfig, parseConfig } from './config/config.ts';
+import { type ClusterConfig, parseConfig, type StoreClusterConfig } from './config/config.ts';
 import { Encryption } from './config/encryption.ts';
 import { warningsFor } from './config/warnings.ts';
 import type { Reports } from './reports/reports.ts';
@@ -97,13 +97,14 @@ export class NodeLifecycle {
   }
 
   /** See `LocalCluster.start`. */
-  async start(config: ClusterConfig): Promise<void> {
+  async start(config: ClusterConfig | StoreClusterConfig): Promise<void> {
     // A callback may start the node a second time before the chart has moved for the first start.
     if (this.status !== 'stopped' || this.#node) throw new ClusterAlreadyStartedError();
     const broken = this.#brokenError();
     if (broken) throw broken;
     const { allowPortZero, defaultHost, isGuest } = this.#ports;
     const resolved = parseConfig(config, { allowPortZero, defaultHost: defaultHost?.(), isGuest });
+    this.#ports.actors.store = resolved.store;
     this.#inventory.secretNames = resolved.secretNames;
     this.#encryption = new Encryption(this.#ports, resolved);
     this.#reports.begin(this.chart, resolved);

@@ -13,6 +13,7 @@ const TEXT = { type: 'string' } as const;
 const SWITCH = { type: 'boolean' } as const;
 const OPTIONS = {
   seed: { type: 'string', multiple: true },
+  store: TEXT,
   'secret-file': TEXT,
   'cluster-name': TEXT,
   tls: SWITCH,

@@ -2,7 +2,7 @@ import { Actors } from '../../actors/actors.ts';
 import type { Behaviors } from '../../actors/running/behaviors.ts';
 import { InvalidClusterConfigError } from '../../errors.ts';
 import type { Advertise } from '../../node/node.ts';
-import type { Clock, Network, Ports } from '../../ports.ts';
+import type { Clock, ClusterStore, Network, Ports } from '../../ports.ts';
 import {
   advertisedHost,
   defaultBindHost,
@@ -36,6 +36,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly isGuest?: boolean | undefined;
   /** The address to bind to without the option `host`. Undefined: the default of the option. */
   readonly defaultHost?: (() => string) | undefined;
+  /** The store of entities without the option `store`. No node is looked for in it. */
+  readonly storeOfKinds?: ClusterStore | undefined;
 }
 
 /** Limits the search for the own address: the node must start even with a silent name server. */

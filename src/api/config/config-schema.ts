@@ -9,7 +9,7 @@ import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
 import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
-import type { Logger } from '../../ports.ts';
+import type { ClusterStore, Logger } from '../../ports.ts';
 import { isBytes } from '../../wire/payload/realm.ts';
 
 export type Inspector = Observer<InspectionEvent> | ((event: InspectionEvent) => void);
@@ -129,6 +129,11 @@ const logger = v.custom<Logger>(
   'must have the methods debug, info, warn and error',
 );
 
+const store = v.custom<ClusterStore>(
+  (value) => hasMethods(value, 'open'),
+  'must be postgresStore(pool), sqliteStore(file) or memoryStore(), of chartmesh/durable',
+);
+
 const inspect = v.custom<Inspector>(
   (value) => typeof value === 'function' || hasMethods(value, 'next'),
   'must be a function or an observer with a method next',
@@ -201,6 +206,7 @@ export const CONFIG_SCHEMA = {
   host: v.optional(host, CLUSTER_DEFAULTS.HOST),
   port: v.optional(integer(1, 65_535), CLUSTER_DEFAULTS.PORT),
   seeds: v.optional(seeds, []),
+  store: v.optional(store),
   clusterSecret: v.optional(clusterSecret),
   heartbeatIntervalMs: upToTimer(100, CLUSTER_DEFAULTS.HEARTBEAT_INTERVAL_MS),
   heartbeatMissThreshold: upToTimer(1, CLUSTER_DEFAULTS.HEARTBEAT_MISS_THRESHOLD),

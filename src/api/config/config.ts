@@ -4,7 +4,7 @@ import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { FIXED, LIMITS, type Limits } from '../../limits.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
 import type { NodeConfig } from '../../node/charts/node-config.ts';
-import type { Logger } from '../../ports.ts';
+import type { ClusterStore, Logger } from '../../ports.ts';
 import type { TlsSettings } from '../../transport/tls-settings.ts';
 import { isOptionsObject, refuseUnknown } from './arguments.ts';
 import { CONFIG_SCHEMA, type Inspector } from './config-schema.ts';
@@ -99,10 +99,26 @@ export interface ClusterConfig {
   readonly limits?: { readonly [K in keyof Limits]?: number | undefined } | undefined;
 }
 
+/** With a store, each other option has a default. A given option counts as without a store. */
+export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
+  /**
+   * Keeps the entities of this cluster and the addresses of its nodes, but no secret. `port` is
+   * then the first free one from 4369. `host` is '127.0.0.1' unless the store is PostgreSQL and the
+   * node has a `clusterSecret` or certificates.
+   *
+   * `start` rejects with the reason `store` if it cannot read the store. Once the node runs, its
+   * membership does not depend on the store.
+   */
+  readonly store: ClusterStore;
+  /** The name in the node id, `name@host:port`. Default 'node'. */
+  readonly nodeName?: string | undefined;
+}
+
 /** The checked configuration: the part of the node, and the part of the facade. */
 export interface ResolvedConfig extends NodeConfig {
   /** Null: plain TCP. */
   readonly tls: TlsSettings | null;
+  readonly store: ClusterStore | null;
   readonly secretNames: readonly string[];
   readonly logger: Logger | undefined;
   readonly inspect: Inspector | undefined;
@@ -130,6 +146,7 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
 
   // Read by name: inherited options and getters count, and a missing option is undefined.
   const values = Object.fromEntries(OPTION_NAMES.map((name) => [name, Reflect.get(input, name)]));
+  if (values.store !== undefined) values.nodeName ??= 'node';
   values.host ??= options.defaultHost;
   // Port 0, a free port from the system, is for tests: no seed list can name the node.
   const isFreePort = values.port === 0 && options.allowPortZero === true;
@@ -143,7 +160,14 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const port = isFreePort ? 0 : rest.port;
   const { isGuest = false } = options;
   const config = { ...rest, port, silenceLimitMs, tls, secrets: clusterSecret ?? [], isGuest };
-  const resolved = { ...config, advertiseHost, advertisePort, logger, inspect };
+  const resolved = {
+    ...config,
+    advertiseHost,
+    advertisePort,
+    logger,
+    inspect,
+    store: rest.store ?? null,
+  };
   refuseContradictions(resolved);
   return resolved;
 }

@@ -5,7 +5,7 @@ import type { ClusterPorts } from '../../api/config/cluster-ports.ts';
 import type { ClusterConfig } from '../../api/config/config.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import type { Network } from '../../ports.ts';
+import type { ClusterStore, Network } from '../../ports.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
 import type { TestClock } from '../clock/clock.ts';
@@ -25,6 +25,7 @@ export interface MachineHost {
   readonly hosts: Readonly<Record<string, readonly string[]>>;
   readonly clock: TestClock;
   readonly record: SimulationRecord;
+  store(): ClusterStore;
   /** The dependencies replaced by the option `ports` of the simulation. */
   replacements(machine: SimulatedMachine, defaults: ClusterPorts): Partial<ClusterPorts>;
   /** Called for a new process, before its node starts. */
@@ -298,6 +299,7 @@ export class SimulatedMachine implements SimulatedNode {
       advertise: ({ advertiseHost, host }, done) => done(advertiseHost ?? host),
       warn: (message, code) => this.#host.record.note(this.name, `warning ${code} ${message}`),
       allowPortZero: true,
+      storeOfKinds: this.#host.store(),
     };
   }
 }

@@ -72,6 +72,7 @@ export class SimulatedWorld {
       hosts: this.#hosts,
       clock: this.clock,
       record: this.record,
+      store: () => this.store,
       replacements: (machine, defaults) =>
         this.#guard(`ports of ${machine.name}`, () => options.ports?.(machine, defaults) ?? {}),
       processCreated: (machine) => this.#onProcessCreated(machine, options.onLife),

@@ -39,6 +39,7 @@ it('fills in every default', () => {
     isGuest: false,
     guestsMayManage: false,
     collectGarbage: false,
+    store: null,
     secretNames: [],
     logger: undefined,
     inspect: undefined,
@@ -339,7 +340,7 @@ describe('refuses, naming option, value and rule', () => {
 
   it('lists the options when none is near', () => {
     expect(refusal({ nodeName: 'a', whatever: 1 })).toBe(
-      'unknown option "whatever"; known are nodeName, host, port, seeds, clusterSecret, ' +
+      'unknown option "whatever"; known are nodeName, host, port, seeds, store, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
         'leaveTimeoutMs, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',

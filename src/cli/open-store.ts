@@ -1,0 +1,66 @@
+/** The store that `--store` or `CHARTMESH_STORE` names: a SQLite file, or a PostgreSQL URL. */
+import { statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import type { EntityStore } from '../durable/store/entity-store.ts';
+import { postgresStore } from '../durable/store/postgres/postgres-store.ts';
+import { pathOf } from '../durable/store/sqlite/file.ts';
+import { sqliteStore } from '../durable/store/sqlite/sqlite-store.ts';
+import { MissingPackageError } from '../errors/sharding.ts';
+import { preview } from '../errors.ts';
+import { UsageError } from './failures.ts';
+
+export interface OpenStore {
+  readonly store: EntityStore;
+  /** Names the store for people, without a user or a password. */
+  readonly label: string;
+  /** To be called after the sessions of the store are closed. */
+  close(): Promise<void>;
+}
+
+const FORMS = '--store takes the file of SQLite, or postgres://USER:PASSWORD@HOST:PORT/DATABASE';
+
+/**
+ * Connects to nothing yet. No error repeats a text that may hold a password.
+ *
+ * @throws UsageError, MissingPackageError, StoreSetupError
+ */
+export async function openStore(given: string): Promise<OpenStore> {
+  // Docker's files of variables keep the quotes around a value.
+  const text = given.trim().replace(/^(["'])(.*)\1$/, '$2');
+  return /^postgres(ql)?:/i.test(text) ? openPostgres(text) : openSqlite(text);
+}
+
+function openSqlite(text: string): OpenStore {
+  const name = text.replace(/^sqlite3?:(\/\/)?/i, '');
+  const isOtherStore = /^(?!file:)[a-z][\w+:.-]*:\/\/|\b(host|dbname|password)=|:[^/\\]*@/i;
+  if (name === '' || name === ':memory:' || isOtherStore.test(name)) throw new UsageError(FORMS);
+  // A shell leaves the tilde of `--store=~/shop.db` as it is.
+  const path = pathOf(name.replace(/^~(?=\/)/, () => homedir()));
+  // SQLite would create the file, and a misspelt name would pass for an empty store.
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
+    throw new UsageError(`there is no file ${preview(path)}: ${FORMS}`);
+  }
+  return { store: sqliteStore(path), label: path, close: async () => {} };
+}
+
+async function openPostgres(text: string): Promise<OpenStore> {
+  // `postgres://ann@/shop?host=/run/postgresql` names a socket, and is no URL without a host.
+  const standard = text.replace(/^([^/]*\/\/[^/]*@)\//, '$1localhost/');
+  if (!/^\w+:\/\//.test(text) || text.includes('#') || !URL.canParse(standard)) {
+    throw new UsageError(`${FORMS}, with %23, %2F and %3F for #, / and ? in the password`);
+  }
+  const { host, pathname, searchParams } = new URL(standard);
+  // biome-ignore lint/suspicious/noTsIgnore: the types are there only with the optional package.
+  // @ts-ignore
+  const { default: pg } = await import('pg').catch((cause: unknown) => {
+    throw new MissingPackageError('pg', { cause });
+  });
+  const pool = new pg.Pool({ connectionString: text });
+  // Prisma spells the schema in this way, so many a `DATABASE_URL` has it.
+  const schema = searchParams.get('schema');
+  return {
+    store: postgresStore(pool, schema === null ? {} : { schema }),
+    label: `postgres://${host}${pathname}`,
+    close: () => pool.end(),
+  };
+}

@@ -145,6 +145,7 @@ const ENTITY_ADVICE = {
     not_served: 'Start a node that gives entities() the machine and a store.',
     not_used: 'Call entities(cluster, { name }) of chartmesh/durable.',
     timeout: 'See `cause` and `delivered`. Only an event with `once` is safe to repeat.',
+    crashed: 'Look for a guard or an assign that exits or runs out of memory on this event.',
     cancelled: 'See `cause`.',
     stopped: 'Start the cluster, or ask from a node that runs.',
   },
@@ -170,6 +171,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   not_served: 'no node serves this kind',
   not_used: 'this program does not use entities',
   timeout: 'no answer came in time',
+  crashed: 'two nodes in a row were lost while they had it',
   cancelled: 'the signal was aborted',
   stopped: 'this node does not run',
 };

@@ -18,7 +18,7 @@ import { launch } from './launch.ts';
 import { LentQuestions } from './lent-questions.ts';
 import { after, type Result, type State } from './life.ts';
 import { DONE, failed, MOVED } from './outcome.ts';
-import { MAX_ATTEMPTS, PROBATION_MS, Suspect } from './probation.ts';
+import { MAX_ATTEMPTS, Suspect } from './probation.ts';
 import { type Caller, type Entry, isGivenUp, Queue, type Request } from './queue.ts';
 import { refusedCalls } from './refusals.ts';
 import { removalOf } from './removal.ts';
@@ -324,9 +324,10 @@ export class Entity {
 
   async #beginTrial(): Promise<Result<'probation'>> {
     const record = this.#record;
-    if (record.attempts >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(record.attempts));
+    const before = this.#suspect.deaths || record.attempts;
+    if (before >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(before));
     await this.#suspect.begin(
-      record.attempts,
+      before,
       (attempts) => record.mark({ attempts }),
       () => this.#host.troubled(record.id, new ProbationError()),
     );
@@ -345,9 +346,10 @@ export class Entity {
 
   /** For the next write: getting on with all inherited work clears the count. */
   #attempts(): number {
-    const { attempts } = this.#suspect;
-    if (attempts === 0 || this.#leaving) return 0;
-    return this.#execution?.hasInheritedWork(PROBATION_MS) || this.#queue.hasRows ? attempts : 0;
+    const { attempts, deaths } = this.#suspect;
+    if (deaths === 0 || this.#leaving) return 0;
+    if (attempts > 0 && (this.#execution?.hasInheritedWork || this.#queue.hasRows)) return attempts;
+    return this.#execution?.mayRetry ? deaths : 0;
   }
 
   // ---- running ----------------------------------------------------------------------------------
@@ -376,6 +378,11 @@ export class Entity {
     if (this.#record.isStopped) execution?.touch();
     if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
     if (first && this.#needsRead(first)) return 'unknown';
+    const { attempts, deaths } = this.#suspect;
+    if (deaths > 0 && attempts === 0 && execution?.hasDueDelays && execution.mayRetry) {
+      execution.beginRetry();
+      return 'inherited';
+    }
     execution?.endDelays(DURABLE.maxEventsInWrite);
     if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
     if (first === undefined || execution?.hasDueDelays) return this.#compute(0);
@@ -547,7 +554,7 @@ export class Entity {
     }
     this.#failures = 0;
     this.#batchSize = Math.min(2 * this.#batchSize, DURABLE.maxEventsInWrite);
-    if (attempts === 0) this.#suspect.clear();
+    this.#suspect.stored(attempts);
     const opened = batch.commit(queue, written);
     if (written === null) return 'stored';
     this.#cannotBegin = null;
@@ -593,7 +600,7 @@ export class Entity {
       await record.remove({ ...parts, receipts });
       this.#trouble = null;
       this.#cannotBegin = null;
-      this.#suspect.clear();
+      this.#suspect.stored(0);
       queue.settleOpen(failed('forgotten', 'yes', undefined));
     }
     if (isAsked) queue.take(1)[0]?.settle(DONE);
@@ -616,7 +623,7 @@ export class Entity {
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
       if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     }
-    this.#suspect.clear();
+    this.#suspect.stored(0);
     return 'marked';
   }
 

@@ -29,6 +29,7 @@ export const LIFE = {
   /** Computes own work, and the first requests of the queue. */
   running: {
     unknown: 'reading',
+    inherited: 'probation',
     computed: 'storing',
     again: 'running',
     broken: 'halting',

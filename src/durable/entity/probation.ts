@@ -12,7 +12,7 @@ const TOGETHER = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32,
 export const MAX_ATTEMPTS = TOGETHER.length;
 
 /** A suspect whose process lives for this time is cleared. The next suspects wait as long. */
-export const PROBATION_MS = 3_000;
+const PROBATION_MS = 3_000;
 
 interface Seat {
   readonly share: number;
@@ -56,6 +56,8 @@ export class Suspect {
   isUntried = true;
   /** With the present one; 0 for an entity that is no suspect. */
   attempts = 0;
+  /** The count that waits for a retry, when a time limit has kept this attempt from running. */
+  deaths = 0;
   readonly #probation: Probation;
   readonly #clock: Clock;
   readonly #passed: () => void;
@@ -97,10 +99,17 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
+    this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
       this.#passed();
     }, PROBATION_MS);
+  }
+
+  /** The store has this count now. Any other than that of the present attempt ends the attempt. */
+  stored(attempts: number): void {
+    if (attempts === 0) this.deaths = 0;
+    if (attempts !== this.attempts) this.clear();
   }
 
   /** Makes room for the next suspects. */

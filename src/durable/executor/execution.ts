@@ -150,18 +150,25 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.delays.areDue;
   }
 
-  /**
-   * Some of the unfinished work of the record is still not done. Code that was stopped, as by a
-   * time limit, is not done while the machine may try it again within `soonMs`.
-   */
-  hasInheritedWork(soonMs: number): boolean {
-    const has = (status: string) =>
-      this.#inherited.some((each) => each.getSnapshot().status === status);
+  /** The unfinished work of the record is still under way, or code that it has started is. */
+  get hasInheritedWork(): boolean {
     // Until a record says that the actions have run, a death makes them run again.
-    const hasEffects = this.#hasInheritedEffects || this.isUnsettled;
-    if (hasEffects || this.hasDueDelays || has('active')) return true;
-    const due = this.#actors.delays.all[0]?.due ?? Number.POSITIVE_INFINITY;
-    return has('stopped') && (this.hasRunningCode || due <= this.#host.clock.wallNow() + soonMs);
+    if (this.#hasInheritedEffects || this.isUnsettled || this.hasDueDelays) return true;
+    return this.#hasInherited('active') || (this.hasRunningCode && !this.#hasInherited('done'));
+  }
+
+  /** Code of the record was stopped, as by a time limit, and a delay may start it again. */
+  get mayRetry(): boolean {
+    return this.#hasInherited('stopped') && this.#actors.delays.all.length > 0;
+  }
+
+  /** The code that runs from now on takes the place of the inherited code. */
+  beginRetry(): void {
+    this.#inherited = [];
+  }
+
+  #hasInherited(status: string): boolean {
+    return this.#inherited.some((each) => each.getSnapshot().status === status);
   }
 
   /** The next write should take no further event. */

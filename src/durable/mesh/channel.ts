@@ -12,6 +12,8 @@ import type { EntityAnswer, EntityRequest } from './frames.ts';
 /** Before requests leave again: doubles with each further try. */
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
+/** A request is given up when so many owners in a row were lost with it: it may be the cause. */
+const MAX_LOST_OWNERS = 2;
 /** A node fails with these before it can see whether the record holds the event. */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -39,6 +41,9 @@ interface Pending {
   /** What the nodes that have had the request know of its event. */
   delivered: Delivered;
   cause: unknown;
+  /** The owners that were lost while they had the request, and the epoch of the last. */
+  lostOwners: number;
+  lostEpoch: number;
 }
 
 export interface ChannelHost {
@@ -91,6 +96,8 @@ export class Channel {
       hasCopy: false,
       delivered: 'no',
       cause: undefined,
+      lostOwners: 0,
+      lostEpoch: 0,
     };
     this.#open.set(pending, pending);
     this.#unsent.push(pending);
@@ -195,9 +202,13 @@ export class Channel {
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
+    const ownedAt = this.#owner() === node ? frame.epoch : 0;
     try {
       const isSent = mesh.ask(node, frame, {
-        answered: (answer) => this.#answered(node, pending, answer, departure),
+        answered: (answer) => {
+          this.#answered(node, pending, answer, departure);
+          if (answer === null) this.#lost(pending, ownedAt);
+        },
         noticed: (delivered, cause) => {
           if (delivered === 'yes') pending.delivered = delivered;
           pending.cause = cause;
@@ -236,6 +247,23 @@ export class Channel {
     this.#underWay -= 1;
     const told = doubted(answer, this.#remove(pending), pending.cause);
     pending.exchange.answered(told, pending.hasCopy);
+    this.#pump();
+  }
+
+  /**
+   * An event that ends the process of its entity must not go on to each further node. `epoch`: of
+   * the shard when the request left, or 0 if the node was only a guess.
+   */
+  #lost(pending: Pending, epoch: number): void {
+    const { exchange, delivered } = pending;
+    // The attempts of a stored event are counted in the store.
+    if (exchange.request.type !== 'ask' || delivered === 'yes') return;
+    if (epoch <= pending.lostEpoch || !this.#open.get(pending)) return;
+    pending.lostEpoch = epoch;
+    pending.lostOwners += 1;
+    if (pending.lostOwners < MAX_LOST_OWNERS) return;
+    const failure = { reason: 'crashed', delivered: this.#remove(pending), error: undefined };
+    exchange.answered({ type: 'failed', ...failure }, true);
     this.#pump();
   }
 

@@ -78,29 +78,78 @@ test('of many invocations that always run, the one that kills is halted, and ret
   expect(running.size).toBe(41);
 });
 
-test('a time limit that passes while no process runs does not clear an invocation', async () => {
-  let isRunning = false;
+/** Each restart takes longer than the time limit of the work. `ticks`: an endless callback runs. */
+async function startRetries(pauseMs: number, ticks = false) {
+  const state = { starts: 0 };
   const work = fromCallback(() => {
-    isRunning = true;
+    state.starts += 1;
   });
-  const machine = setup({ actors: { work } }).createMachine({
+  const machine = setup({ actors: { work, ticks: fromCallback(() => {}) } }).createMachine({
+    invoke: ticks ? [{ src: 'ticks' }] : [],
     initial: 'working',
     states: {
       working: { invoke: { src: 'work' }, after: { 5000: 'waiting' } },
-      waiting: { after: { 1000: 'working' } },
+      waiting: { after: { [pauseMs]: 'working' } },
     },
   });
-  const site = await Site.start(() => [{ name: 'jobs', machine }]);
+  const site = await Site.start(() => [{ name: 'jobs', machine, idleMs: 10_000 }]);
   site.get('jobs', 'a').send({ type: 'begin' });
-  for (let deaths = 0; deaths < 10; deaths += 1) {
-    await site.sim.until(() => isRunning, { withinMs: 5_000 }).catch(() => {});
+  /** False when the work does not start again. */
+  const killAtNextStart = async () => {
+    const { starts } = state;
+    await site.sim.until(() => state.starts > starts, { withinMs: 40_000 }).catch(() => {});
+    if (state.starts === starts) return false;
     await site.sim.advance(200);
     site.sim.kill('n1', { power: false });
-    isRunning = false;
     await site.sim.advance(5_000);
     site.sim.start('n1');
-  }
+    return true;
+  };
+  return { site, killAtNextStart };
+}
+
+test.each([
+  { pause: 'of a second', pauseMs: 1_000 },
+  { pause: 'beyond the probation', pauseMs: 5_000 },
+  { pause: 'beside other code', pauseMs: 5_000, ticks: true },
+  { pause: 'in which the entity sleeps', pauseMs: 30_000 },
+])('work that is retried after a time limit and a pause $pause is found', async (shape) => {
+  const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.ticks);
+  let deaths = 0;
+  while (deaths < 10 && (await killAtNextStart())) deaths += 1;
+  expect(deaths).toBeOneOf([6, 7]);
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
+});
+
+test('a retry that its process survives clears the count', async () => {
+  const { site, killAtNextStart } = await startRetries(5_000);
+  for (let round = 0; round < 3; round += 1) {
+    for (let kills = 0; kills < 4; kills += 1) expect(await killAtNextStart()).toBe(true);
+    await site.sim.advance(12_000);
+  }
+  expect(site.told).toEqual([]);
+});
+
+test('an ask that ends its process fails after two nodes, and the others live', async () => {
+  const dead: string[] = [];
+  const site: Site = await Site.start(({ name }) => {
+    const exit = () => {
+      if (!dead.includes(name)) dead.push(name);
+      site.sim.kill(name);
+      // A dead process writes nothing.
+      return false;
+    };
+    const machine = createMachine({ on: { bad: { guard: exit }, good: {} } });
+    return name === 'n1' ? [] : [{ name: 'jobs', machine }];
+  }, 5);
+  const job = site.get('jobs', 'a');
+  expect(await site.outcome(job.ask({ type: 'bad' }))).toMatchObject({
+    reason: 'crashed',
+    delivered: 'maybe',
+    retryable: false,
+  });
+  expect(await site.outcome(job.ask({ type: 'good' }))).toBeUndefined();
+  expect(dead).toHaveLength(2);
 });
 
 test('an action whose process dies just after its return is found', async () => {

@@ -42,9 +42,8 @@ export async function findTarget(
 async function findActor(guest: LocalCluster, text: string, options: AskOptions) {
   const named = isActorName(text) ? guest.actors.whereis(text) : undefined;
   const numbered = readNumbered(text);
-  const internals = ActorsOwner.internals(guest.actors);
-  if (named || !numbered || !internals) return named;
-  const service = serviceOf(guest, internals);
+  if (named || !numbered) return named;
+  const service = serviceOf(guest);
   await service.started();
   const isEntity = service.kinds.some((kind) => text.startsWith(`${kind}/`));
   return isEntity ? undefined : findNumbered(guest, numbered, options);
@@ -95,8 +94,8 @@ export async function findEntity(guest: LocalCluster, text: string) {
 
 /** @throws InvalidEntityOptionError for a name that no kind can have */
 async function entitiesOf(guest: LocalCluster, name: string) {
-  const internals = checkEntityOptions(ActorsOwner.internals(guest.actors), { name });
-  const service = serviceOf(guest, internals);
+  checkEntityOptions({ name }, true);
+  const service = serviceOf(guest);
   await service.started();
   const { kinds } = service;
   if (kinds.includes(name)) return service;

@@ -1,12 +1,20 @@
 /** Machines by key, whose state outlives every process. */
-import type { AnyActorLogic, SnapshotFrom } from 'xstate';
+import type { AnyActorLogic, InputFrom, SnapshotFrom } from 'xstate';
 import { type ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
-import type { EntityRef } from '../actors/refs/entity-ref.ts';
-import type { MessageOf } from '../actors/refs/messages.ts';
-import { DURABLE, FIXED } from '../limits.ts';
-import { checkXState } from '../xstate/probe.ts';
-import { prepareMachine } from './executor/logic/prepare-machine.ts';
+import type { AskOptions } from '../actors/association/association.ts';
+import type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
+import type { Answer, MessageOf, Question } from '../actors/refs/messages.ts';
+import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { fieldsOf } from '../fields.ts';
+import {
+  type AnyKind,
+  definitionOf,
+  type EventOf,
+  entityKindOf,
+  isKind,
+  type NoKind,
+} from './kind.ts';
 import { EntityService } from './mesh/entity-service.ts';
 import { checkEntityOptions, checkKey, type EntityOptions } from './options.ts';
 
@@ -40,54 +48,91 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic> {
   stop(): Promise<void>;
 }
 
+/** An entity of a kind, with the types of its events, answers and state. */
+export interface Entity<TKind extends AnyKind>
+  extends Omit<EntityRef<EventOf<TKind>, EntityState<TKind['machine']>>, 'ask'> {
+  /** Sends an event, and resolves once the new state is stored. @throws EntityError */
+  ask<TType extends EventOf<TKind>[keyof EventOf<TKind> & 'type']>(
+    event: { readonly type: TType } & Question<EventOf<TKind>>,
+    options?: EntityAskOptions,
+  ): Promise<Answer<EventOf<TKind>, { readonly type: TType }>>;
+}
+
+export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'> {
+  /** Starts nothing. */
+  get(key: string): Entity<TKind>;
+  /**
+   * Resolves when the first state is stored. A repetition with an equal input does nothing.
+   *
+   * @throws EntityError, with the reason `exists` for another input
+   */
+  create(
+    key: string,
+    ...rest: undefined extends InputFrom<TKind['machine']>
+      ? [input?: InputFrom<TKind['machine']>, options?: AskOptions]
+      : [input: InputFrom<TKind['machine']>, options?: AskOptions]
+  ): Promise<Entity<TKind>>;
+}
+
 const services = new WeakMap<Actors, EntityService>();
 
 /**
- * Entities of a kind. Each entity runs on exactly one node, and gets events from any node, by its
- * key.
+ * Serves a kind, in the store of `Cluster.start`. Each entity runs on exactly one node, and gets
+ * events from any node, by its key. A guest only asks.
+ *
+ * @throws InvalidEntityOptionError
+ */
+export function entities<TKind extends AnyKind>(
+  cluster: EntityCluster,
+  kind: 0 extends 1 & TKind ? never : TKind & { readonly store?: never },
+): EntitiesOf<TKind>;
+/** Only asks, and needs only the type: `entities<typeof orderKind>(c, { name: 'orders' })`. */
+export function entities<TKind extends AnyKind = never>(
+  cluster: EntityCluster,
+  options: [TKind] extends [never] ? never : { readonly name: TKind['name']; store?: never },
+): EntitiesOf<TKind>;
+/**
+ * Entities with a store of their own, which begin with their first event. Without `machine` and
+ * `store` this node only asks.
  *
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
 export function entities<TMachine extends AnyActorLogic>(
   cluster: EntityCluster,
-  options: EntityOptions<TMachine>,
-): Entities<TMachine> {
-  const internals = checkEntityOptions(ActorsOwner.internals(cluster?.actors), options);
-  const { name, machine, store } = options;
-  if (machine !== undefined) checkXState();
-  const service = serviceOf(cluster, internals);
-  const started =
-    machine === undefined || store === undefined
-      ? service.started()
-      : service.serve(
-          {
-            name,
-            machine: prepareMachine(machine, name),
-            version: options.version ?? 1,
-            migrations: options.migrate ?? {},
-            input: options.input ?? ((key) => ({ key })),
-            idleMs: options.idleMs ?? DURABLE.idleMs,
-            forgetAfterMs: options.forgetAfterMs === undefined ? null : kept(options.forgetAfterMs),
-            onceForMs: kept(options.onceForMs ?? DURABLE.onceForMs),
-            handOverMs: Math.min(options.handOverMs ?? DURABLE.handOverMs, FIXED.maxTimerMs),
-            maxAwake: options.maxAwake ?? Number.POSITIVE_INFINITY,
-            keepAwake: new Set(options.keepAwake),
-          },
-          store,
-        );
+  options: EntityOptions<TMachine> & NoKind,
+): Entities<TMachine>;
+export function entities(cluster: EntityCluster, given: AnyKind | EntityOptions): object {
+  const isGuest = internalsOf(cluster).actors.openLife?.isGuest === true;
+  if (!isKind(given)) checkEntityOptions(given, isGuest);
+  const service = serviceOf(cluster);
+  const started = serve(service, given);
   // Without an `await`, the first event reports the failure.
   started.catch(() => {});
+  const { name } = given;
+  const get = (key: string) => service.refTo(name, checkKey(key));
   return {
     started,
-    get: (key) => service.refTo(name, checkKey(key)) as ReturnType<Entities<TMachine>['get']>,
-    retry: async (key) => service.router.order(name, checkKey(key), 'retry'),
-    forget: async (key) => service.router.order(name, checkKey(key), 'forget'),
+    get,
+    create: async (key: string, input?: unknown, options?: AskOptions) => {
+      await service.router.create(name, checkKey(key), input, options);
+      return get(key);
+    },
+    retry: async (key: string) => service.router.order(name, checkKey(key), 'retry'),
+    forget: async (key: string) => service.router.order(name, checkKey(key), 'forget'),
     stop: () => service.stop(name),
   };
 }
 
+function serve(service: EntityService, given: AnyKind | EntityOptions): Promise<void> {
+  if (isKind(given)) return service.serve(definitionOf(given), null);
+  const { machine, store } = given;
+  if (machine === undefined || store === undefined) return service.started();
+  return service.serve(entityKindOf({ ...given, machine }), store);
+}
+
 /** The service shared by all kinds of a cluster object. */
-export function serviceOf(cluster: EntityCluster, internals: ActorInternals): EntityService {
+export function serviceOf(cluster: EntityCluster): EntityService {
+  const internals = internalsOf(cluster);
   const { actors } = internals;
   const service =
     services.get(actors) ??
@@ -96,9 +141,10 @@ export function serviceOf(cluster: EntityCluster, internals: ActorInternals): En
   return service;
 }
 
-/** `Infinity` is no date that a store can hold. */
-function kept(ms: number): number {
-  return Math.min(ms, DURABLE.maxKeptMs);
+function internalsOf(cluster: EntityCluster): ActorInternals {
+  const internals = ActorsOwner.internals(cluster?.actors);
+  if (internals !== undefined) return internals;
+  throw new InvalidEntityOptionError('the first argument must be Cluster or createCluster()');
 }
 
 /** False only if the address of the node refuses connections. */
@@ -107,6 +153,6 @@ async function answers(cluster: EntityCluster, node: string): Promise<boolean> {
     await cluster.roundTrip(node, { timeoutMs: 500 });
     return true;
   } catch (error) {
-    return Reflect.get(Object(error), 'reason') !== 'refused';
+    return fieldsOf(error).reason !== 'refused';
   }
 }

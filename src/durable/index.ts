@@ -20,6 +20,8 @@ export { StoreError, StoreSetupError, UnstorableTextError } from '../errors/stor
 export { UnsupportedXStateError } from '../errors/xstate.ts';
 export {
   type Entities,
+  type EntitiesOf,
+  type Entity,
   type EntityCluster,
   type EntityState,
   entities,
@@ -32,6 +34,7 @@ export type {
   OldState,
   StatePath,
 } from './executor/migration.ts';
+export { defineKind, type Kind, type KindOptions } from './kind.ts';
 export type { EntityOptions } from './options.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';

@@ -1,25 +1,16 @@
 import type { AnyActorLogic, InputFrom } from 'xstate';
-import type { ActorInternals } from '../actors/actor-owners.ts';
+import { isSchema } from '../actors/running/standard-schema.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits.ts';
-import type { Migrations } from './executor/migrations.ts';
+import { checkMigrations, type Migrations } from './executor/migration.ts';
 import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
 
-export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> {
-  /** Of the kind of entity, the same on all nodes. */
-  readonly name: string;
-  /** The machine of each entity. Without `machine` and `store` this node only asks. */
-  readonly machine?: TMachine | undefined;
-  readonly store?: EntityStore | undefined;
-  /** The input of a new entity. Default: `{ key }`. */
-  readonly input?: ((key: string) => InputFrom<TMachine>) | undefined;
-  /** Of the machine; raise it when stored states do not fit any more. Default: 1. */
-  readonly version?: number | undefined;
-  /** By version: the way of a stored state from there to the next version towards `version`. */
-  readonly migrate?: Migrations | undefined;
+/** The options that both ways to define a kind share. */
+export interface Tuning {
   /** An entity without work sleeps after this time. Default: a minute. */
   readonly idleMs?: number | undefined;
   /** A finished entity is removed after this time. Default: never. */
@@ -37,6 +28,20 @@ export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> {
   readonly keepAwake?: readonly string[] | undefined;
 }
 
+export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> extends Tuning {
+  /** Of the kind of entity, the same on all nodes. */
+  readonly name: string;
+  /** The machine of each entity. Without `machine` and `store` this node only asks. */
+  readonly machine?: TMachine | undefined;
+  readonly store?: EntityStore | undefined;
+  /** The input of a new entity. Default: `{ key }`. */
+  readonly input?: ((key: string) => InputFrom<TMachine>) | undefined;
+  /** Of the machine; raise it when stored states do not fit any more. Default: 1. */
+  readonly version?: number | undefined;
+  /** By version: the way of a stored state from there to the next version towards `version`. */
+  readonly migrate?: Migrations | undefined;
+}
+
 /** `kind/key` names one entity, so a kind has no slash. */
 const isName = (value: unknown) =>
   keyFault(value) === null &&
@@ -45,7 +50,7 @@ const isName = (value: unknown) =>
 const isDuration = (value: unknown) => typeof value === 'number' && value > 0;
 const isFunction = (value: unknown) => typeof value === 'function';
 const hasFunctions = (value: unknown, ...names: readonly string[]) =>
-  names.every((name) => isFunction(Object(value)[name]));
+  names.every((name) => isFunction(fieldsOf(value)[name]));
 
 type Rule = readonly [isRight: (value: unknown) => boolean, rule: string];
 
@@ -55,7 +60,7 @@ const COUNT: Rule = [
   'a whole number from 1',
 ];
 
-const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
+const RULES: Readonly<Record<keyof EntityOptions | 'schema', Rule>> = {
   name: [isName, `a text of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
   machine: [
     (value) => hasFunctions(value, 'transition', 'getInitialSnapshot'),
@@ -67,9 +72,10 @@ const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
   ],
   input: [isFunction, 'a function of the key'],
   version: COUNT,
+  schema: [isSchema, 'a Standard Schema, as of valibot or zod'],
   migrate: [
-    (value) => typeof value === 'object' && Object.values(Object(value)).every(isFunction),
-    'an object with a function for each other version',
+    (value) => typeof value === 'object',
+    'an object with a migration for each other version',
   ],
   idleMs: DURATION,
   forgetAfterMs: DURATION,
@@ -80,35 +86,50 @@ const RULES: Readonly<Record<keyof EntityOptions, Rule>> = {
 };
 
 /** @throws InvalidEntityOptionError */
-export function checkEntityOptions(
-  internals: ActorInternals | undefined,
-  options: EntityOptions,
-): ActorInternals {
-  if (internals === undefined) throw wrong('the first argument must be Cluster or createCluster()');
+export function checkEntityOptions(options: EntityOptions, isGuest: boolean): void {
+  if (isFunction(fieldsOf(options).provide) && 'name' in options) {
+    throw wrong('pass the kind as defineKind returns it; its store is that of Cluster.start');
+  }
+  checkOptions(options, 'schema', ['name']);
+  const { machine, store } = options;
+  if ((machine === undefined) !== (store === undefined)) {
+    throw wrong('machine and store belong together: give both, or neither to only ask');
+  }
+  if (machine !== undefined && isGuest) {
+    throw wrong('a guest serves no entities: leave out machine and store, or start a node');
+  }
+}
+
+/** @throws InvalidEntityOptionError */
+export function checkKindOptions(options: EntityOptions): void {
+  if (fieldsOf(options).store !== undefined) {
+    throw wrong('a kind has no store: give it to Cluster.start({ store })');
+  }
+  checkOptions(options, 'store', ['name', 'machine']);
+}
+
+type Name = keyof typeof RULES;
+
+/** `foreign`: the option that only the other way to define a kind has. */
+function checkOptions(options: EntityOptions, foreign: Name, required: readonly Name[]): void {
   if (typeof options !== 'object' || options === null) {
     throw wrong(`the options must be an object with a name, got ${preview(options)}`);
   }
-  const names = Object.keys(RULES) as (keyof EntityOptions)[];
+  const names = (Object.keys(RULES) as Name[]).filter((name) => name !== foreign);
   const problem = unknownName(Object.keys(options), names);
   if (problem !== null) throw wrong(problem);
   for (const name of names) {
     const [isRight, rule] = RULES[name];
-    const value = options[name];
-    if (isRight(value) || (value === undefined && name !== 'name')) continue;
+    const value = fieldsOf(options)[name];
+    if (isRight(value) || (value === undefined && !required.includes(name))) continue;
     throw wrong(`${name} must be ${rule}, got ${preview(value)}`);
   }
-  const { machine, store, keepAwake = [] } = options;
-  if ((machine === undefined) !== (store === undefined)) {
-    throw wrong('machine and store belong together: give both, or neither to only ask');
-  }
-  if (machine !== undefined && internals.actors.openLife?.isGuest) {
-    throw wrong('a guest serves no entities: leave out machine and store, or start a node');
-  }
+  const { migrate, keepAwake = [], maxAwake = Number.POSITIVE_INFINITY } = options;
+  if (migrate) checkMigrations(migrate);
   for (const key of keepAwake) checkKey(key);
-  if ((options.maxAwake ?? Number.POSITIVE_INFINITY) <= keepAwake.length) {
+  if (maxAwake <= keepAwake.length) {
     throw wrong('maxAwake must be above the number of keys in keepAwake, which never give way');
   }
-  return internals;
 }
 
 /** @throws InvalidEntityOptionError */

@@ -89,6 +89,10 @@ test('docs/durable.md has every reason of an EntityError', () => {
     finished: true,
     too_large: true,
     overloaded: true,
+    crashed: true,
+    not_found: true,
+    exists: true,
+    invalid: true,
   };
   const rows = tableRows(section(read('docs/durable.md'), 'Errors'));
   expect(rows.flatMap(([cell = '']) => backticked(cell)).sort()).toEqual(

@@ -6,16 +6,18 @@ import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityError, type EntityErrorReason, OnceConflictError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
 import { type Answered, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal, type Written } from '../executor/execution.ts';
+import { markedAsWhole } from '../executor/logic/whole-events.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
 import { eventPrint } from '../record/event-print.ts';
 import { answerTo, type Message, type Outgoing, readMessage } from '../record/message.ts';
 import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { checkEvent, InvalidEventError, passSchema } from './event-checks.ts';
 import { answered, DONE, failed, type Outcome } from './outcome.ts';
 import type { Entry, EventRequest, Queue, Request } from './queue.ts';
 import { type RefusedCall, refusedCalls } from './refusals.ts';
@@ -25,7 +27,7 @@ import type { Parts, StoredEntity } from './stored-entity.ts';
 type Verdict = Outcome | string;
 
 /** Makes the execution of a new entity, or says why its machine cannot begin. */
-type Begin = () => Execution | Refusal;
+type Begin = (input?: () => unknown) => Execution | Refusal;
 
 /** What an earlier run of a request has left. */
 type Known = { readonly print: string | null; readonly answer: Uint8Array | null };
@@ -47,6 +49,8 @@ export class Batch implements Parts {
   readonly works: (readonly [Work, boolean])[] = [];
   /** The write also holds what the entity has done by itself. */
   hasOwnWork: boolean;
+  /** See `Envelope`. */
+  inputPrint: string | null = null;
   /** Null while the entity has not begun. */
   execution: Execution | null;
   readonly #place: EntityPlace;
@@ -93,13 +97,16 @@ export class Batch implements Parts {
 
   /** All that the write of the record carries. */
   partsWith({ receipts, messages }: Written): Parts {
-    const { ran, refused, refusedCalls } = this;
-    if (!this.hasParts) return { receipts, messages, refusedCalls };
-    const all = {
+    const { ran, refused, refusedCalls, inputPrint } = this;
+    if (!this.hasParts) return { receipts, messages, refusedCalls, inputPrint };
+    return {
       receipts: [...this.receipts, ...receipts],
       messages: [...messages, ...this.messages],
+      ran,
+      refused,
+      refusedCalls,
+      inputPrint,
     };
-    return { ...all, ran, refused, refusedCalls };
   }
 
   /**
@@ -166,28 +173,72 @@ export class Batch implements Parts {
     // The receipt of an ask to a finished entity lacks the output, which the entity still has.
     const isFinished =
       typeof before === 'object' && before?.type === 'failed' && before.reason === 'finished';
-    if (before && !(isFinished && this.execution?.isFinished)) return before;
+    const givesOutput = !this.#place.kind.isStrict;
+    if (before && !(isFinished && givesOutput && this.execution?.isFinished)) return before;
     // Only a `forget` removes a question that is open.
     if (entry.delivered === 'yes') return failed('forgotten', 'yes', undefined);
+    if (request.isCreation) return this.#create(entry, request);
     // An actor that passes a question on has put the `replyTo` of its asker there.
     const isAsked = !isSent && !(Reflect.get(event, 'replyTo') instanceof ActorRefBase);
     const refusal = this.#run(entry, !isSent, entry.caller?.work, (execution) => {
+      const checked = this.#checked(event);
       const ask = execution.asks.begin({ id, print, until, back: null });
       if (execution.isFinished && !isSent) execution.close(ask, execution.output());
       const replyTo = isAsked && execution.replyTo({ id, from, timeoutMs, back: null });
       // After a spread with a further field, V8 makes a new shape for each object.
-      return replyTo ? Object.assign({}, event, { replyTo }) : event;
+      return replyTo ? Object.assign({}, checked, { replyTo }) : checked;
     });
     if (refusal === null) return id;
     this.execution?.asks.drop(id);
     this.refusedCalls.push(...refusedCalls([entry], refusal, true));
-    if (refusal.reason === 'finished' && !isSent && this.execution) {
+    if (refusal.reason === 'finished' && givesOutput && !isSent && this.execution) {
       this.#letter(event, refusal);
       return answered(this.execution.output().answer);
     }
     // A node of format 1 repeats its message until it has stored the end of it.
     if (print === null && isLasting(id)) this.#receipt(id, null, this.#replyOf(refusal));
     return failed(refusal.reason, 'no', refusal.cause);
+  }
+
+  /** Begins the entity, or compares the input with that of its beginning. */
+  #create(entry: Entry, { event, id, until }: EventRequest): Verdict {
+    const { input } = fieldsOf(event);
+    const begun = entry.refusal ?? (this.#hasBegun ? null : this.#begin(() => input));
+    let refusal = begun && 'reason' in begun ? begun : null;
+    if (begun === null && !this.#beganWith(input)) refusal = { reason: 'exists', cause: undefined };
+    if (begun !== null && entry.refusal === null) this.execution = 'reason' in begun ? null : begun;
+    if (refusal !== null) {
+      this.refusedCalls.push(...refusedCalls([entry], refusal, true));
+      return failed(refusal.reason, 'no', refusal.cause);
+    }
+    if (begun === null || 'reason' in begun) return DONE;
+    this.inputPrint = this.#printOf(input);
+    this.taken.push(entry);
+    // With this receipt, a late copy of the request does not undo a `forget`.
+    begun.asks.begin({ id, print: null, until, back: null });
+    begun.touch();
+    return id;
+  }
+
+  get #hasBegun(): boolean {
+    return this.#record.exists || this.taken.length > 0 || this.hasOwnWork;
+  }
+
+  /** An entity that `create` has not made matches no input, and that of its kind. */
+  #beganWith(input: unknown): boolean {
+    const { kind, key } = this.#place;
+    const print = this.inputPrint ?? this.#record.envelope?.inputPrint;
+    if (print) return print === this.#printOf(input);
+    try {
+      return input === undefined || this.#printOf(input) === this.#printOf(kind.input?.(key));
+    } catch {
+      // No call can have an input that fits into no message.
+      return false;
+    }
+  }
+
+  #printOf(input: unknown): string {
+    return eventPrint({ input }, this.#host.form.outside);
   }
 
   #known(id: string): Known | null {
@@ -259,13 +310,16 @@ export class Batch implements Parts {
     if (id !== null && known) return this.#repeatedRow(row, event, back, { id, print }, known);
     const work = message?.trace ? counters.probe?.begin('entity', kind.name, message.trace) : null;
     const refusal = this.#run(entry, back !== null, work ?? undefined, (execution) => {
+      const checked = this.#checked(
+        message ? (execution.readEvent(message.event) as EventObject) : event,
+      );
       const until = clock.wallNow() + kind.onceForMs;
       const isOpen = back !== null && execution.asks.get(idOf(back))?.answer === null;
       if (back && !isOpen) {
         const ask = execution.asks.begin({ id: idOf(back), print: null, until, back });
         if (execution.isFinished) execution.close(ask, execution.output());
       }
-      return message ? (execution.readEvent(message.event) as EventObject) : event;
+      return checked;
     });
     if (work) this.works.push([work, refusal !== null]);
     if (refusal === null) {
@@ -304,7 +358,8 @@ export class Batch implements Parts {
     this.refused.push({ id: row.id, at: this.#host.clock.wallNow(), reason, error });
     this.#letter(event, refusal);
     if (back === null) return;
-    const output = reason === 'finished' ? this.execution?.output() : undefined;
+    const givesOutput = reason === 'finished' && !this.#place.kind.isStrict;
+    const output = givesOutput ? this.execution?.output() : undefined;
     this.messages.push(answerTo(back, (output ?? this.#replyOf(refusal)).bytes));
   }
 
@@ -318,8 +373,8 @@ export class Batch implements Parts {
   // ---- the machine ------------------------------------------------------------------------------
 
   /**
-   * Gives the machine an event; null when it is taken. The first event begins the entity, also
-   * without a transition, unless somebody waits for an answer to it.
+   * Gives the machine an event; null when it is taken. Unless the kind is strict or somebody waits
+   * for an answer, the first event begins the entity also without a transition.
    */
   #run(
     entry: Entry,
@@ -328,12 +383,22 @@ export class Batch implements Parts {
     eventFor: (execution: Execution) => EventObject,
   ): Refusal | null {
     if (entry.refusal) return entry.refusal;
+    const { input, isStrict, keepAwake } = this.#place.kind;
+    const mayBegin = input !== null || keepAwake.has(this.#place.key);
+    if (!mayBegin && !this.#hasBegun) return { reason: 'not_found', cause: undefined };
     const execution = this.execution ?? this.#begin();
     if ('reason' in execution) return execution;
     this.execution = execution;
-    const isFirst = !this.#record.exists && this.taken.length === 0;
+    const isFirst = !isStrict && !this.#record.exists && this.taken.length === 0;
     if (execution.isFinished && !isFirst) return { reason: 'finished', cause: undefined };
-    const event = eventFor(execution);
+    let event: EventObject;
+    try {
+      event = eventFor(execution);
+    } catch (cause) {
+      if (cause instanceof InvalidEventError) return { reason: 'invalid', cause };
+      throw cause;
+    }
+    if (isStrict) event = markedAsWhole(event);
     const refusal = execution.isFinished ? null : execution.take(event, work, this.#mustGoOn);
     if (execution.spoiled) entry.refusal = execution.spoiled;
     const isBeginning = refusal?.reason === 'no_transition' && isFirst && !isQuestion;
@@ -341,6 +406,12 @@ export class Batch implements Parts {
     this.taken.push(entry);
     execution.touch();
     return null;
+  }
+
+  /** @throws InvalidEventError */
+  #checked(event: EventObject): EventObject {
+    const { schema } = this.#place.kind;
+    return schema === null ? event : passSchema(schema, event);
   }
 
   #receipt(id: string, print: string | null, { bytes }: Reply): void {
@@ -367,18 +438,4 @@ export function onceOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;
   if (request.type !== 'row' || request.row.once === null) return null;
   return request.row.body ? request.row.once : `=${request.row.once}`;
-}
-
-/**
- * For all events from outside an entity. Those of XState would end a delay or an invocation that
- * has not ended.
- *
- * @throws TypeError
- */
-export function checkEvent(event: unknown): asserts event is EventObject {
-  const type: unknown = typeof event === 'object' && event !== null && Reflect.get(event, 'type');
-  if (typeof type !== 'string') throw new TypeError('an entity takes events: objects with a type');
-  if (type.startsWith('xstate.')) {
-    throw new TypeError(`only the machine itself makes events of the type ${preview(type)}`);
-  }
 }

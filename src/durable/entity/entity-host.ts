@@ -6,13 +6,13 @@ import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
-import type { Kind } from './kind.ts';
+import type { EntityKind } from './kind.ts';
 import type { Probation } from './probation.ts';
 import type { Refusals } from './refusals.ts';
 
 /** An entity, and the tenure of its shard under which this node serves it. */
 export interface EntityPlace {
-  readonly kind: Kind;
+  readonly kind: EntityKind;
   readonly key: string;
   readonly shard: number;
   readonly life: Life;

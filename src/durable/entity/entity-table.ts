@@ -13,7 +13,7 @@ import { ByShard, idOf } from './by-shard.ts';
 import { Entity, type EntityOwner } from './entity.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { InboxPoll } from './inbox-poll.ts';
-import type { Kind } from './kind.ts';
+import type { EntityKind } from './kind.ts';
 import { failed, MOVED, type Outcome } from './outcome.ts';
 import { shardOf } from './shard-of.ts';
 import { type ShownState, shownState } from './shown-state.ts';
@@ -38,10 +38,10 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly poll: InboxPoll;
   readonly #host: TableHost;
   readonly #ownership: () => Ownership;
-  readonly #kinds = new Map<string, Kind>();
+  readonly #kinds = new Map<string, EntityKind>();
   readonly #entities = new ByShard<Entity>();
   /** Of the kinds with `maxAwake`. */
-  readonly #places = new Map<Kind, AwakePlaces>();
+  readonly #places = new Map<EntityKind, AwakePlaces>();
   readonly #watchers: Watchers;
   /** By the name of each kind that this node has served. */
   readonly #sleepers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
@@ -67,7 +67,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#cleaning.set(CLEAN_MS);
   }
 
-  serve(kind: Kind): void {
+  serve(kind: EntityKind): void {
     const { name } = kind;
     this.#kinds.set(name, kind);
     if (!this.#sleepers.has(name)) {

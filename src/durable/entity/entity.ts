@@ -495,9 +495,10 @@ export class Entity {
   }
 
   /** The machine of a new entity, or why it cannot begin. */
-  readonly #begin = (): Execution | Refusal => {
+  readonly #begin = (input?: () => unknown): Execution | Refusal => {
+    this.#discard();
     try {
-      this.#execution = this.#launch();
+      this.#execution = this.#launch(input);
     } catch (cause) {
       return { reason: 'threw', cause };
     }
@@ -514,8 +515,8 @@ export class Entity {
     return execution;
   }
 
-  #launch(): Execution {
-    return launch(this.place, this.#host, this.#record.envelope, {
+  #launch(input = () => this.place.kind.input?.(this.place.key)): Execution {
+    return launch(this.place, this.#host, this.#record.envelope, input, {
       wake: this.#wake,
       lent: (replyTo, until) => this.#lent.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {

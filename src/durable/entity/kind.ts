@@ -1,13 +1,22 @@
+import type { StandardSchema } from '../../actors/running/standard-schema.ts';
 import type { PreparedMachine } from '../executor/logic/prepare-machine.ts';
 import type { Migrations } from '../executor/migrations.ts';
 
 /** A kind of entity that this node serves. */
-export interface Kind {
+export interface EntityKind {
   readonly name: string;
   readonly machine: PreparedMachine;
   readonly version: number;
   readonly migrations: Migrations;
-  input(key: string): unknown;
+  /** Of an entity that begins with its first event. Null: only `create` makes one. */
+  readonly input: ((key: string) => unknown) | null;
+  /** Checks each event from outside the entity. */
+  readonly schema: StandardSchema | null;
+  /**
+   * Of `defineKind`: a first event needs a transition, a finished entity refuses asks, and keeping
+   * an event does not keep its ask open.
+   */
+  readonly isStrict: boolean;
   /** An entity without work sleeps after this time. */
   readonly idleMs: number;
   /** A finished entity is removed after this time; null: never. */

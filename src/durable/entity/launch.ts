@@ -5,7 +5,7 @@ import type { Envelope } from '../record/envelope.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 
 /**
- * `envelope`: null for a new entity.
+ * `envelope`: null for a new entity. `input` gives the input of a new entity.
  *
  * @throws UnreadableRecordError, and what `input` throws for a new entity
  */
@@ -13,6 +13,7 @@ export function launch(
   { kind, key }: EntityPlace,
   host: EntityHost,
   envelope: Envelope | null,
+  input: () => unknown,
   { wake, lent, answered }: Pick<ExecutionHost, 'wake' | 'lent' | 'answered'>,
 ): Execution {
   const { clock, random, form, node, counters, inventory } = host;
@@ -24,7 +25,7 @@ export function launch(
   };
   const executionHost: ExecutionHost = {
     id,
-    input: envelope ? undefined : kind.input(key),
+    input: envelope ? undefined : input(),
     self: host.refTo(kind.name, key),
     clock,
     random,
@@ -32,6 +33,7 @@ export function launch(
     node,
     lentMs: kind.onceForMs,
     watchesContext: host.simulation !== undefined,
+    dropsKeptReplyTo: kind.isStrict,
     wake,
     lent,
     answered,

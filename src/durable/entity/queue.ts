@@ -26,6 +26,8 @@ export interface EventRequest {
   readonly print: string | null;
   /** The sender only waits until the event is stored: the event gets no `replyTo`. */
   readonly isSent: boolean;
+  /** The event never reaches the machine: its `input` is that of a new entity. */
+  readonly isCreation: boolean;
   readonly from: NodeId;
   readonly timeoutMs: number;
   /** Milliseconds since 1970. The asker does not repeat the request after this time. */

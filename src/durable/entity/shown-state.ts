@@ -1,7 +1,7 @@
 import { migrate } from '../executor/migrations.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
-import type { Kind } from './kind.ts';
+import type { EntityKind } from './kind.ts';
 import type { Row } from './stored-entity.ts';
 
 /** The stored state of an entity, as `snapshot()` and watchers get it. */
@@ -20,7 +20,7 @@ export interface ShownState {
 /** @throws UnreadableRecordError for bytes that this release cannot read */
 export function shownState(
   { tag, row }: { readonly tag: Tag | null; readonly row: Row | null },
-  kind: Kind,
+  kind: EntityKind,
   { envelopes, form }: Pick<EntityHost, 'envelopes' | 'form'>,
 ): ShownState {
   if (!row?.body) return { type: 'state', tag, state: undefined, life: null, bytes: 0 };

@@ -40,6 +40,8 @@ export interface Parts {
   readonly ran?: readonly number[];
   readonly refused?: readonly RefusedRow[];
   readonly erases?: number | undefined;
+  /** Of the write that creates the entity. See `Envelope`. */
+  readonly inputPrint?: string | null;
   /** Beside those that wait for the next write. */
   readonly refusedCalls?: readonly RefusedCall[];
 }
@@ -147,7 +149,16 @@ export class StoredEntity {
     const isOver = snapshot.status === 'done';
     const forgetAt =
       isOver && forgetAfterMs !== null ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
-    const envelope = { version, isOver, state, since, due: due ?? forgetAt, record: body };
+    const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;
+    const envelope = {
+      version,
+      inputPrint,
+      isOver,
+      state,
+      since,
+      due: due ?? forgetAt,
+      record: body,
+    };
     const bytes = this.#host.envelopes.write(envelope);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
     const status = isOver ? 'done' : 'active';

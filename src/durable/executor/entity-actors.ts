@@ -29,6 +29,8 @@ export interface ActorsHost {
   readonly self: EntityRef;
   /** Actions that change a context in place are looked for. */
   readonly watchesContext: boolean;
+  /** See `whole-events.ts`. */
+  readonly dropsKeptReplyTo: boolean;
   /** A delay of the entity has passed, so much too late. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
   /** The root machine has been made, and has not started. `stored`: null for a new entity. */
@@ -145,6 +147,10 @@ export class EntityActors implements EffectHost {
 
   get watchesContext(): boolean {
     return this.#host.watchesContext;
+  }
+
+  get dropsKeptReplyTo(): boolean {
+    return this.#host.dropsKeptReplyTo;
   }
 
   warn(error: unknown): void {

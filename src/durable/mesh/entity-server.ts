@@ -8,10 +8,10 @@ import { StoreError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
-import { checkEvent } from '../entity/batch.ts';
 import type { Entity } from '../entity/entity.ts';
 import { EntityTable } from '../entity/entity-table.ts';
-import type { Kind } from '../entity/kind.ts';
+import { checkEvent } from '../entity/event-checks.ts';
+import type { EntityKind } from '../entity/kind.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
 import type { Probation } from '../entity/probation.ts';
 import type { EventRequest, Request } from '../entity/queue.ts';
@@ -202,7 +202,8 @@ export class EntityServer {
   ): EventRequest {
     const { event, id, callId, mode, acknowledged } = asked;
     checkEvent(event);
-    const isSent = mode === 'send';
+    const isCreation = mode === 'create';
+    const isSent = mode === 'send' || isCreation;
     const replyTo: unknown = Reflect.get(event, 'replyTo') ?? null;
     if (!isSent && replyTo !== null && !(replyTo instanceof ActorRefBase)) {
       const problem = `the event has a replyTo of its own, ${preview(replyTo)}, where an ask puts its own`;
@@ -218,6 +219,7 @@ export class EntityServer {
       callId,
       print,
       isSent,
+      isCreation,
       from,
       timeoutMs,
       until,
@@ -295,7 +297,7 @@ export class EntityServer {
     this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
   }
 
-  serve(kind: Kind): void {
+  serve(kind: EntityKind): void {
     this.table.serve(kind);
     const { inventory } = this.#life.node;
     if (inventory === null) return;

@@ -2,8 +2,8 @@
 import type { Actors, Life } from '../../actors/actors.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
-import type { Clock, Counters, Random } from '../../ports.ts';
-import type { Kind } from '../entity/kind.ts';
+import type { Clock, ClusterStore, Counters, Random } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
 import type { EntityStore } from '../store/entity-store.ts';
 import { EntitySession } from './entity-session.ts';
 import { Router } from './router.ts';
@@ -16,14 +16,22 @@ export interface ServiceHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;
+  /** The store of `Cluster.start`. */
+  store(): ClusterStore | null;
   /** Whether the address of a node still answers. */
   probe(node: string): Promise<boolean>;
+}
+
+interface Served {
+  readonly kind: EntityKind;
+  /** Null: the store of the node, which may be another one after its next start. */
+  readonly store: EntityStore | null;
 }
 
 export class EntityService {
   readonly router: Router;
   readonly #host: ServiceHost;
-  readonly #served = new Map<string, { readonly kind: Kind; readonly store: EntityStore }>();
+  readonly #served = new Map<string, Served>();
   #session: EntitySession | null = null;
   /** The present life of the node, or the last one. */
   #life: Life | null = null;
@@ -58,7 +66,7 @@ export class EntityService {
    *
    * @throws InvalidEntityOptionError when the node serves another machine of this name
    */
-  serve(kind: Kind, store: EntityStore): Promise<void> {
+  serve(kind: EntityKind, store: EntityStore | null): Promise<void> {
     const { name, machine } = kind;
     const present = this.#served.get(name);
     const isSame = present?.store === store && present.kind.machine.source === machine.source;
@@ -68,16 +76,39 @@ export class EntityService {
         `this node serves '${name}' with another machine or store: ${advice}`,
       );
     }
+    if (this.#session) this.#storeOf({ kind, store });
     this.#served.set(name, { kind, store });
     return this.#start(name, store);
   }
 
-  async #start(name: string, store: EntityStore): Promise<void> {
+  async #start(name: string, store: EntityStore | null): Promise<void> {
     const session = await this.#running();
     // The program may have stopped the kind meanwhile, and may have given it another store.
     const served = this.#served.get(name);
-    if (served?.store === store) await session.serve(served.kind, store);
+    if (served?.store === store) await this.#serveIn(session, served);
     await session.mesh.whenHeard();
+  }
+
+  async #serveIn(session: EntitySession, served: Served): Promise<void> {
+    let store: EntityStore | null;
+    try {
+      store = this.#storeOf(served);
+    } catch (error) {
+      session.mesh.routes.failed(served.kind.name, error);
+      throw error;
+    }
+    if (store !== null) await session.serve(served.kind, store);
+  }
+
+  /** Null on a guest, which only asks. @throws InvalidEntityOptionError */
+  #storeOf({ kind, store }: Served): EntityStore | null {
+    if (store !== null || this.#life?.isGuest) return store;
+    // The core knows less of a store than this layer, which makes all stores.
+    const ofNode = this.#host.store() as EntityStore | null;
+    if (ofNode !== null) return ofNode;
+    throw new InvalidEntityOptionError(
+      `the kind '${kind.name}' needs a store: give one to Cluster.start({ store })`,
+    );
   }
 
   async started(): Promise<void> {
@@ -123,9 +154,7 @@ export class EntityService {
     this.#life = life;
     this.#session = session;
     router.mesh = session.mesh;
-    for (const { kind, store } of this.#served.values()) {
-      session.serve(kind, store).catch(() => {});
-    }
+    for (const served of this.#served.values()) this.#serveIn(session, served).catch(() => {});
     for (const resolve of this.#waiting.splice(0)) resolve(session);
   }
 

@@ -2,7 +2,7 @@
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
-import type { Kind } from '../entity/kind.ts';
+import type { EntityKind } from '../entity/kind.ts';
 import { Probation } from '../entity/probation.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
@@ -19,7 +19,7 @@ const ELSEWHERE: EntityAnswer = { type: 'moved', node: null, epoch: 0 };
 
 /** A kind that this node should serve. */
 interface Wanted {
-  readonly kind: Kind;
+  readonly kind: EntityKind;
   readonly store: EntityStore;
   readonly started: Promise<void>;
   isStarted: boolean;
@@ -89,7 +89,7 @@ export class EntitySession {
   }
 
   /** Resolves when the owners of all shards of the kind are known. */
-  serve(kind: Kind, store: EntityStore): Promise<void> {
+  serve(kind: EntityKind, store: EntityStore): Promise<void> {
     const present = this.#wanted.get(kind.name);
     if (present?.kind === kind) return present.started;
     const started = this.#serve(kind, store);
@@ -104,7 +104,7 @@ export class EntitySession {
     return started;
   }
 
-  async #serve(kind: Kind, store: EntityStore): Promise<void> {
+  async #serve(kind: EntityKind, store: EntityStore): Promise<void> {
     const { routes } = this.mesh;
     const isWanted = () => this.#wanted.get(kind.name)?.kind === kind;
     routes.repaired(kind.name);

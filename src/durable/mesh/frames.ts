@@ -8,9 +8,9 @@ import type { ShownState } from '../entity/shown-state.ts';
 export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 } as const;
 /**
  * `ask`: the event gets `replyTo`. `once`: the same, and the id is the user's. `send`: the answer
- * only says that the event is stored.
+ * only says that the event is stored. `create`: the event has the `input` of a new entity.
  */
-export type AskMode = 'ask' | 'once' | 'send';
+export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
 /** What is asked of the node that serves an entity. */
 export type EntityRequest =
@@ -219,7 +219,7 @@ export function readAnswer([, , type, first, second, third]: readonly unknown[])
 }
 
 function isMode(value: unknown): value is AskMode {
-  return value === 'ask' || value === 'once' || value === 'send';
+  return value === 'ask' || value === 'once' || value === 'send' || value === 'create';
 }
 
 function isWhole(value: unknown): value is number {

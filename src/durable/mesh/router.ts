@@ -35,6 +35,8 @@ import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './
 /** Idle channels stay, since the next request for the entity may follow soon. */
 const MAX_IDLE = 1_000;
 
+const REPEATABLE: readonly AskMode[] = ['once', 'create'];
+
 export interface RouterHost {
   readonly clock: Clock;
   readonly random: Random;
@@ -113,6 +115,13 @@ export class Router implements EntityRouter {
   ): Promise<void> {
     const trace = this.#host.counters.probe?.trace();
     await this.#run(kind, key, event, this.#nextId(), 'send', options, trace);
+  }
+
+  /** Resolves when the entity is stored. Rejects with EntityError or NotSerializableError. */
+  async create(kind: string, key: string, input: unknown, options: AskOptions = {}): Promise<void> {
+    checkAskOptions(options);
+    const trace = this.#host.counters.probe?.trace();
+    await this.#run(kind, key, { type: 'create', input }, this.#nextId(), 'create', options, trace);
   }
 
   async snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown> {
@@ -215,7 +224,7 @@ export class Router implements EntityRouter {
     return new Promise((resolve, reject) => {
       const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
       const signal = usableSignal(options.signal);
-      const isRepeatable = request.type !== 'ask' || request.mode === 'once';
+      const isRepeatable = request.type !== 'ask' || REPEATABLE.includes(request.mode);
       let detach: (() => void) | undefined;
       const ended = () => {
         detach?.();

@@ -21,7 +21,7 @@ import {
 } from '../../inventory/view.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
-import type { Kind } from '../entity/kind.ts';
+import type { EntityKind } from '../entity/kind.ts';
 import { AT_ONCE } from '../executor/execution.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import type { RecordForm } from '../executor/record-form.ts';
@@ -47,7 +47,7 @@ const COUNTING_SHARE = 1 / 20;
 const STUCK_KNOWN_MS = 5_000;
 
 export class StoredKind implements StoredInstances {
-  readonly #kind: Kind;
+  readonly #kind: EntityKind;
   readonly #inventory: Inventory;
   readonly #host: StoredKindHost;
   /** Null for logic without states. */
@@ -56,7 +56,7 @@ export class StoredKind implements StoredInstances {
   /** By the id of the state. */
   readonly #stuck = new Map<string, { readonly count: Promise<number>; readonly until: number }>();
 
-  constructor(kind: Kind, inventory: Inventory, host: StoredKindHost) {
+  constructor(kind: EntityKind, inventory: Inventory, host: StoredKindHost) {
     const { source } = kind.machine;
     this.#kind = kind;
     this.#inventory = inventory;

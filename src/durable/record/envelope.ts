@@ -5,14 +5,16 @@ import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * `[format, version, halted, isOver, state, since, due, record]`. The column `halted` decides, so
- * format 2 leaves that place empty. CONTRIBUTING.md lists the formats.
+ * `[format, version, inputPrint, isOver, state, since, due, record]`. In place of `inputPrint`,
+ * format 1 has a copy of the column `halted`. CONTRIBUTING.md lists the formats.
  */
 const RECORD_FORMAT = 2;
 
 export interface Envelope {
   /** Of the machine that wrote the record. */
   readonly version: number;
+  /** A hash of the input of `create`. Null for an entity that began in another way. */
+  readonly inputPrint: string | null;
   /** The machine has reached a final state. */
   readonly isOver: boolean;
   /** The state of the root machine as a text, and since when. */
@@ -28,8 +30,8 @@ export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => 
 export class EnvelopeCodec {
   readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
-  write({ version, isOver, state, since, due, record }: Envelope): Uint8Array {
-    const parts = [RECORD_FORMAT, version, null, isOver, state, since, due, record];
+  write({ version, inputPrint, isOver, state, since, due, record }: Envelope): Uint8Array {
+    const parts = [RECORD_FORMAT, version, inputPrint, isOver, state, since, due, record];
     return this.#codec.write(parts);
   }
 
@@ -37,12 +39,13 @@ export class EnvelopeCodec {
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
-    const [format, version, , isOver, state, since, due, record] = list;
+    const [format, version, print, isOver, state, since, due, record] = list;
     if ((format !== 1 && format !== RECORD_FORMAT) || !(record instanceof Uint8Array)) {
       throw new UnreadableRecordError(
         `it has format ${preview(format)}, not 1 or ${RECORD_FORMAT}`,
       );
     }
-    return { version, isOver, state, since, due, record };
+    const inputPrint = format === 1 ? null : print;
+    return { version, inputPrint, isOver, state, since, due, record };
   }
 }

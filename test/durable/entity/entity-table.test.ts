@@ -3,7 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
 import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
-import type { Kind } from '../../../src/durable/entity/kind.ts';
+import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
 import { Refusals } from '../../../src/durable/entity/refusals.ts';
@@ -24,12 +24,14 @@ const machine = createMachine({
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
-const kind: Kind = {
+const kind: EntityKind = {
   name: 'orders',
   machine: prepareMachine(machine, 'orders'),
   version: 1,
   migrations: {},
   input: (key) => ({ key }),
+  schema: null,
+  isStrict: false,
   idleMs: 60_000,
   forgetAfterMs: null,
   onceForMs: 60_000,
@@ -49,6 +51,7 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
         callId: id,
         print: null,
         isSent: false,
+        isCreation: false,
         from: NODE,
         timeoutMs: 1_000,
         until: Number.MAX_SAFE_INTEGER,

@@ -4,7 +4,7 @@ import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts'
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { Entity } from '../../../src/durable/entity/entity.ts';
 import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
-import type { Kind } from '../../../src/durable/entity/kind.ts';
+import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
 import type { Caller, EventRequest } from '../../../src/durable/entity/queue.ts';
@@ -224,12 +224,14 @@ export class Shop {
     this.clock = clock;
     this.#key = key;
     this.#session = new Session(memory, given);
-    const kind: Kind = {
+    const kind: EntityKind = {
       name: KIND,
       machine: withLogger(prepareMachine(machine, KIND), given.logger),
       version: migrations ? 2 : 1,
       migrations: migrations ?? {},
       input: () => ('input' in given ? given.input : { key }),
+      schema: null,
+      isStrict: false,
       idleMs: 1_000,
       forgetAfterMs: null,
       onceForMs: 60_000,
@@ -289,6 +291,7 @@ export class Shop {
       callId: id.startsWith('=') ? `q${questions}` : id,
       print: null,
       isSent: false,
+      isCreation: false,
       from: ASKER,
       timeoutMs: 5_000,
       until: this.clock.wallNow() + 10_000,

@@ -29,6 +29,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const host: EffectHost = {
     isRestoring: false,
     isDeaf: false,
+    dropsKeptReplyTo: false,
     watchesContext,
     step: 0,
     nextKey: note('nextKey'),

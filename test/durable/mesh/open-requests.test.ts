@@ -1,9 +1,7 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
 import { serviceOf } from '../../../src/durable/entities.ts';
 import { entities } from '../../../src/durable/index.ts';
-import { checkEntityOptions } from '../../../src/durable/options.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
 test('a request that is cancelled after the stop of its node leaves no timer', async () => {
@@ -27,9 +25,8 @@ test('a request that only a later release knows is refused at once', async () =>
   const { cluster } = simulation.node('n1');
   const options = { name: 'orders', machine: createMachine({}), store: simulation.store };
   await simulation.settle(entities(cluster, options).started);
-  const internals = checkEntityOptions(ActorsOwner.internals(cluster.actors), { name: 'orders' });
   const later: string = 'merge';
-  const merged = serviceOf(cluster, internals).router.order('orders', 'o-17', later as 'retry');
+  const merged = serviceOf(cluster).router.order('orders', 'o-17', later as 'retry');
   await expect(simulation.settle(merged, { withinMs: 100 })).rejects.toMatchObject({
     ...{ reason: 'not_served', delivered: 'no' },
     cause: { message: 'the node does not know this request: its release may be older' },

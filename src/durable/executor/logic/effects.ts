@@ -40,6 +40,8 @@ export interface EffectHost {
   readonly isDeaf: boolean;
   /** Whether actions that change a context in place are looked for, which takes time. */
   readonly watchesContext: boolean;
+  /** See `whole-events.ts`. */
+  readonly dropsKeptReplyTo: boolean;
   /** The same for all effects of the present transition. */
   readonly step: number;
   /** For keys that stay the same when a crash makes an effect run again. */

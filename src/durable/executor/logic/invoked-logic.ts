@@ -9,6 +9,7 @@ import { endsByCompletion, endsByValue, hasReceivers, STOP_EVENT } from '../../.
 import { relay, withRelay } from '../../../xstate/systems.ts';
 import { throwIfFailed } from './effects.ts';
 import { hostOf, nameActor } from './hosts.ts';
+import { withoutKeptReplyTo } from './whole-events.ts';
 
 const keys = new WeakMap<AnyActorRef, string>();
 
@@ -78,7 +79,9 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
     ...logic,
     getInitialSnapshot: (scope, input) => {
       nameActor(scope);
-      return { ...logic.getInitialSnapshot(scope, input), key: hostOf(scope).nextKey() };
+      const host = hostOf(scope);
+      const kept = host.dropsKeptReplyTo ? withoutKeptReplyTo(input) : input;
+      return { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
     },
     start: (_state, scope) => {
       const host = hostOf(scope);

@@ -27,6 +27,7 @@ import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
 import { type Computing, hostedOf, nameActor } from './hosts.ts';
 import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
+import { withoutKeptReplyTo } from './whole-events.ts';
 
 /** What all logic of one kind of entities shares. */
 export interface Kind {
@@ -81,6 +82,10 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       const inside = held.begin(mayBeRefused);
       snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside)));
       checkFields?.(snapshot);
+      if (host.dropsKeptReplyTo) {
+        const context = withoutKeptReplyTo(snapshot.context, before?.context);
+        if (!Object.is(context, snapshot.context)) snapshot = { ...snapshot, context };
+      }
     } catch (error) {
       if (before && mayBeRefused && hosted.isUntouched(event) && host.refuses(error)) {
         held.discard();

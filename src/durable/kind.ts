@@ -1,0 +1,156 @@
+/** A kind of entities as a value, which belongs to no cluster and no store. */
+import type { AnyActorLogic, EventFromLogic, InputFrom } from 'xstate';
+import type { StandardSchema } from '../actors/running/standard-schema.ts';
+import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { DURABLE, FIXED } from '../limits.ts';
+import { checkXState } from '../xstate/probe.ts';
+import type { EntityKind } from './entity/kind.ts';
+import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
+import type { MigrationsTo } from './executor/migration.ts';
+import { checkKindOptions, type EntityOptions, type Tuning } from './options.ts';
+
+/** A Standard Schema with the type of its result. */
+type SchemaOf<TOutput> = StandardSchema & {
+  readonly '~standard': { readonly types?: { readonly output: TOutput } | undefined };
+};
+
+export interface KindOptions<
+  TName extends string,
+  TMachine extends AnyActorLogic,
+  TEvent,
+  TVersion extends number,
+> extends Tuning {
+  /** The same on all nodes. */
+  readonly name: TName;
+  readonly machine: TMachine;
+  /** With `input`, the first event creates an entity. Without it, only `create` does. */
+  readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
+  /** Checks each event that comes from outside the entity. The machine gets its result. */
+  readonly schema?: SchemaOf<TEvent> | undefined;
+  /** Of the machine; raise it when stored states do not fit any more. Default: 1. */
+  readonly version?: TVersion | undefined;
+  /** By version: the way of a stored state from there to the next version towards `version`. */
+  readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
+}
+
+/** Exists as a type only. */
+declare const TYPES: unique symbol;
+
+export interface AnyKind {
+  readonly name: string;
+  readonly machine: AnyActorLogic;
+  readonly [TYPES]: { readonly event: unknown };
+}
+
+/** Options that are no kind, although a kind has their `name` and `machine`. */
+export interface NoKind {
+  readonly [TYPES]?: never;
+}
+
+/** The events that the entities of a kind take from outside. */
+export type EventOf<TKind extends AnyKind> = TKind[typeof TYPES]['event'];
+
+export interface Kind<
+  TName extends string = string,
+  TMachine extends AnyActorLogic = AnyActorLogic,
+  TEvent = unknown,
+> {
+  readonly name: TName;
+  readonly machine: TMachine;
+  readonly version: number;
+  readonly [TYPES]: { readonly event: TEvent };
+  /** The same kind with other implementations, as `machine.provide` takes them. For tests. */
+  provide(
+    implementations: TMachine extends { provide(all: infer TAll): unknown } ? TAll : never,
+  ): this;
+}
+
+/** The events of the machine that the schema lets in. Only they have the types of the answers. */
+type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
+  ? [TType & TChecked[keyof TChecked & 'type']] extends [never]
+    ? never
+    : TAll
+  : never;
+
+/** A registered symbol, since the command line may run another copy of the package than a module. */
+const OPTIONS = Symbol.for('chartmesh.kind');
+
+type Options = Omit<EntityOptions, 'store'> & {
+  readonly machine: AnyActorLogic;
+  readonly schema?: StandardSchema | undefined;
+};
+
+const definitions = new WeakMap<object, EntityKind>();
+
+/**
+ * A kind of entities. It starts nothing, so tools can import the module that defines it.
+ *
+ * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
+ */
+export function defineKind<
+  const TName extends string,
+  TMachine extends AnyActorLogic,
+  TEvent extends EventFromLogic<TMachine> = EventFromLogic<TMachine>,
+  const TVersion extends number = 1,
+>(
+  options: KindOptions<TName, TMachine, TEvent, TVersion>,
+): Kind<TName, TMachine, Admitted<EventFromLogic<TMachine>, TEvent>>;
+export function defineKind(given: Options): object {
+  checkKindOptions(given);
+  return kindOf({ ...given });
+}
+
+function kindOf(options: Options): object {
+  const { name, machine, version = 1 } = options;
+  const provide = (implementations: object) => {
+    if (isMachine(machine))
+      return kindOf({ ...options, machine: machine.provide(implementations) });
+    throw new InvalidEntityOptionError(`provide() needs a machine, and '${name}' has other logic`);
+  };
+  const kind = Object.defineProperty({ name, machine, version, provide }, OPTIONS, {
+    value: options,
+  });
+  definitionOf(kind);
+  return Object.freeze(kind);
+}
+
+export function isKind(value: unknown): value is AnyKind {
+  return typeof value === 'object' && value !== null && OPTIONS in value;
+}
+
+/** What a node needs to serve the kind. */
+export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
+  const known = definitions.get(kind);
+  if (known) return known;
+  const options: Options = Reflect.get(kind, OPTIONS);
+  const { input = null, schema = null } = options;
+  const definition = { ...entityKindOf(options), input, schema, isStrict: true };
+  definitions.set(kind, definition);
+  return definition;
+}
+
+/** With the defaults of `entities(cluster, { name, machine, store })`. */
+export function entityKindOf(options: Options): EntityKind {
+  const { name, machine, forgetAfterMs } = options;
+  checkXState();
+  return {
+    name,
+    machine: prepareMachine(machine, name),
+    version: options.version ?? 1,
+    migrations: options.migrate ?? {},
+    input: options.input ?? ((key) => ({ key })),
+    schema: null,
+    isStrict: false,
+    idleMs: options.idleMs ?? DURABLE.idleMs,
+    forgetAfterMs: forgetAfterMs === undefined ? null : kept(forgetAfterMs),
+    onceForMs: kept(options.onceForMs ?? DURABLE.onceForMs),
+    handOverMs: Math.min(options.handOverMs ?? DURABLE.handOverMs, FIXED.maxTimerMs),
+    maxAwake: options.maxAwake ?? Number.POSITIVE_INFINITY,
+    keepAwake: new Set(options.keepAwake),
+  };
+}
+
+/** `Infinity` is no date that a store can hold. */
+function kept(ms: number): number {
+  return Math.min(ms, DURABLE.maxKeptMs);
+}

@@ -52,8 +52,8 @@ const orderKind = defineKind({ name: 'orders', machine: order });
 const desk = createMachine({
   on: {
     pass: {
-      actions: enqueueActions(({ enqueue, event: { to, event, replyTo } }) => {
-        enqueue.sendTo(to, { ...event, replyTo });
+      actions: enqueueActions(({ enqueue, event }) => {
+        enqueue.sendTo(event.to, { ...event.event, replyTo: event.replyTo });
       }),
     },
   },

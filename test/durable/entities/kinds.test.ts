@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type AnyActorLogic,
+  type AnyEventObject,
   assign,
   createMachine,
   enqueueActions,
@@ -50,6 +51,7 @@ const orderKind = defineKind({ name: 'orders', machine: order });
 
 /** Passes `event.event` on to `event.to`, with the `replyTo` of an ask. */
 const desk = createMachine({
+  types: { events: {} as AnyEventObject },
   on: {
     pass: {
       actions: enqueueActions(({ enqueue, event }) => {

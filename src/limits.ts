@@ -340,3 +340,25 @@ export const DURABLE = {
   /** Keys, and ids of `once`, as UTF-8: an entry holds two beside the cluster and the kind. */
   maxKeyBytes: 1_024,
 } as const;
+
+/** Of `step` and `cron` in `chartmesh/machine`. */
+export const STEPS = {
+  /** With the pauses below, a step outlasts an outage of some twelve minutes. */
+  retries: 10,
+  minDelayMs: 1_000,
+  /** A service that is back hears from each step within five minutes. */
+  maxDelayMs: 300_000,
+  /** Longer than the time limits of most services, whose own errors say more. */
+  timeoutMs: 60_000,
+  /** A pause is shorter by up to this share, so that steps that failed together drift apart. */
+  jitterShare: 0.25,
+  /**
+   * An attempt that a crash has cut off is repeated up to this number, whatever `retries` says.
+   * Probation needs seven deaths to find work that ends its process, and its neighbours outlast it.
+   */
+  attemptsDespiteCrashes: 10,
+  /** An attempt that keeps its turn for so long after its time limit has ignored its signal. */
+  unsettledMs: 60_000,
+  /** A date that was ahead by more than a week was wrong, and must not silence a schedule. */
+  maxSetBackMs: 604_800_000,
+} as const;

@@ -4,3 +4,14 @@
  */
 export type { ReplyTo } from './actors/association/reply-to.ts';
 export { reply } from './actors/refs/reply.ts';
+export type * from './durable/machine/action-key.ts';
+export type { StepArgs } from './durable/machine/attempts.ts';
+export {
+  askEntity,
+  type EntityAddress,
+  entity,
+  type Kinds,
+} from './durable/machine/other-entities.ts';
+export { type StepOptions, step } from './durable/machine/step.ts';
+export { EntityError } from './errors/durable.ts';
+export { StepError, type StepErrorReason } from './errors/steps.ts';

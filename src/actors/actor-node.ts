@@ -33,7 +33,7 @@ import { OutgoingMonitors } from './monitoring/outgoing-monitors.ts';
 import { Directory, type DirectoryHost } from './names/directory.ts';
 import type { DirectoryWatch } from './names/directory-watch.ts';
 import { Placements } from './placement.ts';
-import { EntityForwarders } from './refs/entity-ref.ts';
+import { EntityForwarders } from './refs/entity-forwarders.ts';
 import { Ref, type RefHost, refCodec } from './refs/ref.ts';
 import { StatePublisher } from './refs/state-publisher.ts';
 import { StateSubscriptions } from './refs/state-subscriptions.ts';

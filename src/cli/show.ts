@@ -4,6 +4,7 @@ import { isActorName } from '../actors/names/entry.ts';
 import { readNumbered } from '../api/inventory/ids.ts';
 import { NotKnownError } from '../api/inventory/not-known.ts';
 import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
+import type { Work } from '../inventory/view.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
@@ -78,6 +79,7 @@ function linesOf(
     lines.push(`planned: ${nameOf(event)}, in ${durationText(Math.max(0, due - now))}`);
   }
   if (invocations.length > 0) lines.push(`runs: ${invocations.map(({ name }) => name).join(', ')}`);
+  for (const { work = [] } of invocations) lines.push(...work.map((each) => workLine(each, now)));
   if (events.length > 0) lines.push(`waits for: ${events.join(', ')}`);
   if (context !== undefined) {
     const text = inspect(context, { depth: null, breakLength: CONTEXT_WIDTH });
@@ -88,6 +90,17 @@ function linesOf(
     lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
   }
   return lines;
+}
+
+function workLine(
+  { name, status, entity, attempt, lastError, retryAt }: Work,
+  now: number,
+): string {
+  if (entity !== null) return `${name}: waits for the answer of ${entity}`;
+  const next =
+    retryAt === null ? 'waits for a turn' : `in ${durationText(Math.max(0, retryAt - now))}`;
+  const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
+  return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
 }
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {

@@ -7,6 +7,7 @@ import type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
 import type { Answer, MessageOf, Question } from '../actors/refs/messages.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
+import type { OpenWork } from './executor/shown-work.ts';
 import {
   type AnyKind,
   definitionOf,
@@ -30,10 +31,11 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     SnapshotFrom<TMachine>,
     Extract<keyof SnapshotFrom<TMachine>, 'status' | 'value' | 'context' | 'output' | 'error'>
   >
-> & {
-  /** Why the entity is halted or unreadable. Missing while it works. */
-  readonly halted?: string;
-};
+> &
+  OpenWork & {
+    /** Why the entity is halted or unreadable. Missing while it works. */
+    readonly halted?: string;
+  };
 
 export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic> {
   /** Resolves when this node knows which nodes serve which entities. */

@@ -34,7 +34,9 @@ export type {
   OldState,
   StatePath,
 } from './executor/migration.ts';
+export type { OpenQuestion, OpenStep } from './executor/shown-work.ts';
 export { defineKind, type Kind, type KindOptions } from './kind.ts';
+export type * from './machine/action-key.ts';
 export type { EntityOptions } from './options.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';

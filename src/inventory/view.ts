@@ -19,6 +19,21 @@ export interface Invocation {
   /** Null for a promise, a callback or an observable. */
   readonly machine: string | null;
   readonly key: string | null;
+  /** The steps and questions of an entity in this invocation: itself, or those of its machine. */
+  readonly work?: readonly Work[] | undefined;
+}
+
+/** A `step` or an `askEntity` that has not ended. */
+export interface Work {
+  readonly name: string;
+  /** `asking`, or of a step `queued`, `running` or `paused`. */
+  readonly status: string;
+  /** The entity that is asked. */
+  readonly entity: string | null;
+  /** The last one that has begun. */
+  readonly attempt: number;
+  readonly lastError: string | null;
+  readonly retryAt: number | null;
 }
 
 export interface PastStep {

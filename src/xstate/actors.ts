@@ -61,3 +61,18 @@ export function hasSystemId(actor: AnyActorRef): boolean {
   const children: Record<string, AnyActorRef | undefined> = actor.getSnapshot()?.children ?? {};
   return Object.values(children).some((child) => child !== undefined && hasSystemId(child));
 }
+
+/** The option `clock` of an actor. XState's own has no `now`, and its `SimulatedClock` has. */
+export interface ActorClock {
+  setTimeout(fire: () => void, delayMs: number): unknown;
+  clearTimeout(timer: unknown): void;
+  /** Milliseconds since 1970. */
+  now?(): number;
+  /** Only in entities: the date from which their delays count. */
+  wallNow?(): number;
+}
+
+/** The class of actors has this field, and the type of `self` hides it. */
+export function clockOf(actor: ActorRefLike): ActorClock {
+  return Reflect.get(actor, 'clock');
+}

@@ -79,6 +79,15 @@ const rows = v.object({
   next: textOrNull,
 });
 
+const work = v.object({
+  name: v.string(),
+  status: v.string(),
+  entity: textOrNull,
+  attempt: v.number(),
+  lastError: textOrNull,
+  retryAt: v.nullable(v.number()),
+});
+
 const view = v.object({
   ...row,
   status: v.string(),
@@ -87,7 +96,13 @@ const view = v.object({
   events: texts,
   delays: v.array(v.object({ event: v.string(), due: v.number() })),
   invocations: v.array(
-    v.object({ id: v.string(), name: v.string(), machine: textOrNull, key: textOrNull }),
+    v.object({
+      id: v.string(),
+      name: v.string(),
+      machine: textOrNull,
+      key: textOrNull,
+      work: v.optional(v.array(work)),
+    }),
   ),
   steps: v.array(
     v.object({

@@ -2,7 +2,7 @@
 import type { InstanceRow } from '../../inventory/instances.ts';
 import type { MachineCounts } from '../../inventory/inventory.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
-import type { InstanceView } from '../../inventory/view.ts';
+import type { InstanceView, Invocation } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
 
@@ -58,6 +58,14 @@ export function viewLater(view: InstanceView, offset: number): InstanceView {
     ...rowLater(view, offset),
     states: Object.fromEntries(states),
     delays: view.delays.map(({ event, due }) => ({ event, due: due + offset })),
+    invocations: view.invocations.map((each) => invocationLater(each, offset)),
     steps: view.steps.map((step) => ({ ...step, at: step.at + offset })),
   };
+}
+
+function invocationLater(invocation: Invocation, offset: number): Invocation {
+  const work = invocation.work?.map((each) => {
+    return { ...each, retryAt: each.retryAt === null ? null : each.retryAt + offset };
+  });
+  return work ? { ...invocation, work } : invocation;
 }

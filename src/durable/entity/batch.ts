@@ -10,6 +10,7 @@ import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
 import { type Answered, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal, type Written } from '../executor/execution.ts';
+import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import { markedAsWhole } from '../executor/logic/whole-events.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
@@ -51,6 +52,8 @@ export class Batch implements Parts {
   hasOwnWork: boolean;
   /** See `Envelope`. */
   inputPrint: string | null = null;
+  /** The answer to an `askEntity` has spoiled the execution. */
+  hasFailedAnswer = false;
   /** Null while the entity has not begun. */
   execution: Execution | null;
   readonly #place: EntityPlace;
@@ -86,7 +89,7 @@ export class Batch implements Parts {
     const { request } = entry;
     if (request.type === 'event') return void this.verdicts.push(this.#event(entry, request));
     if (request.type === 'row') this.#row(entry, request.row);
-    if (request.type === 'answer') this.#answer(request.id, request.reply);
+    if (request.type === 'answer') this.#answer(entry, request.id, request.reply);
     this.verdicts.push(DONE);
   }
 
@@ -285,7 +288,8 @@ export class Batch implements Parts {
     try {
       const read = row.body && readMessage(row.body);
       if (read?.type === 'answer') {
-        if (read.life === this.execution?.life) this.#answer(read.id, form.readReply(read.answer));
+        if (read.life === this.execution?.life)
+          this.#answer(entry, read.id, form.readReply(read.answer));
         return void this.ran.push(row.id);
       }
       message = read;
@@ -358,16 +362,20 @@ export class Batch implements Parts {
     this.refused.push({ id: row.id, at: this.#host.clock.wallNow(), reason, error });
     this.#letter(event, refusal);
     if (back === null) return;
-    const givesOutput = reason === 'finished' && !this.#place.kind.isStrict;
+    // An `askEntity` would take the output of a finished entity for the answer to its event.
+    const by = isOfInvocation(back.id) ? this.#record.id : undefined;
+    const givesOutput = reason === 'finished' && !this.#place.kind.isStrict && !by;
     const output = givesOutput ? this.execution?.output() : undefined;
-    this.messages.push(answerTo(back, (output ?? this.#replyOf(refusal)).bytes));
+    this.messages.push(answerTo(back, (output ?? this.#replyOf(refusal, by)).bytes));
   }
 
-  #answer(id: string, reply: Reply): void {
+  #answer(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
-    if (ask === undefined) return;
-    this.execution?.close(ask, reply);
+    if (ask) this.execution?.close(ask, reply);
+    else if (isOfInvocation(id)) this.execution?.hear(id, reply, entry.refusal);
+    else return;
     this.hasOwnWork = true;
+    this.hasFailedAnswer = Boolean(this.execution?.spoiled);
   }
 
   // ---- the machine ------------------------------------------------------------------------------
@@ -418,9 +426,9 @@ export class Batch implements Parts {
     this.receipts.push({ id, print, until: 0, answer: bytes });
   }
 
-  #replyOf({ reason, cause }: Refusal): Reply {
+  #replyOf({ reason, cause }: Refusal, by?: string): Reply {
     const refused = `${this.#record.id} refuses the event: ${textOf(cause ?? reason)}`;
-    return this.#host.form.reply({ refused: refused.toWellFormed(), reason });
+    return this.#host.form.reply({ refused: refused.toWellFormed(), reason, ...(by && { by }) });
   }
 
   #letter(event: unknown, { reason, cause }: Refusal): void {

@@ -4,6 +4,7 @@ import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
+import type { NodeTurns } from '../machine/turns.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
 import type { EntityKind } from './kind.ts';
@@ -31,6 +32,7 @@ export interface EntityHost {
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly probation: Probation;
+  readonly turns: NodeTurns;
   readonly refusals: Refusals;
   /** What this node runs. */
   readonly inventory: Inventory | null;

@@ -428,7 +428,9 @@ export class Entity {
       if (entry.refusal !== null) spoilers += 1;
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
-      if (this.#execution?.spoiled) return this.#again();
+      const spoiled = this.#execution?.spoiled;
+      // An answer to an `askEntity` cannot be refused: what follows from it is own work.
+      if (spoiled) return batch.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#again();
     }
     // A new entity begins with an event that it takes.
     const isWanted = record.exists || batch.taken.length > 0 || batch.hasOwnWork;
@@ -517,6 +519,7 @@ export class Entity {
 
   #launch(input = () => this.place.kind.input?.(this.place.key)): Execution {
     return launch(this.place, this.#host, this.#record.envelope, input, {
+      wasHalted: this.#record.isStopped,
       wake: this.#wake,
       lent: (replyTo, until) => this.#lent.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {

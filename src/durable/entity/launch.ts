@@ -14,9 +14,10 @@ export function launch(
   host: EntityHost,
   envelope: Envelope | null,
   input: () => unknown,
-  { wake, lent, answered }: Pick<ExecutionHost, 'wake' | 'lent' | 'answered'>,
+  given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered'>,
 ): Execution {
   const { clock, random, form, node, counters, inventory } = host;
+  const { wasHalted, wake, lent, answered } = given;
   const id = `${kind.name}/${key}`;
   const last = envelope && {
     record: envelope.record,
@@ -29,11 +30,13 @@ export function launch(
     self: host.refTo(kind.name, key),
     clock,
     random,
+    turns: host.turns,
     form,
     node,
     lentMs: kind.onceForMs,
     watchesContext: host.simulation !== undefined,
     dropsKeptReplyTo: kind.isStrict,
+    wasHalted,
     wake,
     lent,
     answered,

@@ -51,7 +51,17 @@ export class ActorTree {
     return isOwn ? { path } : null;
   }
 
-  /** Whether a promise, a callback or an observable runs. */
+  /** The active actors below the root that pass the test. */
+  running(isMeant: (actor: AnyActorRef) => boolean): readonly AnyActorRef[] {
+    const found: AnyActorRef[] = [];
+    hasRunning(this.root, (actor) => {
+      if (isMeant(actor)) found.push(actor);
+      return false;
+    });
+    return found;
+  }
+
+  /** Whether a promise, a callback, an observable or a step runs. */
   get hasRunningCode(): boolean {
     return hasRunning(this.root, isInvokedCode);
   }

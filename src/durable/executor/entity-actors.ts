@@ -5,17 +5,20 @@
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { left } from '../../inventory/tap.ts';
-import type { Clock } from '../../ports.ts';
+import { STEPS } from '../../limits.ts';
+import type { Clock, Random } from '../../ports.ts';
 import type { Delayed } from '../../xstate/actions.ts';
 import { persisted } from '../../xstate/snapshots.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
+import type { NodeTurns } from '../machine/turns.ts';
 import type { ActorPath, EntityRecord, StoredDelay } from '../record/entity-record.ts';
 import { ActorTree } from './actor-tree.ts';
 import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
 import { type Effect, type EffectHost, effectFailed } from './logic/effects.ts';
 import { createRoot } from './logic/hosts.ts';
+import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { effectOf, linkValues, restoredDelays, sendEffect } from './restore.ts';
@@ -25,6 +28,10 @@ export interface ActorsHost {
   readonly id: string;
   readonly input: unknown;
   readonly clock: Clock;
+  readonly random: Random;
+  readonly turns: NodeTurns;
+  /** The last record is marked as halted or unreadable. */
+  readonly wasHalted: boolean;
   /** The reference of the entity itself, for messages that hold its `self`. */
   readonly self: EntityRef;
   /** Actions that change a context in place are looked for. */
@@ -49,14 +56,40 @@ export interface ActorsOwner {
   refuses(error: unknown): boolean;
   /** Takes a message for another entity into the next write. */
   post(to: EntityRef, event: EventObject): void;
+  /** See `EffectHost`. */
+  ask(to: EntityRef, event: EventObject, id: string): void;
 }
 
-const NO_CLOCK = {
-  setTimeout: () => {
+/** `self.clock` in an entity. It tells the time; the delays are not its job. */
+class MachineClock {
+  /** See `EntityRecord`. */
+  firedAt = 0;
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** A date that is set back, or that of a slower node, must not repeat a time of a schedule. */
+  now(): number {
+    const date = this.wallNow();
+    return this.firedAt - date > STEPS.maxSetBackMs ? date : Math.max(date, this.firedAt);
+  }
+
+  wallNow(): number {
+    return this.#clock.wallNow();
+  }
+
+  fired(due: number): void {
+    this.firedAt = Math.max(Math.ceil(due), Math.min(this.firedAt, this.now()));
+  }
+
+  setTimeout(): never {
     throw unsupported('it schedules an event by itself');
-  },
-  clearTimeout: () => {},
-};
+  }
+
+  clearTimeout(): void {}
+}
 
 export class EntityActors implements EffectHost {
   isRestoring = false;
@@ -64,6 +97,7 @@ export class EntityActors implements EffectHost {
   readonly tree: ActorTree;
   readonly effects: EffectQueue;
   readonly delays: Delays;
+  readonly machineClock: MachineClock;
   readonly #host: ActorsHost;
   readonly #owner: ActorsOwner;
   /** Begins the keys of all effects. */
@@ -84,12 +118,14 @@ export class EntityActors implements EffectHost {
     this.#counter = stored?.counter ?? 0;
     this.effects = new EffectQueue((effect, error) => this.#failed(effect, error));
     this.delays = new Delays(host.clock, host.wake);
+    this.machineClock = new MachineClock(host.clock);
+    this.machineClock.firedAt = stored?.firedAt ?? 0;
     const { id, input } = host;
     const root = createRoot(this, () =>
       createActor(machine.logic, {
         id,
         input,
-        clock: NO_CLOCK,
+        clock: this.machineClock,
         ...(stored && { snapshot: persisted(stored.root) }),
       }),
     );
@@ -113,8 +149,11 @@ export class EntityActors implements EffectHost {
   endDelay(): boolean {
     const delay = this.delays.take();
     if (delay === null) return false;
-    const { from, to, event, lateMs } = delay;
-    this.#host.delayed?.(lateMs);
+    const { from, to, event, due, lateMs } = delay;
+    if (event.type !== GO_ON) {
+      this.#host.delayed?.(lateMs);
+      this.machineClock.fired(due);
+    }
     this.touch();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
@@ -128,6 +167,7 @@ export class EntityActors implements EffectHost {
   get storedDelays(): readonly StoredDelay[] {
     const stored: StoredDelay[] = [];
     for (const { id, from, to, event, due } of this.delays.all) {
+      if (event.type === GO_ON) continue;
       const source = this.pathOf(from);
       const target = isActor(to) ? this.pathOf(to) : { ref: to };
       if (source && target) stored.push({ id, from: source, to: target, event, due });
@@ -151,6 +191,22 @@ export class EntityActors implements EffectHost {
 
   get dropsKeptReplyTo(): boolean {
     return this.#host.dropsKeptReplyTo;
+  }
+
+  get wasHalted(): boolean {
+    return this.#host.wasHalted;
+  }
+
+  get clock(): Clock {
+    return this.#host.clock;
+  }
+
+  get turns(): NodeTurns {
+    return this.#host.turns;
+  }
+
+  chance(): number {
+    return this.#host.random.float();
   }
 
   warn(error: unknown): void {
@@ -189,6 +245,10 @@ export class EntityActors implements EffectHost {
     this.touch();
   }
 
+  goOnAt(actor: AnyActorRef, due: number): void {
+    this.delays.restore([{ id: undefined, from: actor, to: actor, event: { type: GO_ON }, due }]);
+  }
+
   cancel(from: AnyActorRef, id: string): void {
     this.delays.cancel(from, id);
     this.touch();
@@ -202,6 +262,10 @@ export class EntityActors implements EffectHost {
     const sent = outward(event, this.tree.root, this.#host.self);
     if (to instanceof EntityRef) this.#owner.post(to, sent);
     else this.hold(sendEffect(self, to, sent));
+  }
+
+  ask(to: EntityRef, event: EventObject, id: string): void {
+    this.#owner.ask(to, outward(event, this.tree.root, this.#host.self), id);
   }
 
   pathOf(actor: AnyActorRef): ActorPath | null {

@@ -7,7 +7,7 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { droppedEvent } from '../../actors/running/actor-facts.ts';
 import { type EntityErrorReason, NotStorableError } from '../../errors/durable.ts';
-import type { Random, Work } from '../../ports.ts';
+import type { Work } from '../../ports.ts';
 import type {
   EntityRecord,
   OldMessage,
@@ -18,6 +18,7 @@ import type {
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { type Answered, type Ask, Asks, isLasting, type Reply, type StoredAsks } from './asks.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
+import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isInvokedCode } from './logic/invoked-logic.ts';
 import { outward } from './logic/outward.ts';
@@ -39,7 +40,6 @@ const FULL_COPY_BYTES = 4_194_304;
 const NO_ASKS = { asks: [], spilledUntil: 0 };
 
 export interface ExecutionHost extends ActorsHost {
-  readonly random: Random;
   readonly form: RecordForm;
   /** This node. */
   readonly node: StoredQuestion['from'];
@@ -125,7 +125,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   #inherit({ effects, messages }: EntityRecord): void {
-    this.#inherited = this.#actors.effects.held.map(({ self }) => self).filter(isInvokedCode);
+    this.#inherited = this.#actors.tree.running(isInvokedCode);
     this.#hasInheritedEffects = effects.length > 0;
     for (const message of messages) this.#postOld(message);
   }
@@ -168,7 +168,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   #hasInherited(status: string): boolean {
-    return this.#inherited.some((each) => each.getSnapshot().status === status);
+    // A step in a pause has failed without harm to its process.
+    const has = (each: AnyActorRef) => status !== 'active' || isInvokedCode(each);
+    return this.#inherited.some((each) => each.getSnapshot().status === status && has(each));
   }
 
   /** The next write should take no further event. */
@@ -228,6 +230,16 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.touch();
   }
 
+  /**
+   * The answer to an `askEntity`. Nobody hears it when the machine has left the state.
+   * `refusal`: this answer has ended its process again and again.
+   */
+  hear(id: string, { answer }: Reply, refusal: Refusal | null): void {
+    const [asker] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
+    if (asker && refusal) this.#spoil(refusal);
+    else if (asker) giveAnswer(asker, answer);
+  }
+
   // ---- store, then act --------------------------------------------------------------------------
 
   /** @throws NotStorableError, after which this execution is of no more use */
@@ -243,7 +255,8 @@ export class Execution implements ActorsOwner, AnswerHost {
       return stored;
     };
     const root = tree.root.getPersistedSnapshot();
-    const unwritten = { life: this.life, at, counter, root, delays, effects, asks };
+    const { firedAt } = this.#actors.machineClock;
+    const unwritten = { life: this.life, at, counter, firedAt, root, delays, effects, asks };
     const body = form.write(unwritten, this.#places, this.#recordBytes);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;
@@ -337,10 +350,17 @@ export class Execution implements ActorsOwner, AnswerHost {
     }
   }
 
-  #postOld({ key, to, event, question: id }: OldMessage): void {
+  ask(to: EntityRef, event: EventObject, id: string): void {
+    this.post(to, this.#withReplyTo(event, id));
+  }
+
+  #withReplyTo(event: EventObject, id: string): EventObject {
     const { node: from, lentMs: timeoutMs } = this.#host;
-    const replyTo = id === null ? null : this.replyTo({ id, from, timeoutMs, back: null });
-    this.post(to as EntityRef, replyTo ? Object.assign({}, event, { replyTo }) : event, key);
+    return Object.assign({}, event, { replyTo: this.replyTo({ id, from, timeoutMs, back: null }) });
+  }
+
+  #postOld({ key, to, event, question: id }: OldMessage): void {
+    this.post(to as EntityRef, id === null ? event : this.#withReplyTo(event, id), key);
   }
 
   /** The question as another entity gets it, which answers to the first entity on its way. */

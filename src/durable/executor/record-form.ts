@@ -22,6 +22,7 @@ import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
 import { ActorPlace, endedPlace, withActors } from './logic/places.ts';
+import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
 /** The first part of a stored reference. */
@@ -55,7 +56,14 @@ type AskParts = readonly [
 type RecordParts = readonly [
   Pick<EntityRecord, 'root' | 'delays'>,
   EntityRecord['effects'],
-  readonly [life: string, at: number, counter: number, spilledUntil: number, AskParts[]],
+  readonly [
+    life: string,
+    at: number,
+    counter: number,
+    spilledUntil: number,
+    asks: AskParts[],
+    firedAt?: number,
+  ],
 ];
 
 /** Format 1 has a single value. */
@@ -116,7 +124,7 @@ export class RecordForm {
   }
 
   #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
-    const { root, delays, effects, life, at, counter } = record;
+    const { root, delays, effects, life, at, counter, firedAt } = record;
     const held = new BriefMap<string, number>();
     let holder: number = HOLDER.state;
     this.#places = places;
@@ -130,7 +138,7 @@ export class RecordForm {
     };
     const bookkeeping = () => {
       const { asks, spilledUntil } = record.asks(held);
-      return [life, at, counter, spilledUntil, asks.map(askParts)];
+      return [life, at, counter, spilledUntil, asks.map(askParts), ...(firedAt ? [firedAt] : [])];
     };
     return this.#codec.writeParts([
       { value: () => ({ root, delays }), limits },
@@ -148,12 +156,12 @@ export class RecordForm {
     this.#places = places;
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
-    const [{ root, delays }, effects, [life, at, counter, spilledUntil, stored]] =
+    const [{ root, delays }, effects, [life, at, counter, spilledUntil, stored, firedAt]] =
       parts as RecordParts;
     const asks = stored.map(([id, print, answer, until, isLent, back]) => {
       return { id, print, answer, until, isLent, back: addressIn(back) };
     });
-    return { life, at, counter, root, delays, effects, asks, spilledUntil, messages: [] };
+    return { life, at, counter, firedAt, root, delays, effects, asks, spilledUntil, messages: [] };
   }
 
   #upgraded(record: OldRecord): EntityRecord {
@@ -168,7 +176,8 @@ export class RecordForm {
   state(root: StoredActor): Readonly<Record<string, unknown>> {
     const { status, value, context, output, error } = root;
     const shown = withActors({ status, value, context, output, error }, ({ id }) => ({ id }));
-    return Object.fromEntries(Object.entries(shown).filter(([, part]) => part !== undefined));
+    const parts = Object.entries(shown).filter(([, part]) => part !== undefined);
+    return { ...Object.fromEntries(parts), ...openWorkOf(root) };
   }
 
   /**

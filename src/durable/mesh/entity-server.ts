@@ -19,6 +19,7 @@ import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import type { ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
+import type { NodeTurns } from '../machine/turns.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { PATIENCE_SHARE } from '../ownership/timing.ts';
@@ -55,6 +56,7 @@ export interface ServerHost {
   readonly lives: Set<number>;
   /** One for all servers of this process. */
   readonly probation: Probation;
+  readonly turns: NodeTurns;
   refTo(kind: string, key: string): EntityRef;
   /** Tells other nodes, and the servers of this process that get shards. */
   say(message: OwnershipMessage, to: string | null): void;
@@ -121,6 +123,7 @@ export class EntityServer {
         form,
         envelopes: new EnvelopeCodec(),
         probation,
+        turns: host.turns,
         refusals: new Refusals(),
         inventory: node.inventory,
         refTo,

@@ -4,6 +4,7 @@ import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { Probation } from '../entity/probation.ts';
+import { NodeTurns } from '../machine/turns.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { EntityMesh } from './entity-mesh.ts';
@@ -48,6 +49,7 @@ export class EntitySession {
   /** By store: the end of all stops, for which the next start waits. */
   readonly #stops = new Map<EntityStore, Promise<void>>();
   readonly #probation = new Probation();
+  readonly #turns = new NodeTurns();
   /** No store is opened any more. */
   #isLeaving = false;
 
@@ -253,6 +255,7 @@ export class EntitySession {
       mesh: this.mesh,
       lives: this.#lives,
       probation: this.#probation,
+      turns: this.#turns,
       refTo,
       probe,
       routed,

@@ -18,6 +18,7 @@ import {
   type Invocation,
   statesOf,
   stepsOf,
+  type Work,
 } from '../../inventory/view.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
@@ -25,7 +26,8 @@ import type { EntityKind } from '../entity/kind.ts';
 import { AT_ONCE } from '../executor/execution.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import type { StoredActor } from '../record/entity-record.ts';
+import { openWorkOf } from '../executor/shown-work.ts';
+import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { KindTotals, StoreSession } from '../store/entity-store.ts';
 
 export interface StoredKindHost {
@@ -228,16 +230,31 @@ function invocationsIn(
   machine: string,
   key: string,
 ): readonly Invocation[] {
-  return Object.entries(children).flatMap(([id, { src, snapshot }]) => {
+  return Object.entries(children).flatMap(([id, child]) => {
+    const { src, snapshot } = child;
     if (snapshot.status !== 'active') return [];
     const isInner = snapshot.value !== undefined;
+    const work = workIn(id, child);
     return [
       {
         id,
         name: src,
         machine: isInner ? `${machine}/${src}` : null,
         key: isInner ? `${key}/${id}` : null,
+        ...(work.length > 0 && { work }),
       },
     ];
   });
+}
+
+function workIn(id: string, child: StoredChild): readonly Work[] {
+  const { steps = [], questions = [] } = openWorkOf({
+    status: 'active',
+    children: { [id]: child },
+  });
+  const asking = { status: 'asking', attempt: 1, lastError: null, retryAt: null };
+  return [
+    ...steps.map(({ id: _id, key: _key, ...step }) => ({ ...step, entity: null })),
+    ...questions.map(({ name, entity }) => ({ ...asking, name, entity })),
+  ];
 }

@@ -18,6 +18,23 @@ export interface StoredActor {
   readonly input?: unknown;
   readonly output?: unknown;
   readonly error?: unknown;
+  /** Of invoked code: see `invocationKey`. */
+  readonly key?: string;
+  /** Of a `step`, whose other fields are those of a promise. Without it, no attempt has begun. */
+  readonly step?: StepProgress;
+  /** Of an `askEntity` whose question has left: the receiver, as `kind/key`. */
+  readonly asked?: string;
+}
+
+export interface StepProgress {
+  /** `queued`: it waits for a turn. `paused`: it waits for `retryAt`. */
+  readonly status: 'queued' | 'running' | 'paused';
+  /** The number of the last attempt that has begun; 0 before the first. */
+  readonly attempt: number;
+  /** Of the last attempt that has failed, as a text. */
+  readonly lastError: string | null;
+  /** When the pause ends, in milliseconds since 1970. */
+  readonly retryAt: number | null;
 }
 
 export interface StoredChild {
@@ -91,11 +108,16 @@ export interface StoredQuestion {
 
 /**
  * `refused` says why there is no value. Without a `reason`, the value could not be stored.
- * `isUnrun`: nothing has come of the event.
+ * `isUnrun`: nothing has come of the event. `by`: the entity that has refused an `askEntity`.
  */
 export type Answer =
   | { readonly value: unknown }
-  | { readonly refused: string; readonly reason?: string; readonly isUnrun?: boolean };
+  | {
+      readonly refused: string;
+      readonly reason?: string;
+      readonly isUnrun?: boolean;
+      readonly by?: string;
+    };
 
 /** A question that is open, or that its asker may repeat. */
 export interface StoredAsk {
@@ -118,6 +140,8 @@ export interface EntityRecord {
   readonly at: number;
   /** The last number of an effect. */
   readonly counter: number;
+  /** The latest deadline of a delay that has ended. No later "now" of the entity precedes it. */
+  readonly firedAt?: number | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
   readonly effects: readonly StoredEffect[];

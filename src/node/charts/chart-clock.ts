@@ -3,6 +3,8 @@ import type { Clock } from '../../ports.ts';
 export interface ChartClock {
   setTimeout(fire: (...args: unknown[]) => void, delayMs: number): unknown;
   clearTimeout(timer: unknown): void;
+  /** The date, for `cron`. */
+  now(): number;
 }
 
 /** The clock of the node, in the form which XState expects. */
@@ -11,5 +13,6 @@ export function chartClock(clock: Clock): ChartClock {
     setTimeout: (fire: (...args: unknown[]) => void, delayMs: number) =>
       clock.setTimeout(() => fire(), delayMs),
     clearTimeout: (timer: unknown) => clock.clearTimeout(timer),
+    now: () => clock.wallNow(),
   };
 }

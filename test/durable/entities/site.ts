@@ -147,3 +147,9 @@ export function sender({ to }: Life, kind: string): AnyActorLogic {
 
 export const adds = (...numbers: readonly number[]) => numbers.map((n) => ({ type: 'add', n }));
 export const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
+
+/** For `onDone` and `onError`. A snapshot would have an error without its further fields. */
+export const keepOutput = assign({ result: ({ event }) => event.output });
+export const keepError = assign({
+  result: ({ event: { error } }) => ({ ...error, message: error.message }),
+});

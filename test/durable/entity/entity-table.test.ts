@@ -10,6 +10,7 @@ import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { NodeTurns } from '../../../src/durable/machine/turns.ts';
 import type { Ownership } from '../../../src/durable/ownership/ownership.ts';
 import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
 import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
@@ -86,6 +87,7 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
       form: new RecordForm(NOTHING_FOREIGN),
       envelopes: new EnvelopeCodec(),
       probation: new Probation(),
+      turns: new NodeTurns(),
       refusals: new Refusals(),
       inventory: null,
       refTo: (name, key) => new EntityRef({ entities: null }, name, key),

@@ -16,6 +16,7 @@ import {
 } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import type { Migrations } from '../../../src/durable/executor/migrations.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { NodeTurns } from '../../../src/durable/machine/turns.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import { readMessage } from '../../../src/durable/record/message.ts';
@@ -266,6 +267,7 @@ export class Shop {
       form,
       envelopes,
       probation: new Probation(),
+      turns: new NodeTurns(),
       refusals: new Refusals(),
       inventory: null,
       refTo: (_, key) => entity(key),

@@ -17,6 +17,8 @@ import {
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import { NodeTurns } from '../../../src/durable/machine/turns.ts';
+import { VirtualClock } from './world.ts';
 
 const GO = { type: 'go' };
 
@@ -29,6 +31,12 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const host: EffectHost = {
     isRestoring: false,
     isDeaf: false,
+    wasHalted: false,
+    clock: new VirtualClock(),
+    turns: new NodeTurns(),
+    chance: () => 0,
+    goOnAt: () => {},
+    ask: () => {},
     dropsKeptReplyTo: false,
     watchesContext,
     step: 0,

@@ -1,5 +1,8 @@
 import type { AnyActorRef, EventObject } from 'xstate';
+import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
+import type { NodeTurns } from '../../machine/turns.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 
 /** Only events in this set count, so that no event from outside can pose as one. */
@@ -36,6 +39,10 @@ export interface Effect {
 /** The calls of the wrapped logic of an entity. */
 export interface EffectHost {
   readonly isRestoring: boolean;
+  /** The record that is restored was halted or unreadable. */
+  readonly wasHalted: boolean;
+  readonly clock: Clock;
+  readonly turns: NodeTurns;
   /** The last record is stored: events of running code are dropped. */
   readonly isDeaf: boolean;
   /** Whether actions that change a context in place are looked for, which takes time. */
@@ -47,6 +54,8 @@ export interface EffectHost {
   /** For keys that stay the same when a crash makes an effect run again. */
   nextKey(): string;
   nextActorId(): string;
+  /** Uniform in [0, 1). */
+  chance(): number;
   /** The state of an actor has changed: a record is due. */
   touch(): void;
   /** Tells of a fault that stops nothing, and of which no caller hears. */
@@ -58,11 +67,15 @@ export interface EffectHost {
   refuses(error: unknown): boolean;
   hold(effect: Effect): void;
   schedule(from: AnyActorRef, delayed: Delayed): void;
+  /** Sends `GO_ON` at that date. The actor has the date in its own state, so it is not stored. */
+  goOnAt(actor: AnyActorRef, due: number): void;
   cancel(from: AnyActorRef, id: string): void;
   /** Cancels all events that the actor has scheduled. */
   cancelAll(from: AnyActorRef): void;
   /** Holds a message for an actor outside the entity until the record is stored. */
   sendOut(from: AnyActorRef, to: object, event: EventObject): void;
+  /** Takes a question into the next write. Its answer comes back under the `id`. */
+  ask(to: EntityRef, event: EventObject, id: string): void;
   /** Null for an actor that has left the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null;
 }

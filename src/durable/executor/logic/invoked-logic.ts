@@ -6,9 +6,11 @@ import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xst
 import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { keepListeners } from '../../../xstate/actors.ts';
 import { endsByCompletion, endsByValue, hasReceivers, STOP_EVENT } from '../../../xstate/logic.ts';
+import { persisted } from '../../../xstate/snapshots.ts';
 import { relay, withRelay } from '../../../xstate/systems.ts';
 import { throwIfFailed } from './effects.ts';
 import { hostOf, nameActor } from './hosts.ts';
+import { needsNoProcess, without } from './invoked-state.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
 const keys = new WeakMap<AnyActorRef, string>();
@@ -21,9 +23,10 @@ export function invocationKey(self: AnyActorRef): string | undefined {
   return keys.get(self);
 }
 
-/** Whether the actor is a promise, a callback or an observable: an invocation with a key. */
+/** Whether the actor is a promise, a callback, an observable, or a step outside of its pauses. */
 export function isInvokedCode(actor: AnyActorRef): boolean {
-  return 'key' in actor.getSnapshot();
+  const state = actor.getSnapshot();
+  return 'key' in state && !needsNoProcess(state);
 }
 
 const promises = new WeakSet<AnyActorRef>();
@@ -32,7 +35,7 @@ const promises = new WeakSet<AnyActorRef>();
  * Promises end by themselves, while callbacks and observables may run for as long as the entity.
  */
 export function isInvokedPromise(actor: AnyActorRef): boolean {
-  return promises.has(actor);
+  return promises.has(actor) || ('step' in actor.getSnapshot() && isInvokedCode(actor));
 }
 
 /** Events of code that runs, in the order in which they were sent. */
@@ -82,6 +85,10 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       const host = hostOf(scope);
       const kept = host.dropsKeptReplyTo ? withoutKeptReplyTo(input) : input;
       return { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
+    },
+    restoreSnapshot: (stored, scope) => {
+      const own = persisted(without(stored, 'step', 'asked'));
+      return logic.restoreSnapshot?.(own, scope) ?? own;
     },
     start: (_state, scope) => {
       const host = hostOf(scope);

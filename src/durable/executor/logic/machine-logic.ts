@@ -22,6 +22,7 @@ import {
 import { persistedAlone } from '../../../xstate/snapshots.ts';
 import { unsupported } from '../../../xstate/unsupported.ts';
 import type { ActionNames } from './action-names.ts';
+import { isAsking } from './ask-logic.ts';
 import { contextWatch } from './context-watch.ts';
 import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
@@ -108,7 +109,10 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
   const restore = machine ? restorerOf(machine) : logic.restoreSnapshot?.bind(logic);
   return {
     config: logic.config,
-    ...(logic.start && { start: logic.start.bind(logic) }),
+    ...(logic.start && {
+      start: (snapshot, scope) =>
+        logic.start?.(hostedOf(scope).host.isRestoring ? snapshot : withoutAsks(snapshot), scope),
+    }),
     restoreSnapshot: (stored, scope) =>
       hostedOf(scope).compute(scope.self, computing, () => restore?.(stored, scope) ?? stored),
     getPersistedSnapshot: (snapshot, options) =>
@@ -127,6 +131,17 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
     },
   };
+}
+
+/**
+ * XState starts the children of a first state before the `sendTo` of its entry, and once more in
+ * their proper place. A question waits for the second start, so that it overtakes no message.
+ */
+function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
+  const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});
+  const others = all.filter(([, child]) => !(child && isAsking(child)));
+  if (others.length === all.length) return snapshot;
+  return Object.assign({}, snapshot, { children: Object.fromEntries(others) });
 }
 
 /** Children are wrapped as XState makes them, so a machine may spawn itself, or `spawn(logic)`. */

@@ -1,10 +1,14 @@
 import type { AnyActorLogic } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { isMachine } from '../../../xstate/machines.ts';
+import { askedBy } from '../../machine/other-entities.ts';
+import { rulesOf } from '../../machine/step.ts';
 import { ActionNames, childrenOf } from './action-names.ts';
+import { wrapAsk } from './ask-logic.ts';
 import { wrapInvoked } from './invoked-logic.ts';
 import { checkMachine, checkRelease } from './machine-checks.ts';
 import { type Kind, wrapComputing } from './machine-logic.ts';
+import { wrapStep } from './step-logic.ts';
 
 export { isMachine };
 
@@ -32,7 +36,7 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     checkRelease(logic, place);
     if (isMachine(logic)) checkMachine(logic, place);
     const isCode = !isMachine(logic) && logic.start !== undefined;
-    const wrapped = isCode ? wrapInvoked(logic, place) : wrapComputing(logic, place, kind);
+    const wrapped = isCode ? wrapCode(logic, place) : wrapComputing(logic, place, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
     // A getter may make a new machine each time, without end: its logic waits for its first child.
@@ -43,4 +47,10 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     return wrapped;
   };
   return { source: machine, logic: wrap(machine, name), actions };
+}
+
+function wrapCode(logic: AnyActorLogic, name: string): AnyActorLogic {
+  const [rules, asked] = [rulesOf(logic), askedBy(logic)];
+  if (rules) return wrapStep(rules);
+  return asked ? wrapAsk(asked) : wrapInvoked(logic, name);
 }

@@ -1,0 +1,46 @@
+/** The snapshot of a step or an `askEntity`, which the executor runs by itself. */
+import type { AnyActorScope, AnyEventObject } from 'xstate';
+import { relay } from '../../../xstate/systems.ts';
+import type { StoredActor } from '../../record/entity-record.ts';
+import { hostOf, nameActor } from './hosts.ts';
+import { withoutKeptReplyTo } from './whole-events.ts';
+
+/** Lets the actor begin, or go on after a pause. Events from outside cannot have this prefix. */
+export const GO_ON = 'xstate.step.next';
+
+export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked'> & {
+  readonly status: 'active' | 'done' | 'error' | 'stopped';
+  readonly output: unknown;
+  readonly error: unknown;
+  readonly key: string;
+};
+
+export function firstState(scope: AnyActorScope, given: unknown): CodeState {
+  nameActor(scope);
+  const host = hostOf(scope);
+  const input = host.dropsKeptReplyTo ? withoutKeptReplyTo(given) : given;
+  return { status: 'active', output: undefined, error: undefined, input, key: host.nextKey() };
+}
+
+export function ended(
+  { key }: CodeState,
+  result: { readonly output: unknown } | { readonly error: unknown },
+): CodeState {
+  const status = 'error' in result ? 'error' : 'done';
+  return { status, output: undefined, error: undefined, input: undefined, key, ...result };
+}
+
+/** A new version may have other logic in the place of a stored actor, with other fields. */
+export function without(stored: object, ...fields: readonly ('step' | 'asked')[]): object {
+  const isKept = (name: string) => !fields.some((field) => field === name);
+  return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
+}
+
+export function tellSelf({ self, system }: AnyActorScope, event: AnyEventObject): void {
+  relay(system, self, self, event);
+}
+
+/** A step in a pause, and a question, need no process: the store wakes their entity. */
+export function needsNoProcess({ step, asked }: Pick<StoredActor, 'step' | 'asked'>): boolean {
+  return step?.status === 'paused' || asked !== undefined;
+}

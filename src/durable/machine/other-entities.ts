@@ -1,0 +1,107 @@
+/** `entity` and `askEntity`: how a machine names other entities, without a cluster at hand. */
+import {
+  type ActorRef,
+  type AnyActorLogic,
+  type AnyEventObject,
+  fromPromise,
+  type PromiseActorLogic,
+  type Snapshot,
+} from 'xstate';
+import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { Answer } from '../../actors/refs/messages.ts';
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { EntityError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+
+/**
+ * The events of each kind that machines name. While it is empty, all names and events compile.
+ *
+ *     declare module 'chartmesh/machine' {
+ *       interface Kinds { shows: ShowEvent }
+ *     }
+ */
+// biome-ignore lint/suspicious/noEmptyInterface: programs add their kinds to it
+export interface Kinds {}
+
+type KindName = [keyof Kinds] extends [never] ? string : keyof Kinds;
+type EventOfKind<TName> = TName extends keyof Kinds ? Kinds[TName] : AnyEventObject;
+type Payload<TEvent, TType> = TEvent extends { readonly type: infer TOwn }
+  ? TType extends TOwn
+    ? Omit<TEvent, 'type' | 'replyTo'>
+    : never
+  : never;
+
+/** A target for `sendTo`. Contexts and events may hold it. In plain XState it drops events. */
+export interface EntityAddress<TEvent extends AnyEventObject>
+  extends ActorRef<Snapshot<undefined>, TEvent> {
+  readonly kind: string;
+  readonly key: string;
+}
+
+/** An entity stores its messages itself, so an address needs no way to a node. */
+const NO_NODE = { entities: null };
+
+/**
+ * The address of an entity, as a target for `sendTo`.
+ *
+ * @throws InvalidArgumentError
+ */
+export function entity<TName extends KindName>(
+  kind: TName,
+  key: string,
+): EntityAddress<EventOfKind<TName>> {
+  checkKind(kind);
+  if (typeof key !== 'string' || key === '') {
+    const reason = `the key of an entity of ${preview(kind)} is a text, got ${preview(key)}`;
+    throw new InvalidArgumentError(reason, 'key');
+  }
+  return new EntityRef(NO_NODE, kind, key);
+}
+
+/** What the logic of `askEntity` asks. */
+export interface Asked {
+  readonly kind: string;
+  readonly type: string;
+}
+
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const ASKED = Symbol.for('chartmesh.askEntity');
+
+/**
+ * Logic for `invoke` that asks another entity once. `onDone` gets the answer, `onError` an
+ * `EntityError`. It has no time limit: give the state an `after`. Leaving the state does not take
+ * the event back. In plain XState it fails, unless `provide` replaces it.
+ *
+ * @throws InvalidArgumentError
+ */
+export function askEntity<TName extends KindName, TType extends EventOfKind<TName>['type']>(
+  kind: TName,
+  type: TType,
+): PromiseActorLogic<
+  Answer<EventOfKind<TName>, { readonly type: TType }>,
+  { readonly key: string; readonly payload: Payload<EventOfKind<TName>, TType> }
+>;
+export function askEntity(kind: string, type: string): AnyActorLogic {
+  checkKind(kind);
+  if (typeof type !== 'string' || type.startsWith('xstate.')) {
+    const reason = `askEntity takes the type of an event of your own, got ${preview(type)}`;
+    throw new InvalidArgumentError(reason, 'type');
+  }
+  const logic = fromPromise(async ({ input }) => {
+    const cause = new Error('askEntity works only in an entity: replace it with machine.provide');
+    throw new EntityError(`${kind}/${fieldsOf(input).key}`, 'not_used', 'no', { cause });
+  });
+  return Object.assign({}, logic, { [ASKED]: { kind, type } });
+}
+
+/** Undefined for logic that is not of `askEntity`. */
+export function askedBy(logic: AnyActorLogic): Asked | undefined {
+  return Reflect.get(logic, ASKED);
+}
+
+function checkKind(kind: unknown): void {
+  if (typeof kind === 'string' && kind !== '' && !kind.includes('/')) return;
+  const reason = `the name of a kind is a text without a slash, got ${preview(kind)}`;
+  throw new InvalidArgumentError(reason, 'kind');
+}

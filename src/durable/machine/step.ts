@@ -1,0 +1,139 @@
+/**
+ * `step`: a promise with retries. The logic here serves plain XState. An entity finds the rules on
+ * the logic, and runs them with a stored state.
+ */
+import { type AnyActorLogic, fromPromise, type PromiseActorLogic } from 'xstate';
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { unknownName } from '../../errors/unknown-name.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { FIXED, STEPS } from '../../limits.ts';
+import { plainKey } from '../../system/plain.ts';
+import { clockOf } from '../../xstate/actors.ts';
+import {
+  isLastError,
+  pauseMs,
+  runAttempt,
+  type StepArgs,
+  type StepRules,
+  type Timers,
+} from './attempts.ts';
+import { type Turn, Turns } from './turns.ts';
+
+export interface StepOptions {
+  /** Attempts after the first. An error with `retryable: false` ends them. Default: 10. */
+  readonly retries?: number | undefined;
+  /** The first pause. Each further pause is twice as long, with jitter. Default: a second. */
+  readonly minDelayMs?: number | undefined;
+  /** Default: five minutes. */
+  readonly maxDelayMs?: number | undefined;
+  /** Of one attempt, without its wait for a turn. Default: a minute. */
+  readonly timeoutMs?: number | undefined;
+  /** Attempts of this step that run at once on one node. Default: no limit. */
+  readonly concurrency?: number | undefined;
+}
+
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const RULES = Symbol.for('chartmesh.step');
+
+/**
+ * Like `fromPromise`, with stored retries under one key. `onError` gets the last error.
+ *
+ * @throws InvalidArgumentError
+ */
+export function step<TOutput, TInput = unknown>(
+  run: (args: StepArgs<TInput>) => PromiseLike<TOutput>,
+  options: StepOptions = {},
+): PromiseActorLogic<TOutput, TInput> {
+  if (typeof run !== 'function') {
+    throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
+  }
+  const rules: StepRules = { run, ...withDefaults(checked(options)) };
+  const turns = new Turns(rules.concurrency);
+  const logic = fromPromise<TOutput, TInput>(({ input, self, signal }) => {
+    const key = String(fieldsOf(self.getSnapshot()).key ?? plainKey());
+    return retried(rules, turns, clockOf(self), { input, key, signal }) as Promise<TOutput>;
+  });
+  // With the key in its snapshot, an actor that XState persists and restores keeps it.
+  const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
+    Object.assign(logic.getInitialSnapshot(scope, input), { key: plainKey() });
+  return Object.assign({}, logic, { getInitialSnapshot, [RULES]: rules });
+}
+
+/** Undefined for logic that is no step. */
+export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
+  return Reflect.get(logic, RULES);
+}
+
+/** All attempts in memory. Pauses have no jitter, so that a test knows them. */
+function retried(
+  rules: StepRules,
+  turns: Turns,
+  timers: Timers<unknown>,
+  { input, key, signal }: Omit<StepArgs<unknown>, 'attempt'>,
+): Promise<unknown> {
+  return new Promise((succeeded, reject) => {
+    let cancel: () => void;
+    const queue = (attempt: number) => {
+      const failed = (error: unknown) => {
+        if (signal.aborted || isLastError(rules, attempt, error)) return reject(error);
+        const timer = timers.setTimeout(() => queue(attempt + 1), pauseMs(rules, attempt, 0));
+        cancel = () => timers.clearTimeout(timer);
+      };
+      const leave = () => turns.leave(turn);
+      const turn: Turn = {
+        begin: () => {
+          const owner = { succeeded, failed, settled: leave };
+          cancel = () => {};
+          cancel = runAttempt(rules, { input, key, attempt }, timers, owner);
+          // `run` itself may have made the machine leave the state.
+          if (signal.aborted) cancel();
+        },
+      };
+      cancel = leave;
+      if (turns.enter(turn)) turn.begin();
+    };
+    signal.addEventListener('abort', () => cancel());
+    queue(1);
+  });
+}
+
+const { maxTimerMs } = FIXED;
+const isCount = (value: number) => Number.isInteger(value) || value === Number.POSITIVE_INFINITY;
+const PAUSE = [(ms: number) => ms >= 0 && ms <= maxTimerMs, `from 0 to ${maxTimerMs}`] as const;
+
+const OPTIONS: Record<keyof StepOptions, readonly [(value: number) => boolean, string]> = {
+  retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
+  minDelayMs: PAUSE,
+  maxDelayMs: PAUSE,
+  timeoutMs: [(ms) => ms > 0 && ms <= maxTimerMs, `above 0, up to ${maxTimerMs}`],
+  concurrency: [(count) => isCount(count) && count >= 1, 'from 1, without a fraction'],
+};
+
+function checked(options: StepOptions): StepOptions {
+  if (typeof options !== 'object' || options === null) {
+    throw new InvalidArgumentError(`the options of step are an object, got ${preview(options)}`);
+  }
+  const unknown = unknownName(Object.keys(options), Object.keys(OPTIONS));
+  if (unknown !== null) throw new InvalidArgumentError(`step has an ${unknown}`);
+  for (const [name, [isRight, rule]] of Object.entries(OPTIONS)) {
+    const value = fieldsOf(options)[name];
+    if (value === undefined || (typeof value === 'number' && isRight(value))) continue;
+    throw new InvalidArgumentError(`${name} must be a number ${rule}, got ${preview(value)}`, name);
+  }
+  return options;
+}
+
+/** A default gives way to the other end of the pauses, where only that one is given. */
+function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
+  const {
+    retries = STEPS.retries,
+    minDelayMs = Math.min(STEPS.minDelayMs, options.maxDelayMs ?? STEPS.minDelayMs),
+    maxDelayMs = Math.max(STEPS.maxDelayMs, minDelayMs),
+    timeoutMs = STEPS.timeoutMs,
+    concurrency = Number.POSITIVE_INFINITY,
+  } = options;
+  if (maxDelayMs >= minDelayMs) return { retries, minDelayMs, maxDelayMs, timeoutMs, concurrency };
+  const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
+  throw new InvalidArgumentError(reason, 'maxDelayMs');
+}

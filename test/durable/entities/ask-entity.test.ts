@@ -1,0 +1,232 @@
+/** `entity` and `askEntity` between entities of simulated nodes. */
+import { expect, test } from 'vitest';
+import {
+  type AnyActorLogic,
+  assign,
+  createMachine,
+  fromPromise,
+  type MachineContext,
+  sendTo,
+  setup,
+} from 'xstate';
+import { askEntity, entity, reply } from '../../../src/machine.ts';
+import { fail, keepError, keepOutput, Site } from './site.ts';
+
+/** The tests of types fill `Kinds`, and these tests name other kinds. */
+const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
+const at = entity as (kind: string, key: unknown) => ReturnType<typeof entity>;
+
+const note = assign({ seen: ({ context, event }) => `${context.seen} ${event.n}`.trim() });
+
+const desk = createMachine({
+  context: { seen: '' } as MachineContext,
+  initial: 'open',
+  states: {
+    open: {
+      on: {
+        note: { actions: note },
+        count: { actions: [note, reply(({ context }) => context.seen)] },
+        later: { actions: assign({ asker: ({ event }) => event.replyTo }) },
+        answer: { actions: sendTo(({ context }) => context.asker, { type: 'at last' }) },
+        pass: {
+          actions: sendTo(at('desks', 'other'), ({ event }) => ({
+            type: 'unknown',
+            replyTo: Reflect.get(event, 'replyTo'),
+          })),
+        },
+        bad: { actions: assign(fail) },
+        odd: { actions: reply(() => () => {}) },
+        close: 'closed',
+      },
+    },
+    closed: { type: 'final' },
+  },
+});
+
+function clerkOf(question: AnyActorLogic, handlesErrors = true) {
+  return setup({ actors: { question } }).createMachine({
+    context: { result: undefined },
+    initial: 'idle',
+    states: {
+      idle: { on: { go: 'asking' } },
+      asking: {
+        invoke: {
+          id: 'q',
+          src: 'question',
+          input: ({ event }) => ({ key: 'd', payload: { n: 1 }, ...event.input }),
+          onDone: { target: 'idle', actions: keepOutput },
+          ...(handlesErrors && { onError: { target: 'idle', actions: keepError } }),
+        },
+        on: { cancel: 'idle' },
+      },
+    },
+  } as Parameters<typeof createMachine>[0] as never);
+}
+
+async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
+  const site = await Site.start(
+    ({ lives }) => [
+      { name: 'desks', machine: desk },
+      { name: 'clerks', machine: clerk(lives) },
+    ],
+    nodes,
+  );
+  const tell = async (to: string, type: string, fields = {}) => {
+    const [kind = '', key = ''] = to.split('/');
+    await site.sim.settle(site.get(kind, key).ask({ type, ...fields }));
+    await site.sim.advance(1_000);
+  };
+  const result = async () => Reflect.get((await site.context('clerks', 'c')) ?? {}, 'result');
+  const state = () => site.sim.settle(site.get('clerks', 'c').snapshot());
+  return { site, tell, result, state };
+}
+
+test('a question keeps its place among the messages, also in the first state', async () => {
+  const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n } as never);
+  const invoke = (n: string) => ({ src: 'count', input: { key: 'd', payload: { n } } }) as const;
+  const clerk = setup({ actors: { count: ask('desks', 'count') } }).createMachine({
+    initial: 'first',
+    states: {
+      first: { entry: noting('a'), invoke: invoke('b'), on: { go: 'second' } },
+      second: { entry: noting('c'), invoke: invoke('d'), after: { 0: 'third' } },
+      third: { entry: noting('e') },
+    },
+  });
+  const { site, tell } = await startClerk(() => clerk, 3);
+  await tell('clerks/c', 'go');
+  expect(await site.context('desks', 'd')).toMatchObject({ seen: 'a b c d e' });
+  expect([site.told, site.letters]).toEqual([[], []]);
+});
+
+test.each([0, 1, 2, 4, 8, 16])('it runs once when all nodes die after %i ms', async (ms) => {
+  const { site, result } = await startClerk(() => clerkOf(ask('desks', 'count')), 2);
+  await site.sim.settle(site.get('clerks', 'c').ask({ type: 'go' }));
+  await site.sim.advance(ms);
+  site.sim.kill(['n1', 'n2']);
+  site.sim.start();
+  await site.sim.advance(15_000);
+  expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
+});
+
+test('an open question is shown, and an answer after a week wakes the asker', async () => {
+  const { site, tell, result, state } = await startClerk(() => clerkOf(ask('desks', 'later')));
+  await tell('clerks/c', 'go');
+  expect(await state()).toMatchObject({
+    questions: [{ id: 'q', name: 'question', entity: 'desks/d' }],
+  });
+  await site.sim.skip(7 * 86_400_000);
+  await site.crash();
+  await tell('desks/d', 'answer');
+  expect(await result()).toEqual({ type: 'at last' });
+});
+
+test('the answer to an earlier entry of the state does not end the present one', async () => {
+  const { tell, state } = await startClerk(() => clerkOf(ask('desks', 'later')));
+  await tell('clerks/c', 'go');
+  await tell('clerks/c', 'cancel');
+  await tell('clerks/c', 'go', { input: { key: 'other' } });
+  await tell('desks/d', 'answer');
+  expect(await state()).toMatchObject({ value: 'asking' });
+});
+
+test.each([
+  ['unknown', 'no_transition', 'no'],
+  ['bad', 'threw', 'no'],
+  ['odd', 'not_storable', 'yes'],
+  ['pass', 'no_transition', 'yes'],
+])('onError hears of the event %s: %s', async (type, reason, delivered) => {
+  const { tell, result } = await startClerk(() => clerkOf(ask('desks', type)));
+  await tell('clerks/c', 'go');
+  expect(await result()).toMatchObject({
+    name: 'EntityError',
+    entity: 'desks/d',
+    reason,
+    delivered,
+  });
+});
+
+test('onError hears of a receiver that is forgotten, and of one that has finished', async () => {
+  const { site, tell, result } = await startClerk(() => clerkOf(ask('desks', 'later')));
+  await tell('clerks/c', 'go');
+  await site.sim.settle(site.of('desks').forget('d'));
+  await tell('desks/d', 'close');
+  expect(await result()).toMatchObject({ reason: 'forgotten', delivered: 'yes' });
+  await tell('clerks/c', 'go');
+  expect(await result()).toMatchObject({ reason: 'finished', delivered: 'no' });
+});
+
+test.each([
+  [{ key: 17 }, 'the key must be a text'],
+  [{ key: 'a\0' }, 'the key must be a text'],
+  [{ payload: 'one' }, 'the payload must be an object'],
+])('onError hears of the input %j', async (input, text) => {
+  const { tell, result } = await startClerk(() => clerkOf(ask('desks', 'count')));
+  await tell('clerks/c', 'go', { input });
+  expect(await result()).toMatchObject({ message: expect.stringContaining(text) });
+});
+
+test('without onError a refusal halts the asker, and waits for a machine that has one', async () => {
+  const { site, tell, result, state } = await startClerk((lives) =>
+    clerkOf(ask('desks', 'bad'), lives > 1),
+  );
+  await tell('clerks/c', 'go');
+  expect(await state()).toMatchObject({ halted: expect.stringContaining('desks/d') });
+  await site.crash();
+  await site.sim.settle(site.of('clerks').retry('c'));
+  await site.sim.advance(2_000);
+  expect(await result()).toMatchObject({ reason: 'threw' });
+  expect(site.letters).toEqual(['desks/d bad threw']);
+});
+
+test('an answer whose transition kills the process halts the asker', async () => {
+  let isDying = false;
+  const dies = () => {
+    isDying = true;
+    site.sim.store.cut();
+    return true;
+  };
+  const clerk = setup({ actors: { count: ask('desks', 'count') } }).createMachine({
+    invoke: { src: 'count', input: { key: 'd' }, onDone: { guard: dies } },
+  });
+  const { site } = await startClerk(() => clerk);
+  site.get('clerks', 'c').send({ type: 'begin' });
+  for (let left = 10; left > 0; left -= 1) {
+    await site.sim.until(() => isDying, { withinMs: 5_000 }).catch(() => {});
+    if (!isDying) break;
+    isDying = false;
+    site.sim.kill('n1', { power: false });
+    site.sim.store.heal();
+    site.sim.start('n1');
+  }
+  expect(site.told.at(-1)).toMatch(/^entity.halted clerks\/c: PoisonError/);
+});
+
+test('a running promise that has become a question asks', async () => {
+  const { site, tell, result } = await startClerk((lives) =>
+    clerkOf(lives > 1 ? ask('desks', 'count') : fromPromise(() => new Promise(() => {}))),
+  );
+  await tell('clerks/c', 'go');
+  await site.crash();
+  await site.crash();
+  expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
+});
+
+test('addresses lie in contexts and events, and a key that no store takes is refused', async () => {
+  const clerk = createMachine({
+    context: { to: at('desks', 'first') },
+    on: {
+      move: { actions: assign({ to: ({ event }) => event.to }) },
+      go: { actions: sendTo(({ context }) => context.to, { type: 'note', n: 1 }) },
+    },
+  });
+  const { site, tell } = await startClerk(() => clerk, 2);
+  await tell('clerks/c', 'go');
+  await tell('clerks/c', 'move', { to: at('desks', 'second') });
+  await site.crash('n1', 8_000);
+  await site.crash('n2', 8_000);
+  await tell('clerks/c', 'go');
+  const seen = [await site.context('desks', 'first'), await site.context('desks', 'second')];
+  expect(seen).toMatchObject([{ seen: '1' }, { seen: '1' }]);
+  await tell('clerks/c', 'move', { to: at('desks', 'x'.repeat(2_000)) });
+  await expect(tell('clerks/c', 'go')).rejects.toMatchObject({ reason: 'not_storable' });
+});

@@ -1,0 +1,275 @@
+/** `step` in entities of simulated nodes. */
+import { expect, test } from 'vitest';
+import { type AnyActorLogic, type createMachine, fromPromise, setup } from 'xstate';
+import { invocationKey } from '../../../src/durable/index.ts';
+import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
+import { keepError, keepOutput, Site, upTo } from './site.ts';
+
+/** Invokes its logic at `go`, and keeps the result. */
+function jobOf(work: AnyActorLogic, handlesErrors = true) {
+  return setup({ actors: { work } }).createMachine({
+    context: ({ input }) => ({ ...(input as { key: string }), result: undefined as unknown }),
+    initial: 'idle',
+    states: {
+      idle: { on: { go: 'working' } },
+      working: {
+        invoke: {
+          id: 'work',
+          src: 'work',
+          input: ({ context }) => context.key,
+          onDone: { target: 'idle', actions: keepOutput },
+          ...(handlesErrors && { onError: { target: 'idle', actions: keepError } }),
+        },
+        on: { cancel: 'idle' },
+      },
+    },
+  } as Parameters<typeof createMachine>[0] as never);
+}
+
+interface Call extends StepArgs<string> {
+  readonly at: number;
+  resolve(output: unknown): void;
+  reject(error: unknown): void;
+}
+
+/** `begin` may settle a call; the test settles the others. */
+async function startJobs(
+  options: StepOptions,
+  begin: (call: Call) => void = () => {},
+  { nodes = 1, handlesErrors = true } = {},
+) {
+  const calls: Call[] = [];
+  const work = step<unknown, string>(
+    (args) =>
+      new Promise((resolve, reject) => {
+        const call = { ...args, at: site.sim.clock.wallNow(), resolve, reject };
+        calls.push(call);
+        begin(call);
+      }),
+    options,
+  );
+  const machine = jobOf(work, handlesErrors);
+  const site: Site = await Site.start(() => [{ name: 'jobs', machine }], nodes);
+  const tell = async (type: string, ...keys: readonly string[]) => {
+    for (const key of keys) await site.sim.settle(site.get('jobs', key).ask({ type }));
+    await site.sim.advance(100);
+  };
+  const state = async (key = 'a') =>
+    (await site.sim.settle(site.get('jobs', key).snapshot())) as {
+      readonly context: { readonly result: unknown };
+      readonly steps?: readonly { readonly status: string; readonly retryAt: number | null }[];
+      readonly halted?: string;
+    };
+  return { site, calls, tell, state, inputs: () => calls.map(({ input }) => input).join(' ') };
+}
+
+const failing = ({ reject, attempt }: Call) => reject(new Error(`503 no. ${attempt}`));
+
+test('pauses double up to their limit, and onError gets the last error', async () => {
+  const { site, calls, tell, state } = await startJobs({ retries: 4, maxDelayMs: 4_000 }, failing);
+  await tell('go', 'a');
+  await site.sim.advance(60_000);
+  expect(calls.map(({ attempt }) => attempt)).toEqual([1, 2, 3, 4, 5]);
+  expect(new Set(calls.map(({ key }) => key)).size).toBe(1);
+  const pauses = calls.slice(1).map(({ at }, place) => at - (calls[place]?.at ?? 0));
+  const within = (least: number, most: number) =>
+    expect.toSatisfy((ms: number) => ms >= least && ms < most + 50);
+  expect(pauses).toEqual([
+    within(1_000, 1_000),
+    within(1_500, 2_000),
+    within(3_000, 4_000),
+    within(3_000, 4_000),
+  ]);
+  expect(Math.min(...pauses.slice(2))).toBeLessThan(3_950);
+  expect(await state()).toEqual({
+    status: 'active',
+    value: 'idle',
+    context: { key: 'a', result: { message: '503 no. 5' } },
+  });
+  await tell('go', 'a');
+  expect(calls[5]).toMatchObject({
+    attempt: 1,
+    key: expect.not.stringMatching(`${calls[0]?.key}$`),
+  });
+  expect(site.told).toEqual([]);
+});
+
+test('an error that is not retryable ends the attempts', async () => {
+  const declined = Object.assign(new Error('declined'), { retryable: false });
+  const { site, calls, tell, state } = await startJobs({}, ({ reject }) => reject(declined));
+  await tell('go', 'a');
+  await site.sim.advance(60_000);
+  expect([calls.length, (await state()).context.result]).toEqual([
+    1,
+    { message: 'declined', retryable: false },
+  ]);
+});
+
+test('a pause is shown, lets the entity sleep, and outlives the death of all nodes', async () => {
+  const hours = { minDelayMs: 3_600_000 };
+  const { site, calls, tell, state } = await startJobs(hours, failing, { nodes: 3 });
+  await tell('go', 'a');
+  const retryAt = (calls[0]?.at ?? 0) + 3_600_000;
+  const paused = { id: 'work', name: 'work', key: calls[0]?.key, status: 'paused', attempt: 1 };
+  const steps = [
+    { ...paused, lastError: 'Error: 503 no. 1', retryAt: expect.closeTo(retryAt, -1) },
+  ];
+  expect((await state()).steps).toEqual(steps);
+  for (const _ of upTo(8)) {
+    site.sim.kill(['n1', 'n2', 'n3']);
+    site.sim.start();
+    await site.sim.advance(8_000);
+    // The entity is in memory at each death, and is never a suspect.
+    await site.outcome(site.get('jobs', 'a').ask({ type: 'unknown' }));
+  }
+  expect((await state()).steps).toEqual(steps);
+  await site.sim.skip(retryAt - site.sim.clock.wallNow() - 5_000);
+  expect(calls.length).toBe(1);
+  await site.sim.advance(6_000);
+  expect(calls[1]).toMatchObject({ attempt: 2, key: calls[0]?.key, input: 'a' });
+  expect(site.told).toEqual([]);
+});
+
+test('the time limit aborts an attempt, whose late result does not count', async () => {
+  const { site, calls, tell, state } = await startJobs({ retries: 1, timeoutMs: 5_000 });
+  await tell('go', 'a');
+  await site.sim.advance(4_800);
+  expect(calls[0]?.signal.aborted).toBe(false);
+  await site.sim.advance(1_500);
+  expect(calls[0]?.signal.reason).toMatchObject({ name: 'StepError', reason: 'timeout' });
+  calls[0]?.resolve('late');
+  await site.sim.advance(5_000);
+  expect((await state()).context.result).toMatchObject({ reason: 'timeout', attempt: 2 });
+});
+
+test('leaving the state aborts the attempt, and ends a pause', async () => {
+  const { site, calls, tell } = await startJobs({});
+  await tell('go', 'a', 'b');
+  calls[1]?.reject(new Error('503'));
+  await site.sim.advance(100);
+  await tell('cancel', 'a', 'b');
+  expect(calls[0]?.signal.aborted).toBe(true);
+  await site.sim.advance(120_000);
+  expect(calls.length).toBe(2);
+});
+
+test('turns come in order; a pause holds none, and an aborted attempt one until it settles', async () => {
+  const options = { concurrency: 2, minDelayMs: 20_000 };
+  const { site, calls, tell, state, inputs } = await startJobs(options);
+  await tell('go', 'a', 'b', 'c', 'd', 'e', 'f');
+  expect((await state('c')).steps).toMatchObject([{ status: 'queued', attempt: 0 }]);
+  await tell('cancel', 'c', 'a');
+  expect(inputs()).toBe('a b');
+  calls[0]?.reject(new Error('aborted'));
+  await site.sim.advance(100);
+  expect(inputs()).toBe('a b d');
+  calls[1]?.reject(new Error('503'));
+  await site.sim.advance(30_000);
+  expect(inputs()).toBe('a b d e');
+  expect((await state('b')).steps).toMatchObject([{ status: 'queued', attempt: 1 }]);
+  for (const call of calls) call.resolve('ok');
+  await site.sim.advance(100);
+  expect(inputs()).toBe('a b d e f b');
+});
+
+test('each node has turns of its own', async () => {
+  const { calls, tell } = await startJobs({ concurrency: 2 }, undefined, { nodes: 3 });
+  await tell('go', ...upTo(40).map(String));
+  expect(calls.length).toBe(6);
+});
+
+test('an outage of the store loses no turn', async () => {
+  const obeying = ({ signal, reject }: Call) => signal.addEventListener('abort', reject);
+  const { site, calls, tell, inputs } = await startJobs({ concurrency: 1 }, obeying);
+  await tell('go', 'a', 'b', 'c');
+  site.sim.store.cut();
+  calls[0]?.resolve('ok');
+  await site.sim.advance(10_000);
+  expect(inputs()).toBe('a');
+  site.sim.store.heal();
+  for (const _ of upTo(4)) {
+    await site.sim.advance(5_000);
+    calls.at(-1)?.resolve('ok');
+  }
+  expect(inputs().split(' ').sort()).toEqual(['a', 'a', 'b', 'c']);
+});
+
+test('an attempt that ignores its signal and blocks others is told once', async () => {
+  const { site, tell, inputs } = await startJobs({ concurrency: 1, timeoutMs: 1_000 });
+  await tell('go', 'a', 'b');
+  await site.sim.advance(300_000);
+  expect(inputs()).toBe('a');
+  expect(site.told).toEqual([expect.stringMatching(/^entity.troubled jobs\/a: .* keeps a turn/)]);
+});
+
+test('a crash counts as an attempt, which is repeated also without retries', async () => {
+  const { site, calls, tell, state } = await startJobs({ retries: 0 });
+  await tell('go', 'a');
+  await site.crash();
+  expect(calls[1]).toMatchObject({ attempt: 2, key: calls[0]?.key });
+  expect((await state()).steps).toMatchObject([
+    { status: 'running', attempt: 2, lastError: expect.stringContaining('cut off') },
+  ]);
+});
+
+test('an attempt that kills its process halts the entity; its neighbours go on', async () => {
+  let isDying = false;
+  const { site, calls, tell, state } = await startJobs({ retries: 1 }, ({ input }) => {
+    isDying ||= input === 'bad';
+  });
+  await tell('go', 'good', 'bad');
+  for (const _ of upTo(10)) {
+    await site.sim.until(() => isDying, { withinMs: 8_000 }).catch(() => {});
+    if (isDying) site.sim.kill('n1', { power: false });
+    if (isDying) site.sim.start('n1');
+    isDying = false;
+  }
+  expect(calls.filter(({ input }) => input === 'bad').length).toBe(7);
+  expect(site.told.at(-1)).toMatch(/^entity.halted jobs\/bad: PoisonError/);
+  expect((await state('good')).steps).toMatchObject([{ status: 'running' }]);
+});
+
+test('an attempt that kills its process too slowly for probation ends after ten', async () => {
+  const { site, calls, tell, state } = await startJobs({ retries: 2 });
+  await tell('go', 'a');
+  for (const _ of upTo(11)) await site.crash('n1', 5_000);
+  expect(calls.length).toBe(10);
+  expect((await state()).context.result).toMatchObject({ reason: 'interrupted', attempt: 10 });
+});
+
+test('without onError the entity halts, and each retry makes one more attempt', async () => {
+  const { site, calls, tell, state } = await startJobs(
+    { minDelayMs: 10 },
+    (call) => (call.attempt < 13 ? failing(call) : call.resolve('ok')),
+    { handlesErrors: false },
+  );
+  await tell('go', 'a');
+  await site.sim.advance(30_000);
+  expect((await state()).halted).toBe('503 no. 11');
+  for (const _ of upTo(2)) {
+    await site.outcome(site.of('jobs').retry('a'));
+    await site.sim.advance(1_000);
+  }
+  expect((await state()).context.result).toBe('ok');
+  expect([calls.length, new Set(calls.map(({ key }) => key)).size]).toEqual([13, 1]);
+});
+
+test('a running promise goes on as a step under its key, and a paused step as a promise', async () => {
+  const keys: unknown[] = [];
+  const promise = fromPromise(({ self }) => new Promise(() => keys.push(invocationKey(self))));
+  const stepped = step(
+    async ({ key }) => {
+      keys.push(key);
+      throw new Error('503');
+    },
+    { minDelayMs: 60_000 },
+  );
+  const site = await Site.start(({ lives }) => [
+    { name: 'jobs', machine: jobOf(lives === 2 ? stepped : promise) },
+  ]);
+  await site.sim.settle(site.get('jobs', 'a').ask({ type: 'go' }));
+  await site.crash();
+  await site.crash('n1', 61_000);
+  expect(keys).toEqual([expect.stringMatching(/^jobs\/a\/.+#1$/), keys[0], keys[0]]);
+  expect(await site.sim.settle(site.get('jobs', 'a').snapshot())).not.toHaveProperty('steps');
+});

@@ -72,7 +72,9 @@ type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
     : TAll
   : never;
 
-/** A registered symbol, since the command line may run another copy of the package than a module. */
+/**
+ * A registered symbol, since the command line may run another copy of the package than a module.
+ */
 const OPTIONS = Symbol.for('chartmesh.kind');
 
 type Options = Omit<EntityOptions, 'store'> & {

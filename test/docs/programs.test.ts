@@ -1,18 +1,14 @@
 /** Each `js` block of these pages is a whole program, and prints the text of its last comment. */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { EntityErrorReason, EntityOptions } from '../../src/durable/index.ts';
-import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import type { EntityErrorReason, KindOptions } from '../../src/durable/index.ts';
 import { DURABLE } from '../../src/limits.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
-import { describeSqlite } from '../support/sqlite.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
@@ -45,27 +41,10 @@ test.each([
 });
 
 describe('docs/durable.md', () => {
-  const program = blockOf('docs/durable.md', 'sqliteStore(');
   const versions = blockOf('docs/durable.md', 'migrate');
-  const query = blockOf('docs/durable.md', 'select ');
 
   test('has a program that migrates an entity, and prints its result', async () => {
     expect(await output(versions)).toBe("{ cents: 420, currency: 'EUR' }\n");
-  });
-
-  describeSqlite('with SQLite', () => {
-    test('has a program that goes on where its last run has ended, and a query for lists', async () => {
-      const folder = mkdtempSync(join(tmpdir(), 'chartmesh-docs-'));
-      onTestFinished(() => rmSync(folder, { recursive: true }));
-      const file = join(folder, 'orders.db');
-      const source = program.replace("'orders.db'", JSON.stringify(file));
-      expect([await output(source), await output(source)]).toEqual(['20\n', '40\n']);
-
-      const database = await openDatabase(file);
-      onTestFinished(() => void database.close());
-      const rows = database.prepare(query).all({});
-      expect(rows).toEqual([expect.objectContaining({ key: 'o-17', state: 'open', halted: null })]);
-    });
   });
 });
 
@@ -100,16 +79,16 @@ test('docs/durable.md has every reason of an EntityError', () => {
   );
 });
 
-test('docs/durable.md has every option of entities, with its default', () => {
-  const rows = tableRows(section(read('docs/durable.md'), 'Calls')).map(([cell = '', value]) => [
+test('docs/durable.md has every option of a kind, with its default', () => {
+  const rows = tableRows(section(read('docs/durable.md'), 'Kinds')).map(([cell = '', value]) => [
     backticked(cell)[0],
     value,
   ]);
-  const options: Record<keyof EntityOptions, string> = {
+  const options: Record<keyof KindOptions<string, never, never, 1>, string> = {
     name: 'required',
-    machine: 'none',
-    store: 'none',
-    input: '`{ key }`',
+    machine: 'required',
+    input: 'none',
+    schema: 'none',
     version: '1',
     migrate: 'none',
     idleMs: DURABLE.idleMs.toLocaleString('en'),

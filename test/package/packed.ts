@@ -1,5 +1,13 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -37,6 +45,19 @@ export function packTarball(): Tarball {
   };
 }
 
+/** The folder of a package that needs no dependencies for a test. It is kept between runs. */
+export function unpacked(name: string, version: string): string {
+  const cwd = join(ROOT, `.tmp/${name}-${version}`);
+  const done = join(cwd, 'unpacked');
+  if (!existsSync(done)) {
+    mkdirSync(cwd, { recursive: true });
+    execFileSync('npm', ['pack', '--silent', `${name}@${version}`], { cwd });
+    execFileSync('tar', ['-xzf', `${name}-${version}.tgz`], { cwd });
+    writeFileSync(done, '');
+  }
+  return join(cwd, 'package');
+}
+
 export interface Run {
   readonly status: number | null;
   readonly stdout: string;
@@ -51,7 +72,7 @@ export interface Consumer {
   /** Makes one file of it and all that it imports, except these packages. */
   bundle(file: string, into: string, external: readonly string[]): void;
   /** Compiles it; one line a diagnostic. */
-  tsc(): readonly string[];
+  tsc(compiler?: string): readonly string[];
   remove(): void;
 }
 
@@ -92,8 +113,7 @@ export function installConsumer(
         ...{ bundle: true, platform: 'node', format: 'esm', logLevel: 'error' },
       });
     },
-    tsc: () => {
-      const compiler = join(ROOT, 'node_modules/typescript/bin/tsc');
+    tsc: (compiler = join(MODULES, 'typescript/bin/tsc')) => {
       const { status, stdout } = run(compiler, '-p', '.', '--pretty', 'false');
       if (status === null) throw new Error('the compiler was stopped by its time limit');
       return stdout.split('\n').filter((line) => line.includes('error TS'));

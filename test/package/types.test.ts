@@ -1,8 +1,8 @@
 /** The types of each entry, for all ways in which the compiler looks for packages. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Consumer, installConsumer, packTarball } from './packed.ts';
+import { type Consumer, installConsumer, packTarball, ROOT, unpacked } from './packed.ts';
 
 let consumer: Consumer;
 let entries: readonly string[];
@@ -34,4 +34,28 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
   expect(compile(resolution, [...entries, './missing'])).toEqual([
     expect.stringMatching(/^main\.ts\(8,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
   ]);
+});
+
+/** Each file is a program of its own, since one may add to the interface `Kinds`. */
+test.each([
+  ['5.9', () => join(unpacked('typescript', '5.9.3'), 'bin/tsc')],
+  ['7', () => undefined],
+])('TypeScript %s refuses the marked lines of test/types, and no others', (_, compiler) => {
+  const folder = join(ROOT, 'test/types');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
+  const compilerOptions = {
+    target: 'es2022',
+    module: 'nodenext',
+    types: ['node'],
+    strict: true,
+    skipLibCheck: true,
+    noEmit: true,
+  };
+  consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+  expect(files).toContain('kinds.ts');
+  for (const file of files) {
+    // The compiler did look: it finds this mistake, too.
+    consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
+    expect(consumer.tsc(compiler()), file).toEqual([expect.stringContaining("'unknownName'")]);
+  }
 });

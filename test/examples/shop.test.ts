@@ -1,0 +1,56 @@
+/** The first program of docs/durable.md as it is written, between processes that are killed. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { ROOT } from '../package/packed.ts';
+import { blockOf } from '../readme/blocks.ts';
+import { Program } from '../support/program.ts';
+import { describeSqlite } from '../support/sqlite.ts';
+
+function newShop() {
+  // Inside the checkout, so that 'chartmesh' is this package.
+  mkdirSync(join(ROOT, '.tmp'), { recursive: true });
+  const cwd = mkdtempSync(join(ROOT, '.tmp/shop-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  writeFileSync(join(cwd, 'shop.mjs'), blockOf('docs/durable.md', 'shop.mjs'));
+  const run = (...args: readonly string[]) => {
+    const program = new Program(['--disable-warning=ExperimentalWarning', 'shop.mjs', ...args], {
+      cwd,
+    });
+    onTestFinished(() => program.dispose());
+    return program;
+  };
+  return { run, file: join(cwd, 'shop.db') };
+}
+
+describeSqlite('the shop', () => {
+  test('ships an order after the process that took the payment was killed', async () => {
+    const { run, file } = newShop();
+    const first = run('pay');
+    await first.until(/o-17 is paid/);
+    const second = run();
+    await second.until(/o-17 is paid/);
+    first.child.kill('SIGKILL');
+    await second.until(/o-17 is shipped/);
+    // Other programs may have the first ports.
+    expect(second.stdout.replaceAll(/:\d{4,5}/g, ':4369').split('\n')).toEqual([
+      'peers: 0',
+      'peers: 1',
+      'up: node@127.0.0.1:4369',
+      'o-17 is paid',
+      'peers: 0',
+      'down: node@127.0.0.1:4369 (connection_closed)',
+      'o-17 is shipped',
+      '',
+    ]);
+    expect(first.stderr + second.stderr).toBe('');
+
+    const database = await openDatabase(file);
+    onTestFinished(() => void database.close());
+    const rows = database.prepare(blockOf('docs/durable.md', 'select ')).all({});
+    expect(rows).toEqual([
+      expect.objectContaining({ key: 'o-17', state: 'shipped', halted: null }),
+    ]);
+  });
+});

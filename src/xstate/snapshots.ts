@@ -1,5 +1,6 @@
 /** Parts of snapshots that the types of XState hide. */
 import { type AnyMachineSnapshot, isMachineSnapshot, type Snapshot } from 'xstate';
+import { fieldsOf } from '../fields.ts';
 
 /** Fields that lead to the whole machine, or to the running subscription of an observable. */
 export function liveFieldsOf(snapshot: object): readonly string[] {
@@ -21,6 +22,15 @@ export function persistedAlone(snapshot: AnyMachineSnapshot): Snapshot<unknown> 
   const state = { status, value, context, children: {}, historyValue: {} };
   const isRunning = output === undefined && error === undefined;
   return persisted(isRunning ? state : Object.assign(state, { output, error }));
+}
+
+/** Gives each persisted child `isInvoked`: XState stores invoked and spawned children alike. */
+export function markInvoked(stored: object, { _nodes }: AnyMachineSnapshot): void {
+  const children = fieldsOf(fieldsOf(stored).children);
+  for (const id in children) {
+    const isInvoked = _nodes.some(({ invoke }) => invoke.some((each) => each.id === id));
+    Object.assign(fieldsOf(children[id]), { isInvoked });
+  }
 }
 
 function hasFields(object: object): boolean {

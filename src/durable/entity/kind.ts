@@ -1,6 +1,6 @@
 import type { StandardSchema } from '../../actors/running/standard-schema.ts';
 import type { PreparedMachine } from '../executor/logic/prepare-machine.ts';
-import type { Migrations } from '../executor/migrations.ts';
+import type { Migrations } from '../executor/migration.ts';
 
 /** A kind of entity that this node serves. */
 export interface EntityKind {
@@ -13,8 +13,8 @@ export interface EntityKind {
   /** Checks each event from outside the entity. */
   readonly schema: StandardSchema | null;
   /**
-   * Of `defineKind`: a first event needs a transition, a finished entity refuses asks, and keeping
-   * an event does not keep its ask open.
+   * Of `defineKind`: a first event needs a transition, a finished entity refuses asks, keeping an
+   * event does not keep its ask open, and only a migration drops a stored delay.
    */
   readonly isStrict: boolean;
   /** An entity without work sleeps after this time. */

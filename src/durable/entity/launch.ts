@@ -1,6 +1,7 @@
 /** Makes the machine of an entity from its record. */
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
-import { migrate } from '../executor/migrations.ts';
+import { fitRecord } from '../executor/fit.ts';
+import type { EntityRecord } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 
@@ -21,8 +22,7 @@ export function launch(
   const id = `${kind.name}/${key}`;
   const last = envelope && {
     record: envelope.record,
-    migrate: (root: Parameters<typeof migrate>[0]) =>
-      migrate(root, kind.migrations, envelope.version, kind.version),
+    fit: (record: EntityRecord) => fitRecord(record, envelope.version, kind),
   };
   const executionHost: ExecutionHost = {
     id,

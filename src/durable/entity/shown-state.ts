@@ -1,4 +1,5 @@
-import { migrate } from '../executor/migrations.ts';
+import { fitRecord } from '../executor/fit.ts';
+import { halts, unreadable } from '../executor/misfits.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
@@ -26,15 +27,13 @@ export function shownState(
   if (!row?.body) return { type: 'state', tag, state: undefined, life: null, bytes: 0 };
   const { record, version } = envelopes.read(row.body);
   const stored = form.read(record);
-  let halted = row.columns.halted;
-  let root = stored.root;
-  try {
-    // A record keeps its version until the next write, and callers know the present one.
-    root = migrate(root, kind.migrations, version, kind.version);
-  } catch (error) {
-    // Monitors outlast this, and people see what has to be migrated.
-    halted ??= error instanceof Error ? error.message : String(error);
-  }
+  // A record keeps its version until the next write, and callers know the present one.
+  const fitted = version === kind.version ? null : fitRecord(stored, version, kind);
+  const { root } = fitted?.record ?? stored;
+  // Monitors outlast a misfit, and people see what has to be migrated.
+  const misfits = fitted?.misfits.filter(halts) ?? [];
+  const halted =
+    row.columns.halted ?? (misfits.length > 0 ? unreadable(null, misfits).message : null);
   const state = halted === null ? form.state(root) : { ...form.state(root), halted };
   return { type: 'state', tag, state, life: stored.life, bytes: record.length };
 }

@@ -1,6 +1,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import { DURABLE, FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
+import { isAfter } from '../../xstate/ids.ts';
 
 export interface Delay {
   readonly id: string | undefined;
@@ -19,8 +20,16 @@ interface Waiting extends Delay {
   hasRung: boolean;
 }
 
+/** See `SpentDelay`. */
+export interface Spent {
+  readonly id: string;
+  readonly from: AnyActorRef;
+}
+
 /** Delayed events of all actors of an entity, the first to come first. */
 export class Delays {
+  /** The exit of its state cancels an `after`, also one that has fired. */
+  spent: readonly Spent[] = [];
   readonly #clock: Clock;
   readonly #rang: () => void;
   #list: Waiting[] = [];
@@ -72,7 +81,8 @@ export class Delays {
     this.#keep((delay) => delay.from !== from);
   }
 
-  #keep(isKept: (delay: Delay) => boolean): void {
+  #keep(isKept: (delay: Pick<Delay, 'id' | 'from'>) => boolean): void {
+    if (this.spent.length > 0) this.spent = this.spent.filter(isKept);
     const [first] = this.#list;
     if (first === undefined) return;
     this.#list = this.#list.filter(isKept);
@@ -83,6 +93,7 @@ export class Delays {
   take(): (Delay & { readonly lateMs: number }) | null {
     const delay = this.areDue ? this.#list.shift() : undefined;
     if (delay === undefined) return null;
+    if (isAfter(delay.id)) this.spent = [...this.spent, { id: delay.id, from: delay.from }];
     this.#arm();
     return { ...delay, lateMs: Math.max(0, this.#clock.now() - delay.at) };
   }

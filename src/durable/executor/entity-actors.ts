@@ -12,7 +12,7 @@ import { persisted } from '../../xstate/snapshots.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
 import type { NodeTurns } from '../machine/turns.ts';
-import type { ActorPath, EntityRecord, StoredDelay } from '../record/entity-record.ts';
+import type { ActorPath, EntityRecord, SpentDelay, StoredDelay } from '../record/entity-record.ts';
 import { ActorTree } from './actor-tree.ts';
 import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
@@ -21,7 +21,7 @@ import { createRoot } from './logic/hosts.ts';
 import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
-import { effectOf, linkValues, restoredDelays, sendEffect } from './restore.ts';
+import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from './restore.ts';
 
 export interface ActorsHost {
   /** Of the root machine. */
@@ -175,6 +175,13 @@ export class EntityActors implements EffectHost {
     return stored;
   }
 
+  get spentDelays(): readonly SpentDelay[] {
+    return this.delays.spent.flatMap(({ id, from: actor }) => {
+      const from = this.pathOf(actor);
+      return from ? { id, from } : [];
+    });
+  }
+
   /** No effect runs any more, and running code is told to stop. */
   stop(): void {
     left(this.tree.root);
@@ -283,6 +290,7 @@ export class EntityActors implements EffectHost {
     const { tree } = this;
     linkValues(tree.root, stored.root, tree);
     this.delays.restore(restoredDelays(stored.delays, tree));
+    this.delays.spent = restoredSpent(stored, tree);
     this.isRestoring = true;
     tree.root.start();
     this.isRestoring = false;

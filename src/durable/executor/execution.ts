@@ -12,18 +12,20 @@ import type {
   EntityRecord,
   OldMessage,
   ReturnAddress,
-  StoredActor,
   StoredQuestion,
 } from '../record/entity-record.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { type Answered, type Ask, Asks, isLasting, type Reply, type StoredAsks } from './asks.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
+import type { Fit } from './fit.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isInvokedCode } from './logic/invoked-logic.ts';
 import { outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
+import { halts, loss, unreadable } from './misfits.ts';
 import type { Places, RecordForm } from './record-form.ts';
+import { startWork } from './restore.ts';
 
 /** Records with unfinished work are due at once: a new owner continues the work by itself. */
 export const AT_ONCE = 1;
@@ -56,7 +58,7 @@ export interface ExecutionHost extends ActorsHost {
 export interface LastRecord {
   readonly record: Uint8Array;
   /** From the version of the machine that wrote the record to the present one. */
-  migrate(root: StoredActor): StoredActor;
+  fit(record: EntityRecord): Fit;
 }
 
 /** A record with the messages and receipts that share its write. */
@@ -113,8 +115,9 @@ export class Execution implements ActorsOwner, AnswerHost {
       placeOf: (actor) => this.#actors.tree.placeOf(actor),
       replyTo: (question) => new EntityReplyTo(question, this),
     };
-    const read = last && form.read(last.record, this.#places);
-    const stored = read && last ? { ...read, root: last.migrate(read.root) } : null;
+    const fit = last?.fit(form.read(last.record, this.#places));
+    if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
+    const stored = fit?.record ?? null;
     const pausedMs = stored ? Math.max(0, clock.wallNow() - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.life = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
@@ -122,6 +125,21 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#actors = new EntityActors(machine, host, `${host.id}/${this.life}`, this, stored);
     this.#actors.start(machine, stored);
     if (stored) this.#inherit(stored);
+    if (fit) this.#follow(fit);
+  }
+
+  /** What a changed machine starts or drops is stored at once, so that it happens only once. */
+  #follow({ starts, misfits }: Fit): void {
+    try {
+      for (const start of starts) startWork(start, this.#actors.tree, this.#actors);
+    } catch (error) {
+      this.stop();
+      throw error;
+    }
+    for (const misfit of misfits.filter(({ reason }) => reason === 'dropped')) {
+      this.#host.warn(loss(misfit));
+      this.touch();
+    }
   }
 
   #inherit({ effects, messages }: EntityRecord): void {
@@ -244,7 +262,7 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /** @throws NotStorableError, after which this execution is of no more use */
   record(): Written {
-    const { tree, counter, storedDelays: delays } = this.#actors;
+    const { tree, counter, storedDelays: delays, spentDelays: spent } = this.#actors;
     const { clock, form, lentMs } = this.#host;
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
@@ -256,7 +274,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     };
     const root = tree.root.getPersistedSnapshot();
     const { firedAt } = this.#actors.machineClock;
-    const unwritten = { life: this.life, at, counter, firedAt, root, delays, effects, asks };
+    const unwritten = { life: this.life, at, counter, firedAt, root, delays, spent, effects, asks };
     const body = form.write(unwritten, this.#places, this.#recordBytes);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;

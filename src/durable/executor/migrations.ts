@@ -1,47 +1,151 @@
-import { UnreadableRecordError } from '../../errors/durable.ts';
+/** Leads stored names and values from version to version. It knows no machine. */
+import { fieldsOf } from '../../fields.ts';
 import type { StoredActor } from '../record/entity-record.ts';
-import type { MigratedState, MigrationFunction, Migrations, OldState } from './migration.ts';
+import type { MigrationFunction, Migrations, OldState, UntypedMigration } from './migration.ts';
+import { failedMigration, MisfitError, noMigration } from './misfits.ts';
 
-export type { Migrations };
-
-/** @throws UnreadableRecordError when a migration is missing or throws */
-export function migrate(
-  root: StoredActor,
-  migrations: Migrations,
-  from: number,
-  to: number,
-): StoredActor {
-  let state = root;
-  const step = Math.sign(to - from);
-  for (let version = from; version !== to; version += step) {
-    const change = migrations[version];
-    if (typeof change !== 'function') {
-      const way = `from version ${version} to ${version + step}`;
-      const versions = `version ${from} of its machine wrote it, and this node has version ${to}`;
-      throw new UnreadableRecordError(`${versions}; there is no migration ${way}`);
-    }
-    state = { ...state, ...changed(change, state, version) };
-  }
-  return state;
+/** The migration of one actor from a version to the next. */
+export interface Stage {
+  readonly from: number;
+  /** Empty for a migration by function. */
+  readonly names: UntypedMigration;
+  readonly change: MigrationFunction | null;
 }
 
-function changed(
-  change: MigrationFunction,
-  { value, context }: StoredActor,
-  version: number,
-): MigratedState {
-  let next: unknown;
-  try {
-    next = change({ value, context: context as OldState['context'] });
-  } catch (cause) {
-    throw new UnreadableRecordError(`the migration from version ${version} has thrown`, { cause });
+/** @throws MisfitError when a migration is missing */
+export function stagesOf(migrations: Migrations, stored: number, present: number): Stage[] {
+  const stages: Stage[] = [];
+  for (let from = stored; from !== present; from += Math.sign(present - stored)) {
+    const entry = migrations[from];
+    if (entry === undefined) throw new MisfitError(noMigration(stored, present, from));
+    const isFunction = typeof entry === 'function';
+    stages.push({ from, names: isFunction ? {} : entry, change: isFunction ? entry : null });
   }
-  if (isState(next)) return { value: next.value, context: next.context };
-  throw new UnreadableRecordError(
-    `the migration from version ${version} must return { value, context }`,
+  return stages;
+}
+
+/** A state or an actor may be called `constructor`. */
+export function own<T>(table: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
+  return table && Object.hasOwn(table, key) ? table[key] : undefined;
+}
+
+/** The name of an actor or a delay after the stages; null when one of them drops it. */
+export function renamed(part: 'actors' | 'delays', name: string, stages: readonly Stage[]) {
+  let present: string | null = name;
+  for (const { names } of stages) {
+    const next: string | null | undefined = own(names[part], present);
+    if (next === null) return null;
+    present = next ?? present;
+  }
+  return present;
+}
+
+/** The present names of what the stages start. */
+export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
+  return stages.flatMap(({ names }, at) =>
+    (names.start?.[part] ?? []).flatMap((name) => renamed(part, name, stages.slice(at + 1)) ?? []),
   );
 }
 
-function isState(value: unknown): value is MigratedState {
-  return typeof value === 'object' && value !== null && 'value' in value && 'context' in value;
+/** The keys from the root of a machine to a state. */
+export type Path = readonly string[];
+
+/** The longest old path in `states` decides, and the states inside it follow. */
+export function movedPath(path: Path, { states }: UntypedMigration): Path {
+  for (let length = states ? path.length : 0; length > 0; length -= 1) {
+    const target = own(states, path.slice(0, length).join('.'));
+    if (target !== undefined) return [...target.split('.'), ...path.slice(length)];
+  }
+  return path;
+}
+
+/** An innermost state that an actor is in. */
+export interface Leaf {
+  readonly path: Path;
+  /** Its path before the last stage. */
+  readonly before: Path;
+}
+
+/** @throws MisfitError when a function of a migration fails */
+export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
+  let { value, context } = stored;
+  let leaves = leavesOf(value);
+  for (const stage of stages) {
+    const { from, names, change } = stage;
+    if (change === null) {
+      context = migratedContext(context, [stage]);
+      leaves = leaves.map(({ path }) => ({ path: movedPath(path, names), before: path }));
+      if (names.states && value !== undefined) value = stateValueOf(leaves.map(({ path }) => path));
+      continue;
+    }
+    const old = { value, context: context as OldState['context'] };
+    const next = fieldsOf(guarded(from, () => change(old)));
+    if (!('value' in next && 'context' in next)) {
+      throw new MisfitError(failedMigration(from, 'must return { value, context }'));
+    }
+    ({ value, context } = next);
+    leaves = leavesOf(value);
+  }
+  return { value, context, leaves };
+}
+
+/** By the migrations that are objects. @throws MisfitError */
+export function migratedContext(context: unknown, stages: readonly Stage[]): unknown {
+  return stages.reduce((old, { from, names }) => rewritten(from, names.context, old), context);
+}
+
+/** A child after the stages, with its own stages; null when it is dropped. @throws MisfitError */
+export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
+  let [src, snapshot] = [name, stored];
+  const inner: Stage[] = [];
+  if (renamed('actors', name, stages) === null) return null;
+  for (const { from, names } of stages) {
+    src = own(names.actors, src) ?? src;
+    const change = snapshot.status === 'active' ? own(names.inputs, src) : undefined;
+    if (change) snapshot = { ...snapshot, input: rewritten(from, change, snapshot.input) };
+    inner.push({ from, names: own(names.children, src) ?? {}, change: null });
+  }
+  return { src, snapshot, stages: inner };
+}
+
+function rewritten(from: number, change: ((old: never) => unknown) | undefined, old: unknown) {
+  if (change === undefined) return old;
+  const next = guarded(from, () => change(old as never));
+  if (next instanceof Promise) {
+    // Its rejection would end the process.
+    next.catch(() => {});
+    throw new MisfitError(failedMigration(from, 'has an async function'));
+  }
+  // A forgotten `return` would erase the context of each entity.
+  if (next === undefined && old !== undefined) {
+    throw new MisfitError(failedMigration(from, 'has a function that returns nothing'));
+  }
+  return next;
+}
+
+function guarded(from: number, run: () => unknown): unknown {
+  try {
+    return run();
+  } catch (cause) {
+    throw new MisfitError(failedMigration(from, 'has thrown', cause));
+  }
+}
+
+function leavesOf(value: unknown): readonly Leaf[] {
+  return pathsIn(value).map((path) => ({ path, before: path }));
+}
+
+function pathsIn(value: unknown): readonly Path[] {
+  if (typeof value !== 'object' || value === null) return [[String(value)]];
+  const entries = Object.entries(value);
+  if (entries.length === 0) return [[]];
+  return entries.flatMap(([key, inner]) => pathsIn(inner).map((path) => [key, ...path]));
+}
+
+/** For a later migration by function, which gets the value as XState writes it. */
+function stateValueOf(paths: readonly Path[]): unknown {
+  const keys = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
+  if (keys.length === 1 && paths.every(({ length }) => length <= 1)) return keys[0];
+  const below = (key: string) => paths.filter(([first]) => first === key).map((p) => p.slice(1));
+  return Object.fromEntries(keys.map((key) => [key, stateValueOf(below(key))]));
 }

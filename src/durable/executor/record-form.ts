@@ -54,7 +54,7 @@ type AskParts = readonly [
 
 /** Format 2 has three values. Only the first one is the state of the user. */
 type RecordParts = readonly [
-  Pick<EntityRecord, 'root' | 'delays'>,
+  Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent'>>,
   EntityRecord['effects'],
   readonly [
     life: string,
@@ -67,7 +67,7 @@ type RecordParts = readonly [
 ];
 
 /** Format 1 has a single value. */
-interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil'> {
+interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'> {
   readonly asks: readonly (Omit<StoredAsk, 'answer' | 'back'> & { answer: Answer | null })[];
 }
 
@@ -124,7 +124,7 @@ export class RecordForm {
   }
 
   #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
-    const { root, delays, effects, life, at, counter, firedAt } = record;
+    const { root, delays, spent, effects, life, at, counter, firedAt } = record;
     const held = new BriefMap<string, number>();
     let holder: number = HOLDER.state;
     this.#places = places;
@@ -141,7 +141,7 @@ export class RecordForm {
       return [life, at, counter, spilledUntil, asks.map(askParts), ...(firedAt ? [firedAt] : [])];
     };
     return this.#codec.writeParts([
-      { value: () => ({ root, delays }), limits },
+      { value: () => (spent?.length ? { root, delays, spent } : { root, delays }), limits },
       // An action may have a copy of the context from the time of its step.
       {
         value: storedEffects,
@@ -156,12 +156,27 @@ export class RecordForm {
     this.#places = places;
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
-    const [{ root, delays }, effects, [life, at, counter, spilledUntil, stored, firedAt]] =
-      parts as RecordParts;
+    const [
+      { root, delays, spent = [] },
+      effects,
+      [life, at, counter, spilledUntil, stored, firedAt],
+    ] = parts as RecordParts;
     const asks = stored.map(([id, print, answer, until, isLent, back]) => {
       return { id, print, answer, until, isLent, back: addressIn(back) };
     });
-    return { life, at, counter, firedAt, root, delays, effects, asks, spilledUntil, messages: [] };
+    return {
+      life,
+      at,
+      counter,
+      firedAt,
+      root,
+      delays,
+      spent,
+      effects,
+      asks,
+      spilledUntil,
+      messages: [],
+    };
   }
 
   #upgraded(record: OldRecord): EntityRecord {
@@ -169,7 +184,7 @@ export class RecordForm {
       // The table of answers has these already.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
-    return { ...record, asks, spilledUntil: 0 };
+    return { ...record, asks, spilledUntil: 0, spent: null };
   }
 
   /** The state of a stored entity for other nodes. An object with its id stands for each actor. */

@@ -1,14 +1,21 @@
 /** Restores values, delays and effects, which XState does not restore. */
-import { type AnyActorRef, getStateNodes, isMachineSnapshot } from 'xstate';
+import type { AnyActorRef } from 'xstate';
 import { UnreadableRecordError } from '../../errors/durable.ts';
-import { AFTER_PREFIX } from '../../xstate/logic.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
-import type { StoredActor, StoredDelay, StoredEffect } from '../record/entity-record.ts';
+import type {
+  EntityRecord,
+  StoredActor,
+  StoredDelay,
+  StoredEffect,
+} from '../record/entity-record.ts';
 import type { ActorTree } from './actor-tree.ts';
-import type { Delay } from './delays.ts';
+import type { Delay, Spent } from './delays.ts';
+import type { Start } from './fit.ts';
 import type { ActionNames } from './logic/action-names.ts';
 import type { Effect, EffectHost } from './logic/effects.ts';
+import { invoking, MIGRATE_EVENT } from './logic/new-invocations.ts';
 import { isMarked, repeatedWithout, unmarked } from './logic/trimmed.ts';
+import { own } from './migrations.ts';
 
 const VALUES = ['context', 'input', 'output', 'error'] as const;
 
@@ -37,7 +44,7 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
 }
 
 export function restoredDelays(stored: readonly StoredDelay[], tree: ActorTree): readonly Delay[] {
-  const delays = stored.map(({ from, to, event, ...delay }): Delay => {
+  return stored.map(({ from, to, event, ...delay }): Delay => {
     const source = tree.find(from);
     const target = 'ref' in to ? to.ref : tree.find(to);
     if (source === undefined || !isTarget(target)) {
@@ -45,72 +52,40 @@ export function restoredDelays(stored: readonly StoredDelay[], tree: ActorTree):
     }
     return { ...delay, from: source, to: target, event: tree.restored(event) };
   });
-  const lost = delays.filter(({ from, event: { type } }) => {
-    const isAfter = type.startsWith(AFTER_PREFIX);
-    return isAfter && !aftersOf(from).some(({ eventType }) => eventType === type);
+}
+
+export function restoredSpent({ spent }: EntityRecord, tree: ActorTree): readonly Spent[] {
+  return (spent ?? []).flatMap(({ id, from: path }) => {
+    const from = tree.find(path);
+    return from ? { id, from } : [];
   });
-  if (lost.length === 0) return delays;
-  const moved = movedDelays(lost, delays);
-  const restored = delays.flatMap((each) => moved.get(each) ?? (lost.includes(each) ? [] : each));
-  for (const each of lost) if (!moved.has(each)) checkEnd(each, restored);
-  return restored;
 }
 
-/**
- * Delays of `after` whose states a migration has changed: each goes on in another state with a
- * delay of that name. The states with the most similar ids find each other first, so that parallel
- * states keep their own delays.
- */
-function movedDelays(lost: readonly Delay[], all: readonly Delay[]): ReadonlyMap<Delay, Delay> {
-  const ways = lost.flatMap((delay) =>
-    freeAfters(delay.from, all)
-      .filter((after) => delay.event.type.startsWith(`${AFTER_PREFIX}${after.delay}.`))
-      .map(({ eventType: type }) => {
-        return { delay, type, distance: distanceOf(delay.event.type, type) };
-      }),
-  );
-  const moved = new Map<Delay, Delay>();
-  for (const { delay, type } of ways.sort((a, b) => a.distance - b.distance)) {
-    const isTaken = [...moved.values()].some(({ from, id }) => from === delay.from && id === type);
-    if (isTaken || moved.has(delay)) continue;
-    moved.set(delay, { ...delay, id: type, event: { ...delay.event, type } });
+/** Begins the new work of a migration, as the entry of its state would have. */
+export function startWork({ at, delays, invocations }: Start, tree: ActorTree, host: EffectHost) {
+  const self = tree.find(at);
+  if (self === undefined) return;
+  const { context } = self.getSnapshot();
+  const args = { context, event: { type: MIGRATE_EVENT }, self, system: self.system };
+  const computed = (name: string, given: unknown): unknown => {
+    try {
+      return typeof given === 'function' ? given(args) : given;
+    } catch (cause) {
+      const reason = `a migration starts '${name}', whose function has thrown for '${MIGRATE_EVENT}'`;
+      throw new UnreadableRecordError(reason, { cause });
+    }
+  };
+  for (const { name, type, node } of delays) {
+    const delay = Number(computed(name, own(node.machine.implementations.delays, name) ?? name));
+    host.schedule(self, { id: type, event: { type }, delay });
   }
-  return moved;
-}
-
-/** A delay ends when nothing waits for its event any more. */
-function checkEnd({ from, event: { type } }: Delay, restored: readonly Delay[]): void {
-  // The event of an unnamed `after` has its length in its name: a changed one has another event.
-  const isSameState = presentStates(from).some(({ id }) => type.endsWith(`.${id}`));
-  if (!isSameState || freeAfters(from, restored).length === 0) return;
-  throw new UnreadableRecordError(
-    `the machine has no '${type}' any more: name the delays of 'after' in setup({ delays })`,
-  );
-}
-
-/** All states that are active, with their parents. None for logic without states. */
-function presentStates(actor: AnyActorRef) {
-  const snapshot: unknown = actor.getSnapshot();
-  if (!isMachineSnapshot(snapshot)) return [];
-  return [...new Set(getStateNodes(snapshot.machine.root, snapshot.value))];
-}
-
-function aftersOf(actor: AnyActorRef) {
-  return presentStates(actor).flatMap(({ after }) => after);
-}
-
-/** Those that no delay of the actor belongs to. */
-function freeAfters(actor: AnyActorRef, delays: readonly Delay[]) {
-  return aftersOf(actor).filter(
-    ({ eventType }) => !delays.some(({ from, id }) => from === actor && id === eventType),
-  );
-}
-
-/** The number of different names in the paths of two states. */
-function distanceOf(one: string, other: string): number {
-  const [names, others] = [one.split('.'), other.split('.')];
-  const [longer, shorter] = names.length > others.length ? [names, others] : [others, names];
-  return longer.filter((name, at) => name !== shorter[at]).length;
+  const all = invocations.flatMap(({ definition, logic }) => {
+    const { id, systemId, onSnapshot } = definition;
+    const src = String(definition.src);
+    const options = { id, src, syncSnapshot: Boolean(onSnapshot), ...(systemId && { systemId }) };
+    return logic ? { ...options, logic, input: computed(src, definition.input) } : [];
+  });
+  if (all.length > 0) self.send(invoking(all));
 }
 
 interface Repeating {

@@ -13,6 +13,7 @@ export interface StoredActor {
   readonly status: string;
   /** In which states a machine is. */
   readonly value?: unknown;
+  readonly historyValue?: StoredHistory;
   readonly children?: Readonly<Record<string, StoredChild>>;
   readonly context?: unknown;
   readonly input?: unknown;
@@ -37,10 +38,15 @@ export interface StepProgress {
   readonly retryAt: number | null;
 }
 
+/** By the id of each history state: the states that it remembers. */
+export type StoredHistory = Readonly<Record<string, readonly { readonly id: string }[]>>;
+
 export interface StoredChild {
   /** The name of its logic in `setup({ actors })`. */
   readonly src: string;
   readonly snapshot: StoredActor;
+  /** True for the child of an `invoke`, and false for a spawned one. Format 1 does not say. */
+  readonly isInvoked?: boolean;
 }
 
 export interface StoredDelay {
@@ -51,6 +57,12 @@ export interface StoredDelay {
   readonly event: EventObject;
   /** Milliseconds since 1970. */
   readonly due: number;
+}
+
+/** An `after` that has fired and has not left its state. It would look like a new one. */
+export interface SpentDelay {
+  readonly id: string;
+  readonly from: ActorPath;
 }
 
 /** An effect that may not have run yet when its record was stored. */
@@ -144,6 +156,8 @@ export interface EntityRecord {
   readonly firedAt?: number | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
+  /** Null in format 1, which does not say. */
+  readonly spent: readonly SpentDelay[] | null;
   readonly effects: readonly StoredEffect[];
   readonly asks: readonly StoredAsk[];
   /** Until this time, the table of answers may have asks for which the record had no room. */

@@ -14,7 +14,7 @@ import {
   type PreparedMachine,
   prepareMachine,
 } from '../../../src/durable/executor/logic/prepare-machine.ts';
-import type { Migrations } from '../../../src/durable/executor/migrations.ts';
+import type { Migrations } from '../../../src/durable/executor/migration.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { NodeTurns } from '../../../src/durable/machine/turns.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';

@@ -1,7 +1,9 @@
 /** Records that do not fit a machine. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromPromise, type StateValue, setup } from 'xstate';
-import { type Migrations, migrate } from '../../../src/durable/executor/migrations.ts';
+import type { Migrations } from '../../../src/durable/executor/migration.ts';
+import { migratedState, stagesOf } from '../../../src/durable/executor/migrations.ts';
+import type { StoredActor } from '../../../src/durable/record/entity-record.ts';
 import { MemoryStore, openShop } from './process.ts';
 import { tick, VirtualClock } from './world.ts';
 
@@ -181,6 +183,11 @@ test('logic that `spawn` gets in place is refused when it starts', async () => {
 });
 
 const stored = { status: 'active', value: 'a', context: { n: 1 } };
+
+function migrate(root: StoredActor, all: Migrations, from: number, to: number) {
+  const { value, context } = migratedState(root, stagesOf(all, from, to));
+  return { ...root, value, context };
+}
 
 test('migrations change a stored state from version to version', () => {
   const migrations: Migrations = {

@@ -91,6 +91,10 @@ export class ActionNames {
     return this.effect(exec, { host, self, step, info, params, key });
   }
 
+  has(name: string): boolean {
+    return this.#find(name, this.#root, this.#rootName) !== undefined;
+  }
+
   /** Follows the way in the name, so that each way to a shared or recursive machine is valid. */
   #find(name: string, logic: AnyActorLogic, way: string): Exec | undefined {
     if (!isMachine(logic) || !name.startsWith(way)) return undefined;

@@ -19,7 +19,7 @@ import {
   nameInSetup,
   replaces,
 } from '../../../xstate/machines.ts';
-import { persistedAlone } from '../../../xstate/snapshots.ts';
+import { markInvoked, persistedAlone } from '../../../xstate/snapshots.ts';
 import { unsupported } from '../../../xstate/unsupported.ts';
 import type { ActionNames } from './action-names.ts';
 import { isAsking } from './ask-logic.ts';
@@ -28,6 +28,7 @@ import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
 import { type Computing, hostedOf, nameActor } from './hosts.ts';
 import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
+import { withInvocations } from './new-invocations.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
 /** What all logic of one kind of entities shares. */
@@ -128,7 +129,13 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       // A restored child repeats its snapshot to its parent, which has it already.
       if (host.isRestoring) return snapshot;
       throwIfFailed(event);
-      return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
+      return compute(
+        scope,
+        snapshot,
+        event,
+        (inside) =>
+          withInvocations(snapshot, event, inside) ?? logic.transition(snapshot, event, inside),
+      );
     },
   };
 }
@@ -174,5 +181,7 @@ function persistedOf(machine: AnyStateMachine, snapshot: AnyMachineSnapshot, opt
   if (alone) return alone;
   const { context } = snapshot;
   const bare: AnyMachineSnapshot = { ...snapshot, context: NO_CONTEXT };
-  return Object.assign(machine.getPersistedSnapshot(bare, options), { context });
+  const stored = Object.assign(machine.getPersistedSnapshot(bare, options), { context });
+  markInvoked(stored, snapshot);
+  return stored;
 }

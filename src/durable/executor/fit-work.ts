@@ -1,0 +1,284 @@
+/** Gives each stored delay and child of a machine its `after` or `invoke`. */
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { afterIn, placeInId, placeInSrc } from '../../xstate/ids.ts';
+import { coreOf, invokedBy, isMachine, logicIn, type StateNode } from '../../xstate/machines.ts';
+import type { StoredActor, StoredChild } from '../record/entity-record.ts';
+import { chartOf, pathText, type Traced } from './fit-states.ts';
+import { migratedChild, own, type Path, renamed, type Stage, started } from './migrations.ts';
+import * as misfits from './misfits.ts';
+
+/** One actor of an entity, while it is matched. */
+export interface Scene {
+  /** Null for logic without states. */
+  readonly machine: AnyStateMachine | null;
+  /** The states that the actor is in. */
+  readonly nodes: readonly StateNode[];
+  readonly stages: readonly Stage[];
+  /** A finished actor waits for nothing, and gets no new work. */
+  readonly isActive: boolean;
+  /** See `FittedKind`. */
+  readonly isStrict: boolean;
+  tell(misfit: misfits.Misfit): void;
+}
+
+/** Pairs stored work with places in the machine, each of them once. */
+class Pairs<TWork, TPlace> {
+  readonly placeOf = new Map<TWork, TPlace>();
+  readonly free: Set<TPlace>;
+
+  constructor(places: readonly TPlace[]) {
+    this.free = new Set(places);
+  }
+
+  pair(work: TWork, place: TPlace): void {
+    if (!this.placeOf.has(work) && this.free.delete(place)) this.placeOf.set(work, place);
+  }
+
+  /** Each unpaired work takes the only free place that suits it. */
+  pairSingle(all: readonly TWork[], suits: (work: TWork, place: TPlace) => boolean): void {
+    for (const work of all) {
+      if (this.placeOf.has(work)) continue;
+      const [only, ...others] = [...this.free].filter((place) => suits(work, place));
+      if (only !== undefined && others.length === 0) this.pair(work, only);
+    }
+  }
+}
+
+const NOWHERE: Traced = { node: undefined, path: null, before: '' };
+
+function traceIn({ machine, stages }: Scene, stateId: string): Traced {
+  return machine ? chartOf(machine).trace(stateId, stages) : NOWHERE;
+}
+
+// ---- delays -------------------------------------------------------------------------------------
+
+/** An `after` of a present state. */
+export interface After {
+  readonly name: string;
+  /** Of its event. */
+  readonly type: string;
+  readonly node: StateNode;
+}
+
+interface FittedDelays {
+  /** By the stored type of each event: its present one. What is missing here has ended. */
+  readonly types: ReadonlyMap<string, string>;
+  /** The present types of those that have fired already. */
+  readonly spent: readonly string[];
+  readonly starts: readonly After[];
+}
+
+/** Takes the stored types of events. `spent` is null when the record does not say. */
+export function fitDelays(
+  scene: Scene,
+  waiting: readonly string[],
+  spent: readonly string[] | null,
+): FittedDelays {
+  const { stages, tell } = scene;
+  const places = scene.isActive ? scene.nodes.flatMap(aftersOf) : [];
+  const known = [
+    ...places.map(({ name }) => name),
+    ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
+  ];
+  const read = (type: string) => {
+    const { delay, stateId } = afterIn(type, known);
+    const name = renamed('delays', delay, stages);
+    return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
+  };
+  const [running, fired] = [waiting.flatMap(read), (spent ?? []).flatMap(read)];
+  const pairs = new Pairs<(typeof running)[number], After>(places);
+  pairs.pairSingle(
+    [...running, ...fired],
+    ({ name, state }, place) => name === place.name && state.node === place.node,
+  );
+  // A delay goes on in another state with a delay of its name. The most similar paths find each
+  // other first, so that parallel states keep their own delays.
+  for (const delays of [running, fired]) {
+    const ways = delays.flatMap((delay) =>
+      [...pairs.free]
+        .filter(({ name }) => name === delay.name)
+        .map((place) => ({
+          delay,
+          place,
+          distance: distanceOf(delay.state.path, place.node.path),
+        })),
+    );
+    ways.sort((a, b) => a.distance - b.distance);
+    for (const { delay, place } of ways) pairs.pair(delay, place);
+  }
+
+  const names = started('delays', stages);
+  const starts = [...pairs.free].filter(({ name }) => names.includes(name));
+  const idle = [...pairs.free].filter((place) => !starts.includes(place));
+  const types = new Map<string, string>();
+  for (const delay of scene.isActive ? running : []) {
+    const place = pairs.placeOf.get(delay);
+    const state = delay.state.path?.join('.') ?? null;
+    if (place) types.set(delay.type, place.type);
+    // An `after` without a delay may be the same one under a new name.
+    else if (scene.isStrict || idle.length > 0) {
+      tell(misfits.unknownDelay(delay.name, delay.type, state));
+    } else tell(misfits.droppedDelay(delay.name, state));
+  }
+  const over = fired.flatMap((delay) => pairs.placeOf.get(delay) ?? []);
+  for (const place of idle) {
+    if (spent === null && mayStay(place)) over.push(place);
+    else tell(misfits.notStarted('delays', place.name, pathText(place.node)));
+  }
+  return { types, spent: over.map(({ type }) => type), starts };
+}
+
+/** An `after` with several guarded transitions has one delay. */
+function aftersOf(node: StateNode): readonly After[] {
+  const names = new Map(node.after.map(({ eventType, delay }) => [eventType, String(delay)]));
+  return [...names].map(([type, name]) => ({ name, type, node }));
+}
+
+/** Whether the delay can fire and leave its state as it is. */
+function mayStay({ node, type }: After): boolean {
+  const isInside = (target: StateNode | undefined): boolean =>
+    target !== undefined && (target === node || isInside(target.parent));
+  const transitions = node.after.filter(({ eventType }) => eventType === type);
+  return (
+    transitions.every(({ guard }) => guard !== undefined) ||
+    transitions.some(({ target = [], reenter }) => !reenter && target.every(isInside))
+  );
+}
+
+/** The number of different keys in the paths of two states. */
+function distanceOf(one: Path | null, other: Path): number {
+  const [longer, shorter] = one && one.length > other.length ? [one, other] : [other, one];
+  return longer.filter((key, at) => key !== shorter?.[at]).length;
+}
+
+// ---- children -----------------------------------------------------------------------------------
+
+/** An `invoke` of a present state. */
+export interface Invocation {
+  readonly definition: StateNode['invoke'][number];
+  readonly logic: AnyActorLogic | undefined;
+  readonly node: StateNode;
+  readonly index: number;
+}
+
+/** A stored child under its present names. Its own parts are yet to be matched. */
+export interface FittedChild {
+  readonly storedId: string;
+  readonly id: string;
+  readonly child: StoredChild;
+  readonly logic: AnyActorLogic;
+  readonly stages: readonly Stage[];
+}
+
+/** @throws MisfitError when a function of a migration fails */
+export function fitChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
+  const all = Object.entries(stored).flatMap(([id, child]) => readChild(scene, id, child) ?? []);
+  const pairs = pairInvocations(scene, all);
+  const children = new Map<string, FittedChild>();
+  for (const each of all) {
+    const fitted = fitChild(scene, each, pairs.placeOf.get(each));
+    if (fitted === null) continue;
+    if (children.has(fitted.id)) scene.tell(misfits.unknownInvocation(each.src, each.id, null));
+    children.set(fitted.id, fitted);
+  }
+  const names = started('actors', scene.stages);
+  const starts: Invocation[] = [];
+  for (const place of scene.isActive ? pairs.free : []) {
+    const src = String(place.definition.src);
+    if (names.includes(src) && !children.has(place.definition.id)) starts.push(place);
+    else scene.tell(misfits.notStarted('actors', src, pathText(place.node)));
+  }
+  return { children: [...children.values()], starts };
+}
+
+type Child = NonNullable<ReturnType<typeof readChild>>;
+
+function readChild(scene: Scene, id: string, stored: StoredChild) {
+  const migrated = migratedChild(stored.src, stored.snapshot, scene.stages);
+  if (migrated === null) return null;
+  const traced = (place: ReturnType<typeof placeInId>) =>
+    place && { index: place.index, ...traceIn(scene, place.stateId) };
+  const made = placeInId(id);
+  const inline = traced(placeInSrc(migrated.src));
+  // Format 1 does not say. Its children with ids of the program's choice count as spawned.
+  const machineIds = [scene.machine?.id, '(machine)'];
+  const isMade =
+    traced(made)?.node !== undefined ||
+    machineIds.some((each) => `${made?.stateId}.`.startsWith(`${each}.`) && made !== null);
+  const isInvoked = stored.isInvoked ?? (isMade || inline !== null);
+  return { ...migrated, id, stored, inline, isInvoked, byId: isInvoked ? traced(made) : null };
+}
+
+function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invocation> {
+  const pairs = new Pairs<Child, Invocation>(scene.nodes.flatMap((n) => invocationsOf(scene, n)));
+  // An id without a path that the machine does not know may be the old id of the machine.
+  const isAt = (at: Child['byId'], { node, index }: Invocation) =>
+    at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
+  const hasId = ({ id, byId }: Child, place: Invocation) =>
+    byId?.node ? isAt(byId, place) : id === place.definition.id;
+  const hasActor = (child: Child, place: Invocation) => {
+    const src = String(place.definition.src);
+    if (child.inline === null) return child.src === src;
+    return placeInSrc(src) !== null && (hasId(child, place) || isAt(child.inline, place));
+  };
+  pairs.pairSingle(all, (child, place) => hasId(child, place) && hasActor(child, place));
+  // Work under way chooses first.
+  const movable = all
+    .filter(({ id, stored }) => stored.isInvoked ?? !/^actor-\d+$/.test(id))
+    .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
+  pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
+  pairs.pairSingle(movable, hasActor);
+  // The state invokes another actor now. The old one ends its work, if `setup` still has it.
+  pairs.pairSingle(
+    all.filter((child) => child.byId === null || !scene.isStrict || !isRunning(child)),
+    hasId,
+  );
+  return pairs;
+}
+
+function invocationsOf(scene: Scene, node: StateNode): readonly Invocation[] {
+  return node.invoke.map((definition, index) => {
+    const src = invokedBy(node)[index];
+    return { definition, node, index, logic: typeof src === 'string' ? logicOf(scene, src) : src };
+  });
+}
+
+function logicOf({ machine }: Scene, src: string): AnyActorLogic | undefined {
+  const entry = machine && own(coreOf(machine).implementations.actors, src);
+  return entry ? logicIn(entry) : undefined;
+}
+
+const isRunning = ({ snapshot }: Child) => snapshot.status === 'active';
+
+/** Null for a child that does not fit, or that has ended and is of no more use. */
+function fitChild(scene: Scene, child: Child, place: Invocation | undefined): FittedChild | null {
+  const { id, stored, snapshot, stages } = child;
+  const { definition } = place ?? {};
+  const isInline = child.inline !== null && placeInSrc(String(definition?.src)) !== null;
+  const src = isInline ? String(definition?.src) : child.src;
+  const logic = isInline ? place?.logic : logicOf(scene, src);
+  const state = (child.byId ?? child.inline)?.path?.join('.') ?? null;
+  const isUseless = child.isInvoked ? place === undefined : !scene.isActive && !logic;
+  if (isUseless && !isRunning(child)) return null;
+  if (logic === undefined) scene.tell(misfits.unknownLogic(src, id, state));
+  else if (child.isInvoked && place === undefined && scene.isActive) {
+    scene.tell(misfits.unknownInvocation(src, id, state));
+  } else if (!isSameSort(snapshot, logic)) scene.tell(misfits.otherSort(child.src, state));
+  else {
+    const listening = definition && {
+      systemId: definition.systemId,
+      syncSnapshot: definition.onSnapshot !== undefined,
+    };
+    const fitted = { ...stored, ...listening, src, snapshot };
+    return { storedId: id, id: definition?.id ?? id, child: fitted, logic, stages };
+  }
+  return null;
+}
+
+/** Machines have states, code has a key, and `fromTransition` has neither. */
+function isSameSort(snapshot: StoredActor, logic: AnyActorLogic): boolean {
+  // An actor that has failed at its start has nothing but its error.
+  if (snapshot.status === 'error' && snapshot.value === undefined) return true;
+  if (isMachine(logic)) return snapshot.value !== undefined;
+  return snapshot.value === undefined && 'key' in snapshot === (logic.start !== undefined);
+}

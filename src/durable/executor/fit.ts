@@ -1,0 +1,260 @@
+/**
+ * Migrates a record, and matches all its parts against the present machine. Loading an entity,
+ * `check` and `migrateAll` all go through `fitRecord`, so they cannot disagree. Of the program it
+ * runs only the functions of migrations.
+ */
+import type { AnyActorLogic } from 'xstate';
+import { isAfter } from '../../xstate/ids.ts';
+import { isMachine } from '../../xstate/machines.ts';
+import type {
+  ActorPath,
+  EntityRecord,
+  SpentDelay,
+  StoredAction,
+  StoredActor,
+  StoredChild,
+  StoredDelay,
+  StoredEffect,
+} from '../record/entity-record.ts';
+import { chartOf, pathText } from './fit-states.ts';
+import { type After, fitChildren, fitDelays, type Invocation, type Scene } from './fit-work.ts';
+import { ActorPlace, withActors } from './logic/places.ts';
+import type { PreparedMachine } from './logic/prepare-machine.ts';
+import type { Migrations } from './migration.ts';
+import {
+  migratedContext,
+  migratedState,
+  movedPath,
+  own,
+  type Stage,
+  stagesOf,
+} from './migrations.ts';
+import {
+  type Entry,
+  type Misfit,
+  MisfitError,
+  notFinished,
+  type Placed,
+  placed,
+  unknownAction,
+} from './misfits.ts';
+
+export interface FittedKind {
+  readonly name: string;
+  readonly machine: PreparedMachine;
+  readonly version: number;
+  readonly migrations: Migrations;
+  /**
+   * True for kinds of `defineKind`. Others go on as they always have when a delay was removed, or
+   * when an `invoke` without an id has got another actor.
+   */
+  readonly isStrict: boolean;
+}
+
+/** New work that a migration starts in one actor. */
+export interface Start {
+  readonly at: ActorPath;
+  readonly delays: readonly After[];
+  readonly invocations: readonly Invocation[];
+}
+
+export interface Fit {
+  /** Under the present names. With a misfit that halts, it is only good for being shown. */
+  readonly record: EntityRecord;
+  readonly misfits: readonly Placed[];
+  readonly starts: readonly Start[];
+}
+
+/** `version`: of the machine that has written the record. */
+export function fitRecord(record: EntityRecord, version: number, kind: FittedKind): Fit {
+  return new Fitting(record, version, kind).run();
+}
+
+/** Where a mending migration of a record of this version belongs. */
+export function entryFor(version: number, kind: FittedKind): Entry {
+  const last = kind.version + Math.sign(version - kind.version);
+  const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
+  return { version: isNew ? kind.version : last, isNew };
+}
+
+/** Where an actor is in the record, and where it will be. */
+interface Spot {
+  readonly stored: ActorPath;
+  readonly path: ActorPath;
+  /** See `Placed`. */
+  readonly inside: readonly string[];
+  readonly stages: readonly Stage[];
+}
+
+interface FittedActor extends Spot {
+  /** See `FittedDelays`. */
+  readonly types: ReadonlyMap<string, string>;
+}
+
+const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path));
+
+class Fitting {
+  readonly #record: EntityRecord;
+  readonly #version: number;
+  readonly #kind: FittedKind;
+  readonly #misfits: Placed[] = [];
+  readonly #starts: Start[] = [];
+  readonly #spent: SpentDelay[] = [];
+  /** By their stored paths. An actor that is missing here was dropped. */
+  readonly #actors = new Map<string, FittedActor>();
+  /** Some actor was dropped, or has got another id. */
+  #hasMoved = false;
+
+  constructor(record: EntityRecord, version: number, kind: FittedKind) {
+    this.#record = record;
+    this.#version = version;
+    this.#kind = kind;
+  }
+
+  run(): Fit {
+    const record = this.#attempt([], () => this.#fitRecord()) ?? this.#record;
+    return { record, misfits: this.#misfits, starts: this.#starts };
+  }
+
+  #fitRecord(): EntityRecord {
+    const { machine, migrations, version } = this.#kind;
+    const stages = stagesOf(migrations, this.#version, version);
+    const spot = { stored: [], path: [], inside: [], stages };
+    const root = this.#fitActor(this.#record.root, machine.source, spot);
+    const delays = this.#record.delays.flatMap((delay) => this.#fitDelay(delay));
+    const effects = this.#record.effects.flatMap((effect) => this.#fitEffect(effect, stages));
+    const parts = { root, delays, effects };
+    const moved = ({ path, id, state }: ActorPlace) => {
+      const present = path && this.#pathOf(path);
+      return new ActorPlace(present, present?.at(-1) ?? id, state);
+    };
+    const linked = this.#hasMoved ? withActors(parts, moved) : parts;
+    return { ...this.#record, ...linked, spent: this.#spent };
+  }
+
+  #tell(inside: readonly string[], misfit: Misfit): void {
+    this.#misfits.push(placed(misfit, inside, entryFor(this.#version, this.#kind)));
+  }
+
+  #attempt<T>(inside: readonly string[], work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      if (!(error instanceof MisfitError)) throw error;
+      for (const misfit of error.misfits) this.#tell(inside, misfit);
+      return undefined;
+    }
+  }
+
+  #fitActor(stored: StoredActor, logic: AnyActorLogic, spot: Spot): StoredActor {
+    const { stages, inside } = spot;
+    const isRoot = spot.stored.length === 0;
+    const machine = isMachine(logic) && (isRoot || stored.value !== undefined) ? logic : null;
+    const { value, context, leaves } = migratedState(stored, stages);
+    const migrated = context === stored.context ? stored : { ...stored, context };
+    const chart = machine && chartOf(machine);
+    const states = chart && this.#attempt(inside, () => chart.resolve(leaves));
+    if (states === undefined) return { ...migrated, value };
+
+    const tell = (misfit: Misfit) => this.#tell(inside, misfit);
+    const isActive = stored.status === 'active';
+    const nodes = states?.nodes ?? [];
+    const scene = { machine, nodes, stages, isActive, isStrict: this.#kind.isStrict, tell };
+    const children = this.#fitWork(stored, scene, spot);
+    if (!chart || !states) return migrated;
+    const final = nodes.find(({ type, path }) => type === 'final' && path.length === 1);
+    if (isActive && final && nodes[0]?.type !== 'parallel') tell(notFinished(pathText(final)));
+    // Nothing enters a history state of a finished machine.
+    const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
+    return { ...migrated, value: states.value, historyValue, children };
+  }
+
+  /** Returns the children. */
+  #fitWork(stored: StoredActor, scene: Scene, spot: Spot): Record<string, StoredChild> {
+    const key = keyOf(spot.stored);
+    const aftersIn = (delays: readonly (StoredDelay | SpentDelay)[]) =>
+      delays.flatMap(({ id, from }) => (isAfter(id) && keyOf(from) === key ? id : []));
+    const { delays: waiting, spent } = this.#record;
+    const delays = fitDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
+    const { children, starts } = fitChildren(scene, stored.children ?? {});
+    this.#actors.set(key, { ...spot, types: delays.types });
+    for (const id of delays.spent) this.#spent.push({ from: spot.path, id });
+    if (delays.starts.length + starts.length > 0) {
+      this.#starts.push({ at: spot.path, delays: delays.starts, invocations: starts });
+    }
+    this.#hasMoved ||= children.length < Object.keys(stored.children ?? {}).length;
+    const entries = children.map(({ storedId, id, child, logic, stages }) => {
+      this.#hasMoved ||= id !== storedId;
+      const inside = [...spot.inside, child.src];
+      const inner = {
+        stored: [...spot.stored, storedId],
+        path: [...spot.path, id],
+        inside,
+        stages,
+      };
+      const snapshot = this.#attempt(inside, () => this.#fitActor(child.snapshot, logic, inner));
+      return [id, { ...child, snapshot: snapshot ?? child.snapshot }];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  #pathOf(stored: ActorPath): ActorPath | null {
+    return this.#actors.get(keyOf(stored))?.path ?? null;
+  }
+
+  /** A delayed event ends with its sender, or with its receiver. */
+  #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
+    const sender = this.#actors.get(keyOf(delay.from));
+    const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
+    if (sender === undefined || to === null) return [];
+    const moved = { ...delay, from: sender.path, to };
+    if (!isAfter(delay.id)) return moved;
+    const type = sender.types.get(delay.id);
+    return type === undefined ? [] : { ...moved, id: type, event: { ...delay.event, type } };
+  }
+
+  #fitEffect(effect: StoredEffect, stages: readonly Stage[]): StoredEffect | readonly [] {
+    if (effect.kind === 'send') return effect;
+    const actor = effect.at && this.#actors.get(keyOf(effect.at));
+    if (effect.kind !== 'action') return actor ? { ...effect, at: actor.path } : [];
+    if (actor === undefined) return [];
+    const name = this.#nameOf(effect, stages);
+    if (name === null) return [];
+    const copy = effect.context;
+    const context = copy && actor ? { value: migratedContext(copy.value, actor.stages) } : copy;
+    return { ...effect, name, context, at: actor?.path ?? null };
+  }
+
+  /** Null for an action of an actor that a migration drops. */
+  #nameOf({ name: stored }: StoredAction, stages: readonly Stage[]): string | null {
+    const { name: kind, machine } = this.#kind;
+    const moved = stages.reduce<string | null>(
+      (rest, { names }) => rest && movedAction(rest, names),
+      stored.slice(kind.length),
+    );
+    const found = [moved === null ? stored : kind + moved, stored].find((name) =>
+      machine.actions.has(name),
+    );
+    if (found === undefined && moved !== null) {
+      this.#tell([], unknownAction(stored, moved.slice(moved.indexOf(':') + 1)));
+    }
+    return found ?? null;
+  }
+}
+
+/** The name of an action behind that of its kind, as `ActionNames` makes it, after a migration. */
+function movedAction(name: string, names: Stage['names']): string | null {
+  const move = (path: string) => movedPath(path.split('.'), names).join('.');
+  const [, src, below] = /^\/([^/:.]+)(.*)$/s.exec(name) ?? [];
+  if (src !== undefined && below !== undefined) {
+    const renamed = own(names.actors, src);
+    if (renamed === null) return null;
+    const rest = movedAction(below, own(names.children, renamed ?? src) ?? {});
+    return rest && `/${renamed ?? src}${rest}`;
+  }
+  return name
+    .replace(/^(:[^.:]+\.)(.+)(:\d+:\w+)$/s, (_, id, path, end) => id + move(path) + end)
+    .replace(/^\.([^/]+)(?=\/invoke)/, (_, path) => `.${move(path)}`);
+}
+
+function noop(): void {}

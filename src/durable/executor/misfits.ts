@@ -1,0 +1,267 @@
+/** What a record has and the present machine lacks, or the other way round: the words for each. */
+import { UnreadableRecordError } from '../../errors/durable.ts';
+import { NotDurableError } from '../../errors/machines.ts';
+import { thrownText } from '../../errors/short-text.ts';
+
+/** With these an entity stands still. */
+export type HaltingReason =
+  | 'no_migration'
+  | 'threw'
+  | 'unknown_state'
+  | 'unknown_actor'
+  | 'unknown_delay'
+  | 'unknown_action';
+
+/** With these it goes on. */
+export type WarningReason = 'missing_field' | 'dropped' | 'not_finished';
+
+export interface Misfit {
+  readonly reason: HaltingReason | WarningReason | 'not_started';
+  /** The version, state, actor, delay, action or field. */
+  readonly name: string;
+  /** About one entity, for its error. */
+  readonly ofOne: string;
+  /** About many, behind their number and their state. */
+  readonly ofMany: string;
+  /** What to do, in words. */
+  readonly advice?: string;
+  /** The part of a migration that would mend it. */
+  readonly part?: string;
+  /** The path of the state that it belongs to. */
+  readonly state?: string | null;
+  readonly cause?: unknown;
+}
+
+/** A misfit with its place in the entity. */
+export interface Placed extends Misfit {
+  /** The names of the child machines on the way from the root. */
+  readonly inside: readonly string[];
+  readonly remedy: string;
+}
+
+const GOING_ON: readonly string[] = ['not_started', 'missing_field', 'dropped', 'not_finished'];
+
+export function halts({ reason }: Pick<Misfit, 'reason'>): boolean {
+  return !GOING_ON.includes(reason);
+}
+
+/** Where a part of a migration belongs: into the entry of this version, which may be a new one. */
+export interface Entry {
+  readonly version: number;
+  readonly isNew: boolean;
+}
+
+export function placed(misfit: Misfit, inside: readonly string[], entry: Entry): Placed {
+  const { advice, part } = misfit;
+  if (part === undefined) return { ...misfit, inside, remedy: advice ?? '' };
+  const whole = inside.reduceRight((inner, src) => `children: { '${src}': { ${inner} } }`, part);
+  const migration = entry.isNew
+    ? `raise version to ${entry.version + 1}, with migrate: { ${entry.version}: { ${whole} } }`
+    : `add to migrate[${entry.version}]: ${whole}`;
+  return { ...misfit, inside, remedy: advice ? `${advice} ${migration}` : migration };
+}
+
+/** The error with which an entity stands still. `id` is `kind/key`. */
+export function unreadable(id: string | null, misfits: readonly Placed[]): UnreadableRecordError {
+  const texts = misfits.map((each) => `${faultOf(each)}: ${each.remedy}`);
+  const { cause } = misfits.find((each) => 'cause' in each) ?? {};
+  const reason = `${id === null ? 'it' : `'${id}'`} does not fit the machine: ${texts.join('; ')}`;
+  return new UnreadableRecordError(reason, cause === undefined ? undefined : { cause });
+}
+
+/** The error that tells of something that an entity has lost, and goes on without. */
+export function loss(misfit: Placed): NotDurableError {
+  return new NotDurableError(faultOf(misfit), `If that is not meant, ${misfit.remedy}.`);
+}
+
+function faultOf({ inside, ofOne }: Placed): string {
+  return inside.length === 0 ? ofOne : `in the child '${inside.join('/')}', ${ofOne}`;
+}
+
+// ---- each misfit --------------------------------------------------------------------------------
+
+export function noMigration(stored: number, present: number, from: number): Misfit {
+  const way = `from version ${from} to ${from + Math.sign(present - stored)}`;
+  return {
+    reason: 'no_migration',
+    name: `${from}`,
+    ofOne: `version ${stored} of its machine wrote it, and this node has version ${present}; there is no migration ${way}`,
+    ofMany: `have no migration ${way}`,
+    advice: `add migrate: { ${from}: {} }, with all that has changed`,
+  };
+}
+
+/** `what` goes on after "the migration from version 1". */
+export function failedMigration(from: number, what: string, cause?: unknown): Misfit {
+  const failure = `the migration from version ${from} ${what}`;
+  return {
+    reason: 'threw',
+    name: `${from}`,
+    ofOne: failure,
+    ofMany: `fail, as ${failure}`,
+    advice: `correct migrate[${from}]${cause === undefined ? '' : ` (${thrownText(cause)})`}`,
+    cause,
+  };
+}
+
+/** A record that fits by all its names, and still cannot be restored or stored again. */
+export function failedRestore(version: number, cause: unknown): Misfit {
+  return {
+    reason: 'threw',
+    name: `${version}`,
+    ofOne: 'it cannot be restored',
+    ofMany: `of version ${version} cannot be restored`,
+    advice: `see the error of the first one (${thrownText(cause)})`,
+    cause,
+  };
+}
+
+/** `before`: the path that the last migration has got, and would have to name. */
+export function unknownState(path: string, before: string, isRemembered: boolean): Misfit {
+  return {
+    reason: 'unknown_state',
+    name: path,
+    ofOne: isRemembered
+      ? `its history has the state '${path}', which is gone`
+      : `it is in the state '${path}', which is gone`,
+    ofMany: isRemembered
+      ? `have the state \`${path}\` in their history, and that state is gone`
+      : `are in the state \`${path}\`, which is gone`,
+    part: `states: { '${before}': 'NEW_PATH' }`,
+  };
+}
+
+export function twoStates(one: string, other: string, before: string): Misfit {
+  return {
+    reason: 'unknown_state',
+    name: other,
+    ofOne: `it is in '${one}' and '${other}' at once, which are not parallel`,
+    ofMany: `are in \`${one}\` and \`${other}\` at once, which are not parallel`,
+    part: `states: { '${before}': '${one}' }`,
+  };
+}
+
+export function droppedHistory(path: string): Misfit {
+  return {
+    reason: 'dropped',
+    name: path,
+    ofOne: `the history state '${path}' is gone or has other states, so what it remembered is dropped`,
+    ofMany: `lose what the history state \`${path}\` remembered`,
+    part: `states: { '${path}': 'NEW_PATH' }`,
+  };
+}
+
+export function notFinished(path: string): Misfit {
+  return {
+    reason: 'not_finished',
+    name: path,
+    ofOne: `it is in the state '${path}', which has become final`,
+    ofMany: `are in \`${path}\`, which has become final, and will not finish by that`,
+    advice: 'keep the state as it was, and lead from it to a new final state',
+  };
+}
+
+const renamed = (part: string, name: string) =>
+  `${part}: { '${name}': 'NEW_NAME' } (or null, which drops it)`;
+
+export function unknownLogic(src: string, id: string, state: string | null): Misfit {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `the machine has no actor logic '${src}' for '${id}'`,
+    ofMany: `wait for the actor \`${src}\`, which is gone`,
+    part: renamed('actors', src),
+    state,
+  };
+}
+
+export function unknownInvocation(src: string, id: string, state: string | null): Misfit {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `no single invoke takes the result of '${src}' with the id '${id}' any more`,
+    ofMany: `wait for an invocation of \`${src}\` that is gone`,
+    advice: 'give its invoke the stored id, or',
+    part: renamed('actors', src),
+    state,
+  };
+}
+
+export function otherSort(src: string, state: string | null): Misfit {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `the actor '${src}' has become another sort of logic, such as a machine for a promise`,
+    ofMany: `wait for the actor \`${src}\`, which has become another sort of logic`,
+    advice: 'keep the old logic under this name, or',
+    part: `actors: { '${src}': null }, start: { actors: ['${src}'] }`,
+    state,
+  };
+}
+
+export function unknownDelay(name: string, type: string, state: string | null): Misfit {
+  const isNumber = Number.isFinite(Number(name));
+  return {
+    reason: 'unknown_delay',
+    name,
+    ofOne: `the machine has no '${type}' any more`,
+    ofMany: `wait for the delay \`${name}\`, which is gone`,
+    ...(isNumber && { advice: "name the delays of 'after' in setup({ delays }), and" }),
+    part: renamed('delays', name),
+    state,
+  };
+}
+
+export function droppedDelay(name: string, state: string | null): Misfit {
+  return {
+    reason: 'dropped',
+    name,
+    ofOne: `the machine has no delay '${name}' in its state any more, so the delay is dropped`,
+    ofMany: `lose the delay \`${name}\``,
+    advice: 'put the delay back for the other entities',
+    state,
+  };
+}
+
+/** `stored` has the way to the machine of the action, and `name` does not. */
+export function unknownAction(stored: string, name: string): Misfit {
+  return {
+    reason: 'unknown_action',
+    name,
+    ofOne: `the machine has no action '${stored}' any more, which has to run`,
+    ofMany: `have yet to run the action \`${name}\`, which is gone`,
+    advice: `keep it as setup({ actions: { '${name}': ... } }) for one more release`,
+  };
+}
+
+export function notStarted(part: 'delays' | 'actors', name: string, state: string): Misfit {
+  const what = part === 'delays' ? 'delay' : 'invocation of';
+  return {
+    reason: 'not_started',
+    name,
+    ofOne: `it has not got the new ${what} '${name}'`,
+    ofMany: `will not get the new ${what} \`${name}\``,
+    part: `start: { ${part}: ['${name}'] }`,
+    state,
+  };
+}
+
+export function missingField(name: string): Misfit {
+  return {
+    reason: 'missing_field',
+    name,
+    ofOne: `its context lacks '${name}'`,
+    ofMany: `lack the field \`${name}\`, which the context of a new entity has`,
+    part: `context: (old) => ({ ...old, '${name}': VALUE })`,
+  };
+}
+
+/** Ends the matching of an actor, whose further parts cannot be judged. */
+export class MisfitError extends Error {
+  readonly misfits: readonly Misfit[];
+
+  constructor(...misfits: readonly Misfit[]) {
+    super(misfits.map(({ ofOne }) => ofOne).join('; '));
+    this.misfits = misfits;
+  }
+}

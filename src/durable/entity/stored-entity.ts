@@ -16,6 +16,7 @@ import {
   randomId,
   type StoredAnswer,
   type Tag,
+  type WriteRequest,
 } from '../store/entity-store.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import type { RefusedCall } from './refusals.ts';
@@ -37,8 +38,8 @@ export interface Row {
 export interface Parts {
   readonly receipts: readonly Receipt[];
   readonly messages: readonly Outgoing[];
-  readonly ran?: readonly number[];
-  readonly refused?: readonly RefusedRow[];
+  readonly ran?: readonly number[] | undefined;
+  readonly refused?: readonly RefusedRow[] | undefined;
   readonly erases?: number | undefined;
   /** Of the write that creates the entity. See `Envelope`. */
   readonly inputPrint?: string | null;
@@ -162,7 +163,7 @@ export class StoredEntity {
     const bytes = this.#host.envelopes.write(envelope);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
     const status = isOver ? 'done' : 'active';
-    const born = bornOf(life);
+    const born = (before && this.row?.columns.born) ?? bornOf(life);
     const columns = {
       state,
       since,
@@ -212,11 +213,11 @@ export class StoredEntity {
    * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
   async #write(row: Row, parts: Parts, envelope: Envelope | null): Promise<void> {
-    const { messages } = parts;
+    const { messages, ran, refused, erases } = parts;
     const { refusals } = this.#host;
     const waiting = refusals.of(this.id);
-    const refused = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
-    const once = [...refused, ...parts.receipts].map((receipt) => this.#storedAnswer(receipt));
+    const ofCalls = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
+    const once = [...ofCalls, ...parts.receipts].map((receipt) => this.#storedAnswer(receipt));
     const sent = messages.map(({ kind, key, once: id, body }) => {
       // The receiver's record of format 1 knows a message by its whole key.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
@@ -225,7 +226,8 @@ export class StoredEntity {
     const tag = this.#nextTag();
     this.isInDoubt = false;
     try {
-      if (!(await this.#send(tag, row, { ...parts, once, sent }))) throw new OutdatedError();
+      if (!(await this.#send(tag, row, { once, sent, ran, refused, erases })))
+        throw new OutdatedError();
     } catch (error) {
       if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
       this.isInDoubt = true;
@@ -335,8 +337,7 @@ export class StoredEntity {
   }
 }
 
-type WriteParts = Pick<Parts, 'ran' | 'refused' | 'erases'> &
-  Pick<Parameters<EntityHost['store']['write']>[0], 'once' | 'sent'>;
+type WriteParts = Pick<Parts, 'ran' | 'refused' | 'erases'> & Pick<WriteRequest, 'once' | 'sent'>;
 
 /** Whether the store has an earlier record than one that it has had. A removal leaves a row. */
 function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {

@@ -39,7 +39,7 @@ const FULL_BYTES = 262_144;
 /** Each action may store a copy of the context. */
 const FULL_COPY_BYTES = 4_194_304;
 
-const NO_ASKS = { asks: [], spilledUntil: 0 };
+const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts: [] };
 
 export interface ExecutionHost extends ActorsHost {
   readonly form: RecordForm;
@@ -267,7 +267,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const output = this.isFinished ? this.output : null;
-    let stored: StoredAsks = { ...NO_ASKS, answered: [], receipts: [] };
+    let stored = NO_ASKS;
     const asks: Parameters<RecordForm['write']>[0]['asks'] = (held) => {
       stored = this.asks.store(held, at, at - lentMs, output);
       return stored;

@@ -168,7 +168,8 @@ export class Balancer {
     // Free shards first get an owner. Until then the shares are unknown.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
     const candidates = candidatesFor(kind, lives.staying, true);
-    const owners = all.map((shard) => shard.life);
+    // A shard on its way fills a place at its successor, who would else get more than its share.
+    const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
     // The other lives of a process that stops are about to end, too.
     const isThere = (to: Life) =>

@@ -77,6 +77,11 @@ export class HandOver {
     this.#nextStep.stop();
   }
 
+  /** Null unless the shard is in a step, where its successor cannot change any more. */
+  successorOf(shard: Shard): Life | null {
+    return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;
+  }
+
   /** True for a shard that only waits for the end of this life. */
   isReleased(shard: Shard): boolean {
     return this.#departures.get(shard)?.stage === 'released';

@@ -39,6 +39,14 @@ await withService({ serving: SERVING }, async ({ nodes, start, server, ...servic
     return rows[0].worst;
   };
 
+  const untilEven = async () => {
+    const until = timeNow() + EVEN_LIMIT_MS;
+    while ((await unevenness()) > 1 && timeNow() < until) await pause(100);
+    return unevenness();
+  };
+
+  // The first node claims all shards and gives most of them away. No restart causes these moves.
+  const unevenBefore = await untilEven();
   await pause(READY_MS);
   const movesBefore = await moves();
   const load = new Load(service.orders, service.customers, LOAD);
@@ -46,22 +54,24 @@ await withService({ serving: SERVING }, async ({ nodes, start, server, ...servic
   const hung = [];
   /** When each new process began, and when it knew all owners. */
   const starts = [];
+  /** The moves so far at each SIGTERM and at each end of a process. */
+  const counts = [];
   await pause(READY_MS);
   for (let step = 0; step < rounds * SERVING.length; step += 1) {
     const name = SERVING[step % SERVING.length];
+    counts.push((await moves()) - movesBefore);
     const exited = once(nodes[name].process, 'exit');
     const toldAt = nodes[name].kill('SIGTERM');
     const [code] = await exited;
     if (code !== 0) hung.push(`${name} ended with ${code}`);
     slowestStopMs = Math.max(slowestStopMs, timeNow() - toldAt);
+    counts.push((await moves()) - movesBefore);
     const startedAt = timeNow();
     await start(name);
     starts.push([startedAt, timeNow()]);
     await pause(READY_MS);
   }
-  const until = timeNow() + EVEN_LIMIT_MS;
-  while ((await unevenness()) > 1 && timeNow() < until) await pause(100);
-  const uneven = await unevenness();
+  const uneven = Math.max(unevenBefore, await untilEven());
   const moved = (await moves()) - movesBefore;
   const { acknowledged, notes, rows } = await load.finish();
   await client.end();
@@ -96,6 +106,7 @@ await withService({ serving: SERVING }, async ({ nodes, start, server, ...servic
     ],
     notes: [
       `${restarts} restarts, ${acknowledged.toLocaleString('en')} asks, ${keys.length} effects.`,
+      `Moves so far, before and after each stop: ${counts.join(', ')}.`,
       ...hung,
       ...notes,
     ],

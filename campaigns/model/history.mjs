@@ -59,7 +59,9 @@ class History {
   design;
   calls = [];
   computed = [];
-  /** The stored steps of all lives, each with `place`, `life`, `seenAt` and the state `after` it. */
+  /**
+   * The stored steps of all lives, each with `place`, `life`, `seenAt` and the state `after` it.
+   */
   steps = [];
   byNumber = new Map();
   /** `{ index, model, first, last, hasEnded }`. */
@@ -167,9 +169,13 @@ class History {
     );
   }
 
-  /** Whether a life began between the two times that no other event has claimed to have begun. */
+  /**
+   * Whether a life began between the two times that no other event has claimed to have begun. The
+   * earliest goes first, since a later one may be the only one that fits a later event.
+   */
   claimBirth(from, to) {
     const births = [...this.lives.map(({ first }) => first), ...this.unsure];
+    births.sort((a, b) => a.at - b.at);
     const birth = births.find(
       ({ type, number, at }) =>
         type === 'birth' && at >= from && at <= to && !this.#claimed.has(number),

@@ -53,7 +53,7 @@ function judgeAsk(facts, call) {
   const mayBeRefused = way[0].calls.length > 1 && way[0].steps[0]?.seenAt >= call.at;
   const ways = mayBeRefused ? [way, [{ ...way[0], steps: [] }]] : [way];
   if (error === undefined) {
-    if (!ways.some((each) => isRightAnswer(each, call)))
+    if (!ways.some((each) => isRightAnswer(facts, each, call)))
       find('wrong', 'an answer differs from the model', describe(call));
     const [{ steps, unsure, letters }] = way;
     const isUntold =
@@ -77,12 +77,23 @@ function isErased({ calls, steps, unsure }, once) {
   return erased.some(({ id }) => ids.includes(id));
 }
 
-function isRightAnswer(way, { value, once, endedAt }) {
+/** The outputs of the entities that a question meets if each of them passes it on. */
+function outputsBeyond(histories, event, time) {
+  if (event.type !== 'pass') return [];
+  const [next] = event.messages;
+  const outputs = histories.get(next.to)?.outputsBy(time) ?? [];
+  return [...outputs, ...outputsBeyond(histories, next.event, time)];
+}
+
+function isRightAnswer({ histories }, way, { value, once, endedAt }) {
   const { event, steps, unsure } = way.at(-1);
   const [step] = steps;
   if (value === undefined && once !== undefined && isErased(way[0].history, once)) return true;
   const answer = step?.life.model.answers.get(event.id);
   if (value?.type === 'output') {
+    // An output names no step of the entity that passed the question on just before a `forget`.
+    const beyond = unsure.length > 0 ? outputsBeyond(histories, event, endedAt) : [];
+    if (beyond.some((output) => isDeepStrictEqual(output, value))) return true;
     // An entity that finishes answers its open questions with its output.
     const open = answer === undefined ? way : way.slice(0, -1);
     return open.some((offer) => {

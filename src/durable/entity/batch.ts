@@ -45,7 +45,7 @@ export class Batch implements Parts {
   readonly ran: number[] = [];
   readonly refused: RefusedRow[] = [];
   readonly refusedCalls: RefusedCall[] = [];
-  readonly letters: { readonly event: unknown; readonly error: EntityError }[] = [];
+  readonly letters: { readonly event: unknown; readonly refusal: Refusal }[] = [];
   /** Of messages that belong to a trace, and whether each has failed. */
   readonly works: (readonly [Work, boolean])[] = [];
   /** The write also holds what the entity has done by itself. */
@@ -128,7 +128,7 @@ export class Batch implements Parts {
     tell(queue, answers);
     for (const entry of entries) if (entry.caller) opened.push(entry);
     const { id } = this.#record;
-    this.tellLetters();
+    this.tellLetters('no');
     for (const [work, hasFailed] of this.works) work.end(hasFailed);
     if (written === null) this.#notify(opened);
     const isUnstored = written === null && !this.hasParts;
@@ -136,8 +136,13 @@ export class Batch implements Parts {
     return opened;
   }
 
-  tellLetters(): void {
-    for (const { event, error } of this.letters) this.#host.dead(this.#record.id, event, error);
+  /** `maybe`: the store may lack the refusals, and then the messages get another turn. */
+  tellLetters(delivered: 'no' | 'maybe'): void {
+    const { id } = this.#record;
+    for (const { event, refusal } of this.letters) {
+      const { reason, cause } = refusal;
+      this.#host.dead(id, event, new EntityError(id, reason, delivered, { cause }));
+    }
   }
 
   /** Runs the effects of the record. `opened`: as `commit` has returned them. */
@@ -195,7 +200,7 @@ export class Batch implements Parts {
     this.execution?.asks.drop(id);
     this.refusedCalls.push(...refusedCalls([entry], refusal, true));
     if (refusal.reason === 'finished' && givesOutput && !isSent && this.execution) {
-      this.#letter(event, refusal);
+      this.letters.push({ event, refusal });
       return answered(this.execution.output().answer);
     }
     // A node of format 1 repeats its message until it has stored the end of it.
@@ -360,7 +365,7 @@ export class Batch implements Parts {
     const { reason, cause } = refusal;
     const error = textOf(cause ?? reason);
     this.refused.push({ id: row.id, at: this.#host.clock.wallNow(), reason, error });
-    this.#letter(event, refusal);
+    this.letters.push({ event, refusal });
     if (back === null) return;
     // An `askEntity` would take the output of a finished entity for the answer to its event.
     const by = isOfInvocation(back.id) ? this.#record.id : undefined;
@@ -429,11 +434,6 @@ export class Batch implements Parts {
   #replyOf({ reason, cause }: Refusal, by?: string): Reply {
     const refused = `${this.#record.id} refuses the event: ${textOf(cause ?? reason)}`;
     return this.#host.form.reply({ refused: refused.toWellFormed(), reason, ...(by && { by }) });
-  }
-
-  #letter(event: unknown, { reason, cause }: Refusal): void {
-    const error = new EntityError(this.#record.id, reason, 'no', { cause });
-    this.letters.push({ event, error });
   }
 }
 

@@ -549,7 +549,9 @@ export class Entity {
       await this.#write(batch, written, attempts);
     } catch (error) {
       // The entity has left after its write, so the next node never sees the refused messages.
-      if (error instanceof MovedError && record.tag !== was) batch.tellLetters();
+      if (error instanceof MovedError && record.tag !== was) batch.tellLetters('no');
+      // Nobody will find out whether the store has that write.
+      else if (record.isInDoubt && batch.refused.length > 0) batch.tellLetters('maybe');
       const isRefused =
         error instanceof UnstorableTextError ||
         (error instanceof StoreError && error.reason === 'refused');

@@ -118,11 +118,12 @@ const START_ADVICE = {
     port_in_use: 'Choose another port, or end the process that uses it.',
     permission: 'Ports below 1024 need privileges; choose a higher one.',
     address_unavailable: 'The option `host` must be an address of this machine.',
+    store: 'See `cause`: start the store, or correct how it is reached.',
     stopped: 'stop() was called while the cluster was starting.',
     internal:
       'This is a bug in chartmesh: please report the cause. createCluster() gives another node.',
   },
-  retryable: ['port_in_use', 'stopped'],
+  retryable: ['port_in_use', 'store', 'stopped'],
 } as const;
 
 export type ClusterStartReason = keyof typeof START_ADVICE.hints;

@@ -44,7 +44,7 @@ export type {
 } from './api/config/config.ts';
 export { BehaviorRegistry, Cluster, createCluster, retryPolicy } from './api/default-cluster.ts';
 export type { Group, GroupAskOptions, MemberChoice } from './api/group.ts';
-export { createGuest, type GuestConfig } from './api/guest.ts';
+export { createGuest, type GuestConfig, type StoreGuestConfig } from './api/guest.ts';
 export { type HealthCluster, type HealthHandler, healthHandler } from './api/health-handler.ts';
 export type {
   DownEvent,

@@ -250,6 +250,8 @@ export const DURABLE = {
   idleMs: 60_000,
   /** The default time limit of an ask: longer than a silent owner stays the owner. */
   askMs: 10_000,
+  /** Nodes of one store that have not met by then are told. Seeds are tried again sooner. */
+  missingLinkMs: 5_000,
   /** The answer of an event with `once` is known for a day. */
   onceForMs: 86_400_000,
   /**
@@ -361,4 +363,30 @@ export const STEPS = {
   unsettledMs: 60_000,
   /** A date that was ahead by more than a week was wrong, and must not silence a schedule. */
   maxSetBackMs: 604_800_000,
+} as const;
+
+/** How nodes find each other through a store. */
+export const LISTING = {
+  /** Between two renewals of a node's entry. Each is one small write. */
+  renewMs: 1_000,
+  /** The same while `start` waits, and the shortest pause after a slow renewal. */
+  joiningMs: 200,
+  /** `start` waits for an unreachable node with a younger entry: one renewal may be late. */
+  freshMs: 2_000,
+  /** A node that has not renewed its entry for this time is dead, as it is for entities. */
+  deadMs: 4_000,
+  /** Added to the heartbeat interval: two nodes need three renewals to compare their ranks. */
+  graceMs: 3_000,
+  /** A shorter failure of the store is not told, since it harms no running node. */
+  outageMs: 10_000,
+  /** Without younger entries a guest tries those of this age, whose nodes may only be slow. */
+  guestsMs: 60_000,
+  /** The dials of a guest at a time. One link is enough, and one address may be silent. */
+  guestDials: 2,
+  /** The entries of killed nodes stay so long. Those of living nodes outlast usual outages. */
+  keptMs: 600_000,
+  /** The entries of one reading. Far more than the nodes of a full mesh. */
+  maxNodes: 1_000,
+  /** The ports that a node tries without the option `port`: one for each process of a machine. */
+  ports: 256,
 } as const;

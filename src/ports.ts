@@ -234,9 +234,54 @@ export interface Ports {
   readonly collector?: Collector | undefined;
 }
 
+/** What a node tells the other nodes of its store. Nothing of it is secret. */
+export interface NodeEntry {
+  /** Of the life of the node. */
+  readonly uid: string;
+  readonly id: string;
+  /**
+   * Orders the nodes by their starts. For null the store takes its time, or a number above those of
+   * all entries. An existing entry keeps its number.
+   */
+  readonly since: number | null;
+  /** The lowest `since` in the cluster of the node, former nodes included. Null: its own. */
+  readonly founded: number | null;
+  /** The number of connected nodes. */
+  readonly links: number;
+  /** The node lacks the link to a node of a higher rank, so no node has to reach it. */
+  readonly yields: boolean;
+}
+
+export interface ListedNode extends NodeEntry {
+  readonly since: number;
+  readonly founded: number;
+  /** The time of the last `enlist`, by the clock of the store. The clocks of nodes may differ. */
+  readonly seen: number;
+  /** How far `seen` lies from the present time of the store, which may have been set back. */
+  readonly ageMs: number;
+}
+
+/** The nodes of one cluster in a store. Each method has a time limit, and rejects after it. */
+export interface NodeList {
+  /** Adds or renews an entry, and removes those older than `LISTING.keptMs`. */
+  enlist(entry: NodeEntry): Promise<void>;
+  delist(uid: string): Promise<void>;
+  /** At most `LISTING.maxNodes`, by their age. Sees each `enlist` that has resolved anywhere. */
+  nodes(): Promise<readonly ListedNode[]>;
+  /** Waits for the statements under way. Later calls reject. */
+  close(): Promise<void>;
+}
+
+export interface OpenOptions {
+  /** Rejects instead of creating or upgrading tables: a visitor may have named the wrong store. */
+  readonly mustExist?: boolean | undefined;
+}
+
 /** A store, as far as a node knows it. The stores of `chartmesh/durable` are such stores. */
 export interface ClusterStore {
   /** For messages: `postgres`, `sqlite` or `memory`. */
   readonly name: string;
-  open(cluster: string, clock: Clock): Promise<{ close(): Promise<void> }>;
+  /** Whether the nodes of the store may run on several machines. */
+  readonly spansMachines?: boolean;
+  open(cluster: string, clock: Clock, options?: OpenOptions): Promise<NodeList>;
 }

@@ -7,6 +7,7 @@ import type { DeadLetter } from '../inspect/dead-letter.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import { isNodeId, type NodeId } from '../membership/node-id.ts';
+import type { Standing } from '../membership/standing.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
 import type { ClusterStore } from '../ports.ts';
 import { ActorNode, type ActorNodeOwner } from './actor-node.ts';
@@ -56,6 +57,13 @@ export interface Serving {
 /** The name of a kind of entity, or of a mesh transport. */
 export type ShardAttribute = { readonly entity: string } | { readonly service: string };
 
+/** This node among the nodes of its store. */
+export interface StoreStanding {
+  readonly standing: Standing;
+  /** Why a node is apart, or why a guest has no link, with the remedy. */
+  readonly problem: Error | null;
+}
+
 /** One life of this node, with its actors. */
 export interface Life extends DataPlaneHost {
   readonly node: ActorNode;
@@ -75,6 +83,10 @@ export class Actors implements ActorNodeOwner {
   news: NewsSource | null = null;
   /** Set by the cluster object: the option `store` of the last start. */
   store: ClusterStore | null = null;
+  /** Set by the cluster object. Null without a store. */
+  listed: StoreStanding | null = null;
+  /** Called after each change of `listed.standing`. */
+  readonly standingChanges = new Listeners<void>();
   /** Called with each new life of this node. */
   readonly lives = new Listeners<Life>();
   /** Awaited before the node says goodbye. */

@@ -50,10 +50,10 @@ export class LocalCluster {
   readonly #reports: Reports;
   readonly #lifecycle: NodeLifecycle;
   readonly #calls: Calls;
-  readonly #serving: ClusterPorts['actors']['serving'];
+  readonly #actors: ClusterPorts['actors'];
 
   constructor(ports: ClusterPorts) {
-    this.#serving = ports.actors.serving;
+    this.#actors = ports.actors;
     this.#reports = new Reports(ports, () => this.#lifecycle.node?.nodes);
     this.actors = new ClusterActors(ports, this.#reports.failureOf('monitor'));
     const { streams } = this.#reports;
@@ -72,7 +72,8 @@ export class LocalCluster {
 
   /**
    * Starts the node: binds the port and tries every seed once. Resolves when the node is `running`.
-   * An unreachable seed is no error, and is tried again later.
+   * An unreachable seed is no error, and is tried again later. With a `store`, it also tries the
+   * nodes that the store lists.
    *
    * @throws InvalidClusterConfigError, ClusterAlreadyStartedError, ClusterStartError
    */
@@ -94,7 +95,7 @@ export class LocalCluster {
    * peers, and its entities and shards can answer. False as soon as `stop` is called. Never throws.
    */
   ready(): Readiness {
-    return readinessOf(this.#lifecycle, this.#serving);
+    return readinessOf(this.#lifecycle, this.#actors);
   }
 
   // ---- queries: all throw ClusterNotStartedError until `running` and when `stopped` -------------

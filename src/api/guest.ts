@@ -9,19 +9,29 @@ import {
 } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
-import type { Clock } from '../ports.ts';
+import type { Clock, ClusterStore } from '../ports.ts';
 import { LocalCluster } from './cluster.ts';
 import { systemPorts } from './config/cluster-ports.ts';
 import type { ClusterConfig } from './config/config.ts';
 
 const LISTENING = ['host', 'port', 'advertiseHost', 'advertisePort'] as const;
 
-export interface GuestConfig extends Omit<ClusterConfig, 'nodeName' | (typeof LISTENING)[number]> {
+type GuestOptions = Omit<ClusterConfig, 'nodeName' | (typeof LISTENING)[number]> & {
   /** The beginning of the name in the id of the guest. Default 'guest'. */
   readonly nodeName?: string | undefined;
+};
+
+export interface GuestConfig extends GuestOptions {
   /** At least one node of the cluster, as for `Cluster.start`. */
   readonly seeds: string | readonly string[];
 }
+
+export interface StoreGuestConfig extends GuestOptions {
+  /** The store of the nodes, which lists their addresses. The guest writes nothing into it. */
+  readonly store: ClusterStore;
+}
+
+export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
 
 /**
  * Joins a cluster as a guest. A guest reaches actors, names, groups, keys and entities like a node,
@@ -31,16 +41,16 @@ export interface GuestConfig extends Omit<ClusterConfig, 'nodeName' | (typeof LI
  *
  * @throws ConnectError when no seed leads to a node that takes the guest: `version` for an older
  *   release, `busy` at `limits.maxGuests`
- * @throws InvalidClusterConfigError
+ * @throws InvalidClusterConfigError, ClusterStartError (`store`)
  */
-export function createGuest(config: GuestConfig): Promise<LocalCluster> {
+export function createGuest(config: AnyGuestConfig): Promise<LocalCluster> {
   return joinAsGuest(new LocalCluster({ ...systemPorts(), isGuest: true }), config);
 }
 
 /** `cluster`: a new object with the port `isGuest`. */
 export async function joinAsGuest(
   cluster: LocalCluster,
-  config: GuestConfig,
+  config: AnyGuestConfig,
 ): Promise<LocalCluster> {
   const needless = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
   if (needless)
@@ -48,8 +58,13 @@ export async function joinAsGuest(
   const inside = ActorsOwner.internals(cluster.actors);
   if (!inside) throw new InvalidClusterConfigError('the cluster has no actors');
   const failures = new Map<ConnectReason, string | undefined>();
-  /** Why no seed has taken the guest. */
-  const reason = () => mostTelling([...failures.keys()]) ?? 'timeout';
+  /** Why no node has taken the guest. */
+  const refusal = () => {
+    const listed = inside.actors.listed?.problem;
+    if (failures.size === 0 && listed instanceof ConnectError) return listed;
+    const reason = mostTelling([...failures.keys()]) ?? 'timeout';
+    return new ConnectError(String(config.seeds), reason, failures.get(reason));
+  };
   const watched = cluster.events$.subscribe((event) => {
     if (event.type === 'peer.refused') failures.set(event.reason, event.detail);
     if (event.type === 'seed.unreachable' && !failures.has(event.failure)) {
@@ -58,13 +73,15 @@ export async function joinAsGuest(
   });
   try {
     await cluster.start({ ...config, nodeName: config?.nodeName ?? 'guest' });
-    const { joinTimeoutMs = CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS, seeds } = config;
+    const { joinTimeoutMs = CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS } = config;
     const isMet = () => cluster.getConnectedNodeCount() > 0;
     // Many guests may start at once. A busy node is dialled again.
-    if (!isMet() && reason() === 'busy') await until(isMet, cluster, inside.clock, joinTimeoutMs);
+    if (!isMet() && refusal().reason === 'busy')
+      await until(isMet, cluster, inside.clock, joinTimeoutMs);
     if (!isMet()) {
+      const error = refusal();
       await cluster.stop();
-      throw new ConnectError(String(seeds), reason(), failures.get(reason()));
+      throw error;
     }
     await inside.actors.node.endpoints.whenHeard();
     // Several seeds may have answered.

@@ -1,5 +1,6 @@
 /** Starts and stops the node of a Cluster object. Each start is a new life of the node. */
 
+import { StoreError } from '../errors/stores.ts';
 import {
   ClusterAlreadyStartedError,
   ClusterNotStartedError,
@@ -8,14 +9,22 @@ import {
 import { RELEASE } from '../inspect/diagnosis.ts';
 import { Inventory } from '../inventory/inventory.ts';
 import { OWN } from '../inventory/machine-id.ts';
+import { STORE_SEED } from '../machines/cluster.ts';
 import type { ClusterStatus } from '../membership/node-info.ts';
 import { createLifecycle, type Lifecycle, startOptions } from '../node/charts/lifecycle.ts';
-import { ClusterNode, type RunningNode } from '../node/node.ts';
+import { type Advertise, ClusterNode, type RunningNode } from '../node/node.ts';
 import type { TlsCertificates } from '../transport/tls-settings.ts';
 import type { ClusterPorts } from './config/cluster-ports.ts';
-import { type ClusterConfig, parseConfig, type StoreClusterConfig } from './config/config.ts';
+import {
+  type ClusterConfig,
+  parseConfig,
+  type ResolvedConfig,
+  type StoreClusterConfig,
+} from './config/config.ts';
 import { Encryption } from './config/encryption.ts';
 import { warningsFor } from './config/warnings.ts';
+import { Listing } from './listing/listing.ts';
+import { withRemedy } from './reports/log.ts';
 import type { Reports } from './reports/reports.ts';
 
 const STATUSES = ['starting', 'running', 'stopping'] as const;
@@ -30,6 +39,10 @@ export class NodeLifecycle {
   readonly #rejectCalls: () => void;
   #node: ClusterNode | null = null;
   #encryption: Encryption | null = null;
+  /** Of the last start; null without a store. */
+  #listing: Listing | null = null;
+  /** The store has ended the last start. */
+  #storeFailure: ClusterStartError | null = null;
   status: ClusterStatus = 'stopped';
   /** True from the call of `stop`, while this node hands over its shards and entities. */
   isLeaving = false;
@@ -59,8 +72,10 @@ export class NodeLifecycle {
     ports.actors.news = reports.news;
     this.chart.subscribe({
       // A node that was not started counts as stopped.
-      next: (snapshot) =>
-        this.#statusChanged(STATUSES.find((status) => snapshot.matches(status)) ?? 'stopped'),
+      next: (snapshot) => {
+        this.#statusChanged(STATUSES.find((status) => snapshot.matches(status)) ?? 'stopped');
+        if (this.status === 'starting' && this.node) this.#listing?.begin(this.node);
+      },
       error: (error) => this.#chartFailed(error),
       complete: () => this.#chartFailed(new Error('its actor was stopped')),
     });
@@ -104,15 +119,15 @@ export class NodeLifecycle {
     if (broken) throw broken;
     const { allowPortZero, defaultHost, isGuest } = this.#ports;
     const resolved = parseConfig(config, { allowPortZero, defaultHost: defaultHost?.(), isGuest });
-    this.#ports.actors.store = resolved.store;
     this.#inventory.secretNames = resolved.secretNames;
     this.#encryption = new Encryption(this.#ports, resolved);
     this.#reports.begin(this.chart, resolved);
+    const advertise = this.#prepareStore(resolved);
     this.#node = new ClusterNode({
       config: resolved,
       ports: { ...this.#ports, network: this.#encryption.network },
       lifecycle: this.chart,
-      advertise: this.#ports.advertise,
+      advertise,
       minIncarnation: this.#incarnation + 1,
       createDataPlane: (host) => this.#ports.actors.begin(host, this.#reports.inspector.inspect),
       owner: this.#reports,
@@ -124,6 +139,33 @@ export class NodeLifecycle {
     // A callback may stop the node during a warning, so the node must have begun by then.
     this.#reports.warn(warningsFor(resolved, this.#ports.collector !== undefined));
     return started;
+  }
+
+  /** Returns the first step of the start. A node opens its store before it binds its port. */
+  #prepareStore(config: ResolvedConfig): Advertise {
+    const { actors, advertise, clock } = this.#ports;
+    const { store } = config;
+    actors.store = store;
+    actors.listed = null;
+    this.#storeFailure = null;
+    this.#listing = null;
+    if (store === null) return advertise;
+    const refused = (cause: unknown) => {
+      if (this.#listing !== listing || this.status !== 'starting') return;
+      // The hint of a failed statement points to a cause that its message has already.
+      const detail = StoreError.is(cause) ? cause.message : withRemedy(cause);
+      this.#storeFailure = new ClusterStartError('store', detail, { cause });
+      void this.#leave();
+    };
+    const listing = new Listing(store, config, clock, {
+      settled: () => this.chart.send({ type: 'seed.settled', seed: STORE_SEED }),
+      changed: () => actors.standingChanges.notify(),
+      refused,
+      warn: (warnings) => this.#reports.warn(warnings),
+    });
+    this.#listing = listing;
+    actors.listed = listing;
+    return (_, done) => void listing.open().then(() => advertise(config, done), refused);
   }
 
   /** See `LocalCluster.stop`. */
@@ -145,8 +187,9 @@ export class NodeLifecycle {
   #leave(): Promise<void> {
     if (this.status === 'stopped' && !this.#node) return Promise.resolve();
     const stopped = new Promise<void>((resolve) => this.#waitingForStop.push(resolve));
+    const listing = this.#listing;
     this.chart.send({ type: 'stop' });
-    return stopped;
+    return listing ? stopped.then(() => listing.close()) : stopped;
   }
 
   /** See `LocalCluster.setTls`. */
@@ -188,6 +231,7 @@ export class NodeLifecycle {
   }
 
   #close(status: 'stopping' | 'stopped'): void {
+    void this.#listing?.close();
     this.#reports.mute();
     this.#rejectCalls();
     this.#rejectStart(status);
@@ -198,9 +242,12 @@ export class NodeLifecycle {
   }
 
   #rejectStart(status: 'stopping' | 'stopped'): void {
+    // The caller may want to start again at once.
+    if (this.#storeFailure && status === 'stopping') return;
     const failure = status === 'stopped' ? this.chart.getSnapshot().context.failure : null;
     this.#starting?.reject(
       this.#brokenError() ??
+        this.#storeFailure ??
         (failure
           ? new ClusterStartError(failure.reason, failure.detail, { cause: failure.cause })
           : new ClusterStartError('stopped', 'stop() was called before the node was running')),

@@ -1,5 +1,5 @@
 /** Whether a node can serve now, for load balancers. */
-import type { Obstacle, Serving } from '../actors/actors.ts';
+import type { Actors, Obstacle } from '../actors/actors.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
 import { ALARMING } from './reports/log.ts';
 
@@ -10,7 +10,7 @@ export type UnreadyReason =
   | 'stopping'
   /** The node can never run again: only a new process helps. */
   | 'broken'
-  /** Other nodes refuse this node, or a guest has no connection. */
+  /** Other nodes refuse this node, it cannot reach those of its store, or a guest has no link. */
   | 'alone'
   | Obstacle['reason'];
 
@@ -31,11 +31,15 @@ const DETAILS = {
   broken: 'the node has failed for good: start a new process',
 } as const;
 
-export function readinessOf(lifecycle: NodeLifecycle, serving: Iterable<Serving>): Readiness {
+export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actors): Readiness {
   const { isBroken, isLeaving, node, status } = lifecycle;
   if (isBroken) return unready('broken', DETAILS.broken);
   if (isLeaving) return unready('stopping', DETAILS.stopping);
   if (status !== 'running') return unready(status, DETAILS[status]);
+  const standing = listed?.standing;
+  if (standing === 'joining') return unready('starting', 'the node tries the nodes of its store');
+  if (standing === 'apart')
+    return unready('alone', 'living nodes of the store have no link to this node');
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
     // A seed without an answer is no refusal: the first node of a cluster has no peer to meet.

@@ -42,10 +42,28 @@ export function readArguments(args: readonly string[]) {
   }
 }
 
-/** @throws UsageError */
+/** Where the nodes are found. At least one of the two is given. */
+export interface WayIn {
+  readonly seeds: string | readonly string[] | undefined;
+  /** For `openStore`. */
+  readonly store: string | undefined;
+}
+
+/** Either option hides both variables, which may name another cluster. @throws UsageError */
+export function readWayIn({ seed, store }: Values, env: Environment): WayIn {
+  if (seed !== undefined || store !== undefined) return { seeds: seed, store };
+  const seeds = env.CHARTMESH_SEEDS?.trim();
+  if (seeds) return { seeds, store: undefined };
+  if (env.CHARTMESH_STORE?.trim()) return { seeds: undefined, store: env.CHARTMESH_STORE };
+  throw new UsageError(
+    'name a node by --seed HOST:PORT, or in CHARTMESH_SEEDS',
+    'Or name the store of the nodes by --store, or in CHARTMESH_STORE.',
+  );
+}
+
+/** Without the store, which has to be opened. @throws UsageError */
 export function guestConfig(values: Values, env: Environment): GuestConfig {
-  const seeds = values.seed ?? env.CHARTMESH_SEEDS?.trim();
-  if (!seeds) throw new UsageError('name a node by --seed HOST:PORT, or in CHARTMESH_SEEDS');
+  const { seeds = [] } = readWayIn(values, env);
   const file = values['secret-file'];
   const { cert, key, ca } = values;
   const certificates = [cert, key, ca].filter((path) => path !== undefined);

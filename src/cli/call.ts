@@ -16,7 +16,7 @@ export interface Call {
   readonly options: AskOptions;
   readonly printer: Printer;
   readonly page: PageArguments;
-  /** The name of the cluster, or its seeds. */
+  /** The name of the cluster, or else its store or its seeds. */
   readonly cluster: string;
   /** Tells what does not keep the command from going on. */
   warn(error: ClusterError): void;

@@ -8,8 +8,10 @@ import { InventoryReader } from '../api/inventory/reader.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Diagnosis, Trouble } from '../inspect/diagnosis.ts';
+import { LISTING } from '../limits.ts';
 import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import type { ClusterStore } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemResolver } from '../system/resolver.ts';
 import type { Examination } from './call.ts';
@@ -30,8 +32,14 @@ export const doctor: Examination = {
   takes: [],
   examine: async ({ config, options, printer }) => {
     const found: Finding[] = [];
-    const { seeds } = parseConfig({ ...config, nodeName: 'guest' }, { isGuest: true });
-    const guests = await Promise.all(seeds.map((seed) => enter(config, seed, found)));
+    const { seeds, store, clusterName } = parseConfig(
+      { ...config, nodeName: 'guest' },
+      { isGuest: true },
+    );
+    const guests = await Promise.all([
+      ...seeds.map((seed) => enter(config, seed, found)),
+      ...(store ? [tryVisit({ ...config, seeds: [] }, found)] : []),
+    ]);
     const [guest, ...others] = guests.filter((each) => each !== null);
     await Promise.all(others.map((other) => other.stop()));
     let nodes: readonly Examined[] = [];
@@ -40,6 +48,7 @@ export const doctor: Examination = {
       try {
         nodes = await examineAll(guest, options, found);
         lost = await lostIn(guest, options);
+        if (store) found.push(...(await apartIn(store, clusterName)));
       } finally {
         await guest.stop();
       }
@@ -79,13 +88,26 @@ async function enter(
     found.push(finding('dns', seed.text, problem));
     return null;
   }
+  return tryVisit({ ...config, seeds: seed.text }, found);
+}
+
+async function tryVisit(config: GuestConfig, found: Finding[]): Promise<LocalCluster | null> {
   try {
-    return await visit({ ...config, seeds: seed.text });
+    return await visit(config);
   } catch (error) {
     if (!(error instanceof ConnectError)) throw error;
-    found.push(connectFinding(seed.text, error));
+    found.push(connectFinding(error.target, error));
     return null;
   }
+}
+
+/** The cluster does not know a node without a link, but the store does. */
+async function apartIn(store: ClusterStore, clusterName: string): Promise<readonly Finding[]> {
+  const list = await store.open(clusterName, systemClock, { mustExist: true });
+  const listed = await list.nodes().finally(() => list.close());
+  return listed
+    .filter(({ ageMs, yields }) => yields && ageMs < LISTING.deadMs)
+    .map(({ id }) => finding('apart', id, `the entry of ${id} in the store says so`));
 }
 
 function nameProblem(host: string): Promise<string | null> {

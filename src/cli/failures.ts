@@ -4,6 +4,7 @@ import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { textOf } from '../errors/short-text.ts';
 import {
   ClusterError,
+  ClusterStartError,
   ConnectError,
   type ConnectReason,
   InvalidClusterConfigError,
@@ -11,9 +12,16 @@ import {
 import { fieldsOf } from '../fields.ts';
 import { jsonText, printable } from './printer.ts';
 
+const SEE_HELP = 'See chartmesh --help.';
+
 export class UsageError extends ClusterError {
   readonly code = 'WRONG_USAGE';
-  readonly hint = 'See chartmesh --help.';
+  readonly hint: string;
+
+  constructor(message: string, advice?: string) {
+    super(message);
+    this.hint = advice === undefined ? SEE_HELP : `${advice} ${SEE_HELP}`;
+  }
 }
 
 /** There is no such actor or entity. */
@@ -39,13 +47,18 @@ const REMEDIES: { readonly [R in ConnectReason]?: string } = {
 
 export function exitCodeOf(error: unknown): number {
   if (WRONG_CALLS.some((wrong) => error instanceof wrong)) return 2;
-  return error instanceof ConnectError ? 3 : 1;
+  return error instanceof ConnectError || isStoreFailure(error) ? 3 : 1;
+}
+
+/** The message of this error has the text and the hint of its cause. */
+function isStoreFailure(error: unknown): boolean {
+  return error instanceof ClusterStartError && error.reason === 'store';
 }
 
 /** Several lines, or one of JSON. */
 export function failureText(error: unknown, isJson: boolean): string {
   const { code, reason, delivered } = fieldsOf(error);
-  const causes = causesOf(error).map(textOf);
+  const causes = isStoreFailure(error) ? [] : causesOf(error).map(textOf);
   const message = error instanceof ClusterError ? error.message : textOf(error);
   const hint = hintOf(error);
   if (isJson) return `${jsonText({ code, reason, delivered, message, hint, causes })}\n`;
@@ -59,7 +72,8 @@ function hintOf(error: unknown): string | undefined {
   if (error instanceof EntityError && error.reason === 'halted') {
     return `Correct the machine, then run: chartmesh retry ${quoted(error.entity)}`;
   }
-  if (exitCodeOf(error) === 2) return 'See chartmesh --help.';
+  if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
+  if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;
   return error instanceof ClusterError ? error.hint : undefined;
 }
 

@@ -45,6 +45,11 @@ const MISTAKES = {
     says: 'the store has lost commits, as after a restore or an asynchronous fail-over',
     remedy: 'Compare recent entities with your other systems, and use a synchronous standby.',
   },
+  apart: {
+    says: 'the node lacks a link to a living node of its store',
+    remedy:
+      'If this lasts, the warning CHARTMESH_APART on its console has the cause and the remedy.',
+  },
   same_name: {
     says: 'two running nodes have one id',
     remedy: 'Give one of them another `nodeName` or `port`.',

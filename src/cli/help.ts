@@ -22,6 +22,8 @@ NODE is the name of a node, its address or its whole id.
 EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
 
   --seed HOST:PORT       any node of the cluster; may be repeated. Default: $CHARTMESH_SEEDS
+  --store FILE|URL       in place of a seed, the store of the nodes: a file of SQLite, or
+                         postgres://USER:PASSWORD@HOST/DATABASE. Default: $CHARTMESH_STORE
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
   --cluster-name NAME    for nodes with a clusterName
   --tls                  for nodes with \`tls: true\`

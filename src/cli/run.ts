@@ -7,10 +7,12 @@ import {
   readFilter,
   readPage,
   readSeconds,
+  readWayIn,
 } from './arguments.ts';
 import { COMMANDS } from './commands.ts';
 import { exitCodeOf, failureText, UsageError } from './failures.ts';
 import { HELP } from './help.ts';
+import { type OpenStore, openStore } from './open-store.ts';
 import { type Output, Printer } from './printer.ts';
 import { visit } from './visit.ts';
 
@@ -23,6 +25,7 @@ export interface Surroundings {
 /** Resolves to the exit code, and never rejects. */
 export async function run(args: readonly string[], around: Surroundings): Promise<number> {
   const { env, stdout, stderr } = around;
+  let opened: OpenStore | undefined;
   try {
     const { values, positionals } = readArguments(args);
     if (values.help) {
@@ -51,12 +54,15 @@ export async function run(args: readonly string[], around: Surroundings): Promis
       throw new UsageError('--host, --port and --no-open are for the command page');
     }
     const options = { timeoutMs: readSeconds(values.timeout ?? command.seconds) };
-    const config = guestConfig(values, env);
+    const base = guestConfig(values, env);
+    const { store } = readWayIn(values, env);
+    if (store !== undefined) opened = await openStore(store);
+    const config = opened ? { ...base, store: opened.store } : base;
     const printer = new Printer(stdout, values.json === true);
     if ('examine' in command) return await command.examine({ config, options, printer });
     const guest = await visit(config);
     try {
-      const cluster = config.clusterName ?? String(config.seeds);
+      const cluster = config.clusterName ?? opened?.label ?? String(config.seeds);
       await command.run({
         guest,
         target,
@@ -77,5 +83,7 @@ export async function run(args: readonly string[], around: Surroundings): Promis
   } catch (error) {
     stderr.write(failureText(error, args.includes('--json')));
     return exitCodeOf(error);
+  } finally {
+    await opened?.close();
   }
 }

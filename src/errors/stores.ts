@@ -85,6 +85,12 @@ export class StoreSetupError extends ClusterError {
   }
 }
 
+/** For a visitor, which creates no tables. */
+export function unusedStore(store: string): StoreSetupError {
+  const hint = 'Name the store of the nodes, or start a node with Cluster.start({ store }).';
+  return new StoreSetupError(store, 'tables', 'it has no table chartmesh_node', hint);
+}
+
 /** Some stores cannot hold the text. Nothing was stored. */
 export class UnstorableTextError extends ClusterError {
   readonly code = 'UNSTORABLE_TEXT';

@@ -25,6 +25,8 @@ import { type SeedInput, seedMachine } from './seed.ts';
 
 export interface StartOptions {
   readonly seeds: readonly SeedInput[];
+  /** The start also waits for the nodes in a store, which settles as the seed `STORE_SEED`. */
+  readonly hasStore?: boolean;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
 }
@@ -69,6 +71,9 @@ const GOODBYE_SHARE = 0.8;
 
 const NO_OPTIONS: StartOptions = { seeds: [], joinTimeoutMs: 0, leaveTimeoutMs: 0 };
 
+/** No seed has this text, since it has no port. */
+export const STORE_SEED = 'store';
+
 export const peerActorId = (peer: string): string => `peer:${peer}`;
 export const seedActorId = (seed: string): string => `seed:${seed}`;
 
@@ -101,7 +106,10 @@ const lifecycle = base.extend({
     cutAll: () => {},
     configure: assign((_, { options }: { options: StartOptions }) => ({
       options,
-      pending: options.seeds.map(({ seed }) => seed),
+      pending: [
+        ...options.seeds.map(({ seed }) => seed),
+        ...(options.hasStore ? [STORE_SEED] : []),
+      ],
       peers: [],
       failure: null,
     })),

@@ -100,6 +100,7 @@ export function createCore(input: CoreInput): Core {
     ports,
     limits,
     reporter,
+    warn,
     clusterName: config.clusterName,
     isGuest: config.isGuest,
     guestsMayManage: config.guestsMayManage,

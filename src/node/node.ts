@@ -67,17 +67,24 @@ export class ClusterNode implements Effects {
         report({ type: 'listener.bound' });
       };
       if (config.isGuest) return ports.clock.endOfTurn(() => listening({ host, port: GUEST_PORT }));
-      this.#listener = ports.network.listen(
-        { host: config.host, port: config.port },
-        {
-          listening,
-          link: (link) => {
-            if (isWanted && this.#core) accept(this.#core.admission, link);
-            else link.destroy();
+      const bind = (port: number) => {
+        this.#listener = ports.network.listen(
+          { host: config.host, port },
+          {
+            listening,
+            link: (link) => {
+              if (isWanted && this.#core) accept(this.#core.admission, link);
+              else link.destroy();
+            },
+            failed: (error: NodeJS.ErrnoException) => {
+              const isTaken = error.code === 'EADDRINUSE' && !this.#core;
+              if (isWanted && isTaken && port < config.lastPort) bind(port + 1);
+              else this.#listenFailed(error, report);
+            },
           },
-          failed: (error) => this.#listenFailed(error, report),
-        },
-      );
+        );
+      };
+      bind(config.port);
     });
     return () => {
       isWanted = false;

@@ -1,7 +1,8 @@
 /** The options of `Cluster.start`, and their check. */
 import * as v from 'valibot';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
-import { FIXED, LIMITS, type Limits } from '../../limits.ts';
+import { FIXED, LIMITS, LISTING, type Limits } from '../../limits.ts';
+import { isLoopback } from '../../membership/address.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
 import type { NodeConfig } from '../../node/charts/node-config.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';
@@ -99,12 +100,12 @@ export interface ClusterConfig {
   readonly limits?: { readonly [K in keyof Limits]?: number | undefined } | undefined;
 }
 
-/** With a store, each other option has a default. A given option counts as without a store. */
+/** With a store, each other option has a default.  */
 export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
   /**
    * Keeps the entities of this cluster and the addresses of its nodes, but no secret. `port` is
    * then the first free one from 4369. `host` is '127.0.0.1' unless the store is PostgreSQL and the
-   * node has a `clusterSecret` or certificates.
+   * node has a `clusterSecret` or certificates. Without these, `host` must be a loopback address.
    *
    * `start` rejects with the reason `store` if it cannot read the store. Once the node runs, its
    * membership does not depend on the store.
@@ -118,7 +119,6 @@ export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
 export interface ResolvedConfig extends NodeConfig {
   /** Null: plain TCP. */
   readonly tls: TlsSettings | null;
-  readonly store: ClusterStore | null;
   readonly secretNames: readonly string[];
   readonly logger: Logger | undefined;
   readonly inspect: Inspector | undefined;
@@ -147,6 +147,7 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   // Read by name: inherited options and getters count, and a missing option is undefined.
   const values = Object.fromEntries(OPTION_NAMES.map((name) => [name, Reflect.get(input, name)]));
   if (values.store !== undefined) values.nodeName ??= 'node';
+  const isHostGiven = values.host !== undefined && values.host !== null;
   values.host ??= options.defaultHost;
   // Port 0, a free port from the system, is for tests: no seed list can name the node.
   const isFreePort = values.port === 0 && options.allowPortZero === true;
@@ -160,16 +161,30 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const port = isFreePort ? 0 : rest.port;
   const { isGuest = false } = options;
   const config = { ...rest, port, silenceLimitMs, tls, secrets: clusterSecret ?? [], isGuest };
+  const { store = null } = rest;
+  const isLocal = store !== null && !(store.spansMachines && isProven(config));
+  const host = isLocal && !isHostGiven ? '127.0.0.1' : rest.host;
+  // A forwarded port leads to one port of the node, so `advertisePort` ends the search, too.
+  const isPortSought =
+    store !== null && !isFreePort && (values.port ?? advertisePort) === undefined;
+  const lastPort = isPortSought ? port + LISTING.ports - 1 : port;
   const resolved = {
     ...config,
+    host,
+    lastPort,
+    store,
     advertiseHost,
     advertisePort,
     logger,
     inspect,
-    store: rest.store ?? null,
   };
   refuseContradictions(resolved);
   return resolved;
+}
+
+/** Whether other nodes have to prove that they belong to the cluster. */
+export function isProven({ secrets, tls }: Pick<ResolvedConfig, 'secrets' | 'tls'>): boolean {
+  return secrets.length > 0 || tls?.kind === 'certificates';
 }
 
 const SECRETS_SCHEMA = v.object({ clusterSecret: CONFIG_SCHEMA.clusterSecret.wrapped });
@@ -182,8 +197,14 @@ export function parseSecrets(input: unknown): readonly Uint8Array[] {
 }
 
 function refuseContradictions(config: ResolvedConfig): void {
-  if (config.isGuest && config.seeds.length === 0) {
+  if (config.isGuest && config.seeds.length === 0 && config.store === null) {
     throw new InvalidClusterConfigError('seeds must name a node: a guest cannot be alone');
+  }
+  if (config.store !== null && !isProven(config) && !isLoopback(config.host)) {
+    throw new InvalidClusterConfigError(
+      `host must be a loopback address for a node with a store and no secret, got ${preview(config.host)}: ` +
+        'give all nodes the same clusterSecret, or certificates',
+    );
   }
   const { reconnectBaseDelayMs: base, reconnectMaxDelayMs: max } = config;
   if (base > max) {

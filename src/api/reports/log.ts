@@ -139,7 +139,7 @@ export class Alarms {
 }
 
 /** Nobody catches these errors, so their hints are read in the log or not at all. */
-function withRemedy(error: unknown): string {
+export function withRemedy(error: unknown): string {
   const text = textOf(error);
   if (!ClusterError.is(error) || text.includes(error.hint)) return text;
   return `${text}. ${error.hint}`;

@@ -21,6 +21,7 @@ import type { ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import type { NodeTurns } from '../machine/turns.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { PATIENCE_SHARE } from '../ownership/timing.ts';
 import { Alarm, pause } from '../ownership/waits.ts';
@@ -148,6 +149,7 @@ export class EntityServer {
       shards: DURABLE.shards,
       siblings: host.lives,
       mesh: { say: host.say, probe: host.probe },
+      unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
     });
     this.#sweep = new Alarm(clock, () => {
       this.table.sweep();

@@ -36,6 +36,8 @@ export class EntityService {
   /** The present life of the node, or the last one. */
   #life: Life | null = null;
   readonly #waiting: ((session: EntitySession) => void)[] = [];
+  /** Kinds that wait until this node is a member of its store's cluster. */
+  readonly #heldBack: (() => void)[] = [];
 
   constructor(host: ServiceHost) {
     const { actors, clock, counters, random } = host;
@@ -48,6 +50,7 @@ export class EntityService {
     });
     actors.entities = this.router;
     actors.lives.add((life) => this.#begin(life));
+    actors.standingChanges.add(() => this.#standingChanged());
     actors.beforeLeaving.add(() => this.#leave());
     const session = () => this.#session;
     actors.serving.add({
@@ -97,7 +100,39 @@ export class EntityService {
       session.mesh.routes.failed(served.kind.name, error);
       throw error;
     }
-    if (store !== null) await session.serve(served.kind, store);
+    if (store === null) return;
+    while (this.#isHeldBack && this.#session === session) {
+      await new Promise<void>((resume) => this.#heldBack.push(resume));
+      if (this.#session !== session || !this.#isWanted(served)) return;
+    }
+    await session.serve(served.kind, store);
+  }
+
+  /**
+   * A node without a link to the others of its store takes no shard, since their events would not
+   * reach it. With the id of one of them it would even end that node's life.
+   */
+  get #isHeldBack(): boolean {
+    return (this.#host.actors.listed?.standing ?? 'member') !== 'member';
+  }
+
+  #isWanted({ kind, store }: Served): boolean {
+    const present = this.#served.get(kind.name);
+    return present?.store === store && present.kind.machine.source === kind.machine.source;
+  }
+
+  #standingChanged(): void {
+    const session = this.#session;
+    if (session === null) return;
+    if (!this.#isHeldBack) return this.#resume();
+    for (const served of this.#served.values()) {
+      session.stop(served.kind.name).catch(() => {});
+      this.#serveIn(session, served).catch(() => {});
+    }
+  }
+
+  #resume(): void {
+    for (const resume of this.#heldBack.splice(0)) resume();
   }
 
   /** Null on a guest, which only asks. @throws InvalidEntityOptionError */
@@ -148,12 +183,15 @@ export class EntityService {
       stopped: () => {
         if (this.#session !== session) return;
         this.#session = null;
+        this.#resume();
         router.stop();
       },
     });
     this.#life = life;
     this.#session = session;
     router.mesh = session.mesh;
+    session.mesh.routes.whyApart = () =>
+      (this.#isHeldBack && this.#host.actors.listed?.problem) || undefined;
     for (const served of this.#served.values()) this.#serveIn(session, served).catch(() => {});
     for (const resolve of this.#waiting.splice(0)) resolve(session);
   }

@@ -187,8 +187,22 @@ export class EntitySession {
       if (!isStarted || ownership?.life === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
+      // Shards are only given over links. So of two such nodes the later one has none.
+      if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
+        return {
+          reason: 'entities',
+          detail: `this node has no link to the nodes that serve ${kind}`,
+        };
+      }
     }
     return null;
+  }
+
+  #isCutOff(kind: string): boolean {
+    const { routes, self } = this.mesh;
+    return (
+      !routes.isServed(kind, self) && this.#serving.get(kind)?.table.shardsOf(kind).length === 0
+    );
   }
 
   async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {

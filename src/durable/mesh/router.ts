@@ -301,7 +301,9 @@ export class Router implements EntityRouter {
     const stranger = this.mesh?.routes.strangerOf(kind, shardOf(key));
     if (stranger === undefined) return this.mesh?.routes.problemOf(kind);
     const problem = `${stranger} has the entity, and this node has no connection to it`;
-    return new Error(`${problem}: start both with common \`seeds\``);
+    return new Error(
+      `${problem}: start both with common \`seeds\`, or with Cluster.start({ store })`,
+    );
   }
 
   #nextId(): string {

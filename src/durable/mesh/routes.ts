@@ -12,6 +12,8 @@ interface Route {
 }
 
 export class Routes {
+  /** Why this node has no link to the nodes of its store; undefined while it has. */
+  whyApart: () => Error | undefined = () => undefined;
   /** By kind and shard. */
   readonly #routes = new Map<string, Map<number, Route>>();
   /** The endpoints of all nodes, and the kinds that each serves. */
@@ -53,7 +55,7 @@ export class Routes {
 
   /** Undefined when some node serves the kind, and when nothing is known. */
   problemOf(kind: string): unknown {
-    return this.isServed(kind) ? undefined : this.#problems.get(kind);
+    return this.isServed(kind) ? undefined : (this.#problems.get(kind) ?? this.whyApart());
   }
 
   set(endpoint: Endpoint, kinds: readonly string[]): void {

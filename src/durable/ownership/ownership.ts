@@ -14,6 +14,7 @@ import { Balancer } from './balancer.ts';
 import { Conversation } from './conversation.ts';
 import { HandOver } from './hand-over.ts';
 import { LifeTable } from './life-table.ts';
+import { MissingLinks } from './missing-links.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
 import { candidatesFor, isOld } from './ranks.ts';
 import { ReachWatch } from './reach-watch.ts';
@@ -39,6 +40,8 @@ export interface OwnershipOptions {
   readonly timing?: OwnershipTiming;
   /** What all ownerships of this process share: each store and connection pool has its own. */
   readonly siblings?: Set<Life>;
+  /** Called once for each living node of the store that this node has not met. */
+  readonly unmet?: (node: string) => void;
 }
 
 export interface ShardOwner {
@@ -49,6 +52,7 @@ export interface ShardOwner {
 }
 
 export class Ownership {
+  readonly missingLinks: MissingLinks;
   readonly #options: OwnershipOptions;
   readonly #timing: OwnershipTiming;
   readonly #lives: LifeTable;
@@ -80,6 +84,11 @@ export class Ownership {
     this.#lives = new LifeTable(timing);
     this.#shards = new ShardTable(host);
     this.#peers = new Peers(options.mesh, siblings);
+    this.missingLinks = new MissingLinks(
+      ({ life, name }) =>
+        this.#peers.isReachable(life) || (this.#peers.has(name) && name !== options.node),
+      (node) => options.unmet?.(node),
+    );
     this.#reach = new ReachWatch(clock, timing, (reach) => host.reached(reach));
     this.#renewals = new RenewalLoop(store, clock, timing, {
       renewed: (renewal, sentAtMs) => this.#renewed(renewal, sentAtMs),
@@ -281,6 +290,7 @@ export class Ownership {
     if (!isMine) return this.#decide({ type: 'ended' });
     const isChanged = this.#lives.read(lives, clock.now());
     this.#suspicion.watch();
+    this.missingLinks.read(lives, clock.now());
     // No other process has this node's address, so a life of an earlier process has ended. Only the
     // first life concludes this: two nodes with the same name by mistake would end each other for
     // ever.

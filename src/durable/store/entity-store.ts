@@ -2,7 +2,7 @@
  * The port of a store of entities. The store decides which state of an entity is true. Nodes may be
  * late, paused or wrong about the owner of a shard, and still no acknowledged write is lost.
  */
-import type { Clock, Random } from '../../ports.ts';
+import type { Clock, ClusterStore, NodeList, OpenOptions, Random } from '../../ports.ts';
 
 /** Names one life of a node: a random whole number of 53 bits, never 0. */
 export type Life = number;
@@ -279,9 +279,7 @@ export interface SimulationHooks {
   planned(entity: string, at: number | null): void;
 }
 
-export interface EntityStore {
-  /** For messages: `postgres`, `sqlite` or `memory`. */
-  readonly name: string;
+export interface EntityStore extends ClusterStore {
   /** Only in simulations. Entities then look for mistakes that would take too long in a service. */
   readonly simulation?: SimulationHooks;
   /**
@@ -289,7 +287,7 @@ export interface EntityStore {
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
-  open(cluster: string, clock: Clock): Promise<StoreSession>;
+  open(cluster: string, clock: Clock, options?: OpenOptions): Promise<StoreSession>;
 }
 
 /**
@@ -297,7 +295,7 @@ export interface EntityStore {
  * `outcome` is `undone` when the store has changed nothing, and `unknown` when no reply came.
  * Methods that take texts reject with `UnstorableTextError` before they send anything.
  */
-export interface StoreSession {
+export interface StoreSession extends NodeList {
   /** Tells stores apart: equal for all sessions on the same tables. */
   readonly id: string;
   /**
@@ -380,6 +378,4 @@ export interface StoreSession {
    * this every minute, and again while it returns `DURABLE.maxCleaned` or more.
    */
   clean(now: number): Promise<number>;
-  /** Waits for the statements under way. Later calls reject. */
-  close(): Promise<void>;
 }

@@ -56,6 +56,9 @@ export function measured(
     states: (kind) => timed('states', () => session.states(kind)),
     count: (kind) => timed('count', () => session.count(kind)),
     clean: (now) => timed('clean', () => session.clean(now)),
+    enlist: (entry) => session.enlist(entry),
+    delist: (uid) => session.delist(uid),
+    nodes: () => session.nodes(),
     close: () => session.close(),
   };
 }

@@ -1,3 +1,4 @@
+import type { ListedNode, NodeEntry } from '../../ports.ts';
 import type {
   DeadRow,
   DueEntity,
@@ -62,6 +63,18 @@ export abstract class TableSession implements StoreSession {
   abstract read(request: ReadRequest): Promise<ReadAnswer>;
   abstract write(request: WriteRequest): Promise<boolean>;
   abstract close(): Promise<void>;
+
+  enlist(entry: NodeEntry): Promise<void> {
+    return this.run('enlist', (tables) => tables.enlist(entry));
+  }
+
+  delist(uid: string): Promise<void> {
+    return this.run('delist', (tables) => tables.delist(uid));
+  }
+
+  nodes(): Promise<readonly ListedNode[]> {
+    return this.run('nodes', (tables) => tables.nodes());
+  }
 
   async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
     checkLife(name, serves);

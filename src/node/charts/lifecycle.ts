@@ -100,7 +100,7 @@ export function startOptions(config: NodeConfig, random: Random): StartOptions {
   // A guest mostly stays with the node that it dials first: each seed gets its share of guests.
   const first = config.isGuest ? Math.floor(random.float() * seeds.length) : 0;
   const order = [...seeds.slice(first), ...seeds.slice(0, first)];
-  return { seeds: order, joinTimeoutMs, leaveTimeoutMs };
+  return { seeds: order, hasStore: config.store !== null, joinTimeoutMs, leaveTimeoutMs };
 }
 
 export function createLifecycle(clock: Clock, effects: () => Effects) {

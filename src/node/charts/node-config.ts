@@ -1,6 +1,7 @@
 import type { Limits } from '../../limits.ts';
 import type { Seed } from '../../membership/address.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
+import type { ClusterStore } from '../../ports.ts';
 
 /** The configuration of a node, checked and complete. */
 export interface NodeConfig {
@@ -8,11 +9,15 @@ export interface NodeConfig {
   /** The address to bind to, without brackets. */
   readonly host: string;
   readonly port: number;
+  /** While a port is in use the node tries the next one, up to this port. */
+  readonly lastPort: number;
   /** Undefined: the node finds out its address when it starts. */
   readonly advertiseHost: string | undefined;
   /** Undefined: the port that is bound. */
   readonly advertisePort: number | undefined;
   readonly seeds: readonly Seed[];
+  /** Lists further nodes. Null without the option. */
+  readonly store: ClusterStore | null;
   readonly clusterName: string;
   /** In UTF-8; the first secret signs. An empty list: any node may join. */
   readonly secrets: readonly Uint8Array[];

@@ -140,10 +140,16 @@ export class Dialling {
       const detail = 'this node does not dial now';
       return this.later(() => done({ ok: false, failure: 'unreachable', detail, peer: null }));
     }
-    return dial(admission, request, (result) => {
+    const expectedUid = request.expectedUid ?? this.#knownLifeOf(request);
+    return dial(admission, { ...request, expectedUid }, (result) => {
+      // The dialler of a listed node knows whether that node lives, and tells the failure itself.
+      if (result.ok || request.expectedUid !== undefined) return done(result);
+      const isOtherNode = result.failure === 'wrong_peer';
       // A seed with a name may share its address with nodes of different names.
-      const isUnwanted = request.isSearch && !result.ok && result.failure === 'wrong_peer';
-      if (!result.ok && request.purpose === 'join' && !isUnwanted) {
+      const isUnwanted = request.isSearch && isOtherNode;
+      // The port of a dead node is the first free one for any other application.
+      const isReused = expectedUid !== undefined && (isOtherNode || result.peer === null);
+      if (request.purpose === 'join' && !isUnwanted && !isReused) {
         const { dialled, expectedPeer, isCall } = request;
         const isForSeed = !isCall && isIntroduction(expectedPeer);
         const seed = isForSeed ? `${expectedPeer}${dialled}` : undefined;
@@ -152,5 +158,15 @@ export class Dialling {
       }
       done(result);
     });
+  }
+
+  /**
+   * Nodes with a store have the same ids in all applications, so only the known life of a node is
+   * dialled again. Its next life finds this node in the store.
+   */
+  #knownLifeOf({ expectedPeer, purpose }: DialRequest): string | undefined {
+    const { config, members } = this.#parts;
+    if (config.store === null || purpose !== 'join' || isIntroduction(expectedPeer)) return;
+    return members.view.get(expectedPeer as NodeId)?.uid;
   }
 }

@@ -24,6 +24,8 @@ export type DialPurpose = 'join' | 'probe' | 'renew';
 export interface DialRequest {
   readonly endpoint: SocketAddress;
   readonly expectedPeer: string;
+  /** The only life that may answer. By now another application may have the id and the address. */
+  readonly expectedUid?: string | undefined;
   /** The name dialled by the user or a seed, e.g. `localhost:4369`. */
   readonly dialled: string;
   readonly purpose: DialPurpose;
@@ -181,7 +183,7 @@ class DialAttempt implements Contender, ChannelOwner {
 
   #challenged(type: number, body: Uint8Array): boolean {
     const { clock, config, sessionLifecycle, sessions } = this.#host.parts;
-    const { expectedPeer, isCall, isSearch, purpose } = this.#request;
+    const { expectedPeer, expectedUid, isCall, isSearch, purpose } = this.#request;
     // TLS needs one round trip before the greeting.
     const roundTrips = this.#channel?.link.channelBinding ? 2 : 1;
     const tcpMs = this.#connectedAt - this.#startedAt;
@@ -202,6 +204,9 @@ class DialAttempt implements Contender, ChannelOwner {
       return this.#fail('certificate', problem);
     }
     if (!isExpected(id, expectedPeer)) return this.#fail('wrong_peer', `${id} answers there`);
+    if (expectedUid !== undefined && expectedUid !== challenged.peer.uid) {
+      return this.#fail('wrong_peer', `another process answers as ${id}`);
+    }
     const isConnected = sessions.with(id)?.peerUid === challenged.peer.uid;
     if (purpose === 'renew' && !isConnected) {
       return this.#fail('stale', `the life of ${id} that was connected is over`);

@@ -69,6 +69,8 @@ export interface DataPlaneHost {
     | 'storeRewound'
     | 'threw'
   >;
+  /** Reports a warning as an event, and as a warning of the process. */
+  readonly warn?: (warnings: readonly { code: string; message: string }[]) => void;
   /** Whether the node is about to stop. */
   isLeaving(): boolean;
   /** On a guest. */

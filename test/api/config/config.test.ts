@@ -40,6 +40,7 @@ it('fills in every default', () => {
     guestsMayManage: false,
     collectGarbage: false,
     store: null,
+    lastPort: 4369,
     secretNames: [],
     logger: undefined,
     inspect: undefined,
@@ -381,4 +382,32 @@ it('begins its message the way the class promises', () => {
   expect(() => parseConfig({ nodeName: 'a', port: 99999 })).toThrow(
     'Invalid cluster configuration: port must be an integer from 1 to 65535, got 99999',
   );
+});
+
+describe('with a store', () => {
+  const open = () => Promise.reject(new Error('parsing opens no store'));
+  const local = { name: 'sqlite', open };
+  const shared = { name: 'postgres', spansMachines: true, open };
+  const clusterSecret = 'sixteen bytes ok';
+
+  test.each([
+    [{ store: local }, ['node', '127.0.0.1', 4369, 4624]],
+    [{ store: local, clusterSecret }, ['node', '127.0.0.1', 4369, 4624]],
+    [{ store: shared, tls: true }, ['node', '127.0.0.1', 4369, 4624]],
+    [{ store: shared, clusterSecret }, ['node', '0.0.0.0', 4369, 4624]],
+    [{ store: shared, clusterSecret, advertisePort: 80 }, ['node', '0.0.0.0', 4369, 4369]],
+    [{ store: local, clusterSecret, nodeName: 'a', host: '::', port: 80 }, ['a', '::', 80, 80]],
+  ])('name, host and ports have defaults: %j', (config, expected) => {
+    const { nodeName, host, port, lastPort } = parseConfig(config);
+    expect([nodeName, host, port, lastPort]).toEqual(expected);
+  });
+
+  it('refuses an open address without a secret, and a pool in place of a store', () => {
+    expect(refusal({ store: shared, host: '0.0.0.0' })).toBe(
+      'host must be a loopback address for a node with a store and no secret, got "0.0.0.0": give all nodes the same clusterSecret, or certificates',
+    );
+    expect(refusal({ store: { options: {} } })).toBe(
+      'store must be postgresStore(pool), sqliteStore(file) or memoryStore(), of chartmesh/durable, got a value of type object',
+    );
+  });
 });

@@ -251,6 +251,9 @@ export class World {
     };
     return {
       id: session.id,
+      enlist: (entry) => session.enlist(entry),
+      delist: (uid) => session.delist(uid),
+      nodes: () => session.nodes(),
       mark: (...args) => call('mark', () => session.mark(...args)),
       waitingKinds: (...args) => call('waitingKinds', () => session.waitingKinds(...args)),
       waiting: (...args) => call('waiting', () => session.waiting(...args)),

@@ -103,6 +103,42 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     return opened(cluster);
   }
 
+  describe('the list of nodes', () => {
+    const entry = { id: 'a@10.0.0.1:1', since: null, founded: null, links: 0, yields: false };
+
+    test('orders nodes by their first entry, and keeps the order through renewals', async () => {
+      const on = await session();
+      await on.enlist({ ...entry, uid: 'a' });
+      await on.enlist({ ...entry, uid: 'b', id: "b'@[::1]:2" });
+      const byUid = async () => (await on.nodes()).toSorted((x, y) => x.uid.localeCompare(y.uid));
+      const [a, b] = await byUid();
+      expect(a?.since).toBeLessThan(b?.since ?? 0);
+      expect(a).toMatchObject({ founded: a?.since, links: 0, yields: false });
+      expect(a?.ageMs).toBeLessThan(60_000);
+      await on.enlist({ ...entry, uid: 'b', founded: 5, links: 3, yields: true });
+      expect((await byUid())[1]).toMatchObject({
+        id: "b'@[::1]:2",
+        since: b?.since,
+        founded: 5,
+        links: 3,
+        yields: true,
+      });
+    });
+
+    test('takes a lost entry back with its rank, and puts new ones behind it', async () => {
+      const on = await session();
+      await on.enlist({ ...entry, uid: 'a', since: 2 ** 50, founded: 7 });
+      await on.enlist({ ...entry, uid: 'b' });
+      await on.delist('a');
+      expect(await on.nodes()).toMatchObject([{ uid: 'b', since: 2 ** 50 + 1 }]);
+    });
+
+    test('keeps clusters apart', async () => {
+      await (await session()).enlist({ ...entry, uid: 'a' });
+      expect(await (await session()).nodes()).toEqual([]);
+    });
+  });
+
   async function join(on: StoreSession, name = 'a'): Promise<Life> {
     const life = newId();
     await on.join(life, name, [{ kind: KIND, version: 1 }], SHARDS);

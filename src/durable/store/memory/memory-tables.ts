@@ -1,4 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
+import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { systemRandom } from '../../../system/random.ts';
 import { ByKind } from '../../containers/by-kind.ts';
 import type {
@@ -32,6 +33,7 @@ import type { Tables } from '../table-session.ts';
 import { Answers } from './answers.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { Inbox } from './inbox.ts';
+import { ListedNodes } from './listed-nodes.ts';
 import { Row } from './row.ts';
 import { SortedSet } from './sorted-set.ts';
 
@@ -51,6 +53,7 @@ export class MemoryTables implements Tables {
   readonly id: string;
   /** The wall time of the store. The session sets it before each statement. */
   now = 0;
+  readonly #nodes = new ListedNodes();
   readonly #lives = new Map<Life, LifeRow>();
   readonly #ended = new Set<Life>();
   readonly #shards = new ByKind<number, ShardState>();
@@ -72,6 +75,18 @@ export class MemoryTables implements Tables {
   /** By default the id is random: the stores of two processes are never the same store. */
   constructor(id = Buffer.from(systemRandom.bytes(16)).toString('hex')) {
     this.id = id;
+  }
+
+  enlist(entry: NodeEntry): void {
+    this.#nodes.put(entry, this.now);
+  }
+
+  delist(uid: string): void {
+    this.#nodes.remove(uid);
+  }
+
+  nodes(): readonly ListedNode[] {
+    return this.#nodes.read(this.now);
   }
 
   join(life: Life, name: string, serves: readonly Served[], shards: number): void {

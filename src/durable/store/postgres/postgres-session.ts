@@ -1,5 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, ListedNode, NodeEntry } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import type {
   DeadRow,
@@ -98,6 +98,29 @@ export class PostgresSession implements StoreSession {
       bytesOf: bytesOfWrite,
       rowsOf: rowsOfWrite,
     });
+  }
+
+  async enlist({ uid, id, since, founded, links, yields }: NodeEntry): Promise<void> {
+    const ranks = [since, founded, links, yields].map((each) => (each === null ? null : `${each}`));
+    await this.#lives.run(sql.ENLIST, [this.#cluster, uid, id, ...ranks]);
+  }
+
+  async delist(uid: string): Promise<void> {
+    await this.#lives.run(sql.DELIST, [this.#cluster, uid]);
+  }
+
+  async nodes(): Promise<readonly ListedNode[]> {
+    const rows = await this.#lives.run(sql.NODES, [this.#cluster]);
+    return rows.map(([uid, id, since, founded, links, yields, seen, ageMs]) => ({
+      uid: uid ?? '',
+      id: id ?? '',
+      since: Number(since),
+      founded: Number(founded),
+      links: Number(links),
+      yields: yields === 't',
+      seen: Number(seen),
+      ageMs: Number(ageMs),
+    }));
   }
 
   async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {

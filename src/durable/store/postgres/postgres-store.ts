@@ -1,6 +1,6 @@
 import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore, StoreSession } from '../entity-store.ts';
 import { checkCluster } from '../storable.ts';
 import { Dialer, type PostgresPool } from './client.ts';
@@ -26,6 +26,7 @@ const stores = new WeakMap<PostgresPool, Map<string | null, EntityStore>>();
 /**
  * Entities in PostgreSQL. A node makes up to five connections as the pool would, and uses none of
  * the pool: one for renewals, one to look for messages and due entities, and three for the rest.
+ * A sixth keeps the entry of a node that has the store in its options.
  *
  * The same pool and schema give the same store.
  *
@@ -37,7 +38,8 @@ export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions 
   const ofPool = stores.get(pool) ?? new Map<string | null, EntityStore>();
   const store = ofPool.get(schema) ?? {
     name: 'postgres',
-    open: (cluster, clock) => open(dialer, schema, cluster, clock),
+    spansMachines: true,
+    open: (cluster, clock, how) => open(dialer, schema, cluster, clock, how),
   };
   stores.set(pool, ofPool.set(schema, store));
   return store;
@@ -48,12 +50,13 @@ async function open(
   given: string | null,
   cluster: string,
   clock: Clock,
+  { mustExist }: OpenOptions = {},
 ): Promise<StoreSession> {
   checkCluster(cluster);
   const schema = given ?? (await schemaBeforeListeners(dialer, clock));
   const lives = connectionsOf(dialer, schema, 1, clock);
   try {
-    const tables = await prepareTables(lives, schema, clock);
+    const tables = await prepareTables(lives, schema, clock, mustExist);
     const polls = connectionsOf(dialer, schema, 1, clock);
     const others = connectionsOf(dialer, schema, RECORD_CONNECTIONS, clock);
     return new PostgresSession(cluster, tables, { lives, polls, others }, clock);

@@ -27,7 +27,7 @@ begin
   where c.relname = 'chartmesh_entity' and pg_table_is_visible(c.oid);
   is_upgrade := found;
   if is_upgrade and exists (
-    select from pg_attribute where attrelid = entity.oid and attname = 'attempts'
+    select from pg_class where relnamespace = entity.relnamespace and relname = 'chartmesh_node'
   ) then
     perform set_config('lock_timeout', old_timeout, true);
     return;
@@ -209,12 +209,27 @@ begin
     primary key (cluster, kind, source)
   );
 
+  -- The nodes that find each other through the store: addresses and ranks, and no secret. Each
+  -- renews \`seen\` every second. A row proves nothing, since nodes prove themselves to each other.
+  create table if not exists chartmesh_node (
+    cluster text collate "C" not null,
+    uid     text collate "C" not null,
+    id      text not null,
+    since   bigint not null,
+    founded bigint not null,
+    links   integer not null,
+    yields  boolean not null,
+    seen    bigint not null,
+    primary key (cluster, uid)
+  ) with (fillfactor = 50);
+
   create or replace function chartmesh_skip() returns trigger language plpgsql
     as 'begin return null; end';
 
   if is_upgrade then
     foreach added in array array['chartmesh_store', 'chartmesh_inbox', 'chartmesh_dead',
-      'chartmesh_history', 'chartmesh_field', 'chartmesh_erase', 'chartmesh_relay']
+      'chartmesh_history', 'chartmesh_field', 'chartmesh_erase', 'chartmesh_relay',
+      'chartmesh_node']
     loop
       if has_schema_privilege(entity.relowner, entity.relnamespace, 'create') then
         execute format('alter table %I owner to %s', added, entity.relowner::regrole);
@@ -248,12 +263,13 @@ begin
 
   -- A record of format 1 has the defaults. None of these has an index, so updates stay cheap.
   alter table chartmesh_entity
-    add column born     bigint, -- tells the entity from earlier ones with its key
-    add column revision bigint, -- grows within one \`born\`
-    add column status   text,   -- active, done, halted or unreadable
-    add column fields   jsonb,  -- what chartmesh_field has of this entity
-    add column feeds    text,   -- the feeds that have begun for it
-    add column attempts integer not null default 0; -- processes that have begun its unfinished work
+    add column if not exists born     bigint, -- tells the entity from earlier ones with its key
+    add column if not exists revision bigint, -- grows within one \`born\`
+    add column if not exists status   text,   -- active, done, halted or unreadable
+    add column if not exists fields   jsonb,  -- what chartmesh_field has of this entity
+    add column if not exists feeds    text,   -- the feeds that have begun for it
+    -- Processes that have begun its unfinished work.
+    add column if not exists attempts integer not null default 0;
   alter table chartmesh_once add column if not exists born bigint;
 
   perform set_config('search_path', old_path, true), set_config('lock_timeout', old_timeout, true);

@@ -6,7 +6,7 @@
  * the last column that is known, since `=` would make the order by that column trivial. Rows are
  * looked up in subqueries with a limit, which the planner cannot turn into other joins.
  */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE, LISTING } from '../../../limits.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
@@ -15,6 +15,31 @@ export const entityOf = (columns: string, kind: string, key: string) => `
   select ${columns} from chartmesh_entity e
   where e.cluster = $1 and e.kind = ${kind} and e.key between ${key} and ${key}
   order by e.key limit 1`;
+
+const NOW = 'floor(extract(epoch from statement_timestamp()) * 1000)::bigint';
+
+/** Locked rows are skipped: after an outage two nodes would wait for the old rows of each other. */
+export const ENLIST = `
+with old as (
+  delete from chartmesh_node where cluster = $1 and uid in (
+    select uid from chartmesh_node
+    where cluster = $1 and uid <> $2 and abs(${NOW} - seen) > ${LISTING.keptMs}
+    for update skip locked)
+), own as (
+  select coalesce(max(since) filter (where uid = $2), $4::bigint, greatest(max(since) + 1, ${NOW}))
+    as since
+  from chartmesh_node where cluster = $1
+)
+insert into chartmesh_node (cluster, uid, id, since, founded, links, yields, seen)
+select $1, $2, $3, since, coalesce($5::bigint, since), $6::integer, $7::boolean, ${NOW} from own
+on conflict (cluster, uid) do update set
+  founded = excluded.founded, links = excluded.links, yields = excluded.yields, seen = excluded.seen`;
+
+export const DELIST = 'delete from chartmesh_node where cluster = $1 and uid = $2';
+
+export const NODES = `
+select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as age
+from chartmesh_node where cluster = $1 order by age limit ${LISTING.maxNodes}`;
 
 export const JOIN = `
 with shards as (

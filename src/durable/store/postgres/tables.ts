@@ -1,5 +1,5 @@
 /** Finds the tables of a store, and creates or upgrades them. */
-import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
+import { StoreError, StoreSetupError, unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { type Connections, quoted } from './connections.ts';
@@ -21,14 +21,16 @@ interface Found {
 }
 
 const FIND = `
-select nspname, exists (select from pg_attribute where attrelid = c.oid and attname = 'attempts')
+select nspname, exists (
+  select from pg_class where relnamespace = c.relnamespace and relname = 'chartmesh_node')
 from pg_class c join pg_namespace n on n.oid = relnamespace
 where relname = 'chartmesh_entity' and pg_table_is_visible(c.oid)`;
 
 /** The tables that look empty to this role, as row level security has no policy for the role. */
 const HIDDEN = `
 select relname from pg_class c
-where relname ~ '^chartmesh_(life|shard|entity|once|format|store|inbox|dead|history|erase|relay)$'
+where relname ~
+    '^chartmesh_(life|shard|entity|once|format|store|inbox|dead|history|erase|relay|node)$'
   and relrowsecurity and pg_table_is_visible(c.oid) and row_security_active(c.oid)
   and not exists (
     select from pg_policy, unnest(polroles) role
@@ -48,9 +50,11 @@ export async function prepareTables(
   connections: Connections,
   schema: string | null,
   clock: Clock,
+  mustExist = false,
 ): Promise<Tables> {
   const until = clock.now() + DURABLE.openTimeoutMs;
   const found = await find(connections);
+  if (mustExist && !found?.isUpToDate) throw unusedStore('postgres');
   if (found !== null) await checkUsable(connections);
   for (let isDone = found?.isUpToDate; !isDone; ) {
     try {

@@ -32,7 +32,12 @@ export class Connection {
     // `libsql` keeps its main file open until the garbage collector has taken each statement. An
     // attached file can be closed at once.
     const connection = new Connection(new Database(':memory:'), 'entities', false);
-    connection.run('attach :file as entities', { file });
+    try {
+      connection.run('attach :file as entities', { file });
+    } catch (error) {
+      connection.#database.close();
+      throw error;
+    }
     return connection;
   }
 

@@ -11,8 +11,7 @@ const FORMAT = 2;
  */
 export function createTables(connection: Connection): void {
   const { schema } = connection;
-  const named = `select 1 from ${schema}.sqlite_schema where name = :name`;
-  const has = (name: string) => connection.all(named, { name }).length > 0;
+  const has = (name: string) => hasTable(connection, name);
   if (!has('chartmesh_format')) connection.exec(format1(schema));
   const [latest] = connection.all<{ format: number }>(
     'select max(format) as format from chartmesh_format',
@@ -22,7 +21,13 @@ export function createTables(connection: Connection): void {
     throw new StoreSetupError('sqlite', 'format', problem, 'Upgrade chartmesh on this node.');
   }
   if (!has('chartmesh_store')) connection.exec(format2(schema));
+  if (!has('chartmesh_node')) connection.exec(nodes(schema));
   connection.exec('insert or ignore into chartmesh_store default values');
+}
+
+export function hasTable(connection: Connection, name: string): boolean {
+  const named = `select 1 from ${connection.schema}.sqlite_schema where name = :name`;
+  return connection.all(named, { name }).length > 0;
 }
 
 /**
@@ -131,4 +136,13 @@ alter table chartmesh_entity add column fields text;
 alter table chartmesh_entity add column feeds text;
 alter table chartmesh_entity add column attempts integer not null default 0;
 alter table chartmesh_once add column born integer;
+`;
+
+/** Also part of format 2: the nodes that find each other through the store. */
+const nodes = (schema: string) => `
+create table ${schema}.chartmesh_node (
+  cluster text not null, uid text not null, id text not null, since integer not null,
+  founded integer not null, links integer not null, yields integer not null, seen integer not null,
+  primary key (cluster, uid)
+) without rowid;
 `;

@@ -4,6 +4,28 @@ const isLiving = (life: string) => `exists (
   select 1 from chartmesh_life l where l.cluster = :cluster and l.life = ${life} and not l.gone
 )`;
 
+const NOW = `cast((julianday('now') - 2440587.5) * 86400000 as integer)`;
+
+export const REMOVE_OLD_NODES = `
+delete from chartmesh_node where cluster = :cluster and abs(${NOW} - seen) > :kept`;
+
+export const ENLIST = `
+insert into chartmesh_node (cluster, uid, id, since, founded, links, yields, seen)
+select :cluster, :uid, :id, since, coalesce(:founded, since), :links, :yields, ${NOW}
+from (
+  select coalesce(max(since) filter (where uid = :uid), :since, max(max(since) + 1, ${NOW}), ${NOW})
+    as since
+  from chartmesh_node where cluster = :cluster
+) where true
+on conflict (cluster, uid) do update set
+  founded = excluded.founded, links = excluded.links, yields = excluded.yields, seen = excluded.seen`;
+
+export const DELIST = 'delete from chartmesh_node where cluster = :cluster and uid = :uid';
+
+export const NODES = `
+select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as ageMs
+from chartmesh_node where cluster = :cluster order by ageMs limit :limit`;
+
 export const ADD_SHARD = `
 insert or ignore into chartmesh_shard (cluster, kind, shard) values (:cluster, :kind, :shard)`;
 

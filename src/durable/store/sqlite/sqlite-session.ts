@@ -20,6 +20,7 @@ import type { WalFile } from './wal-file.ts';
 const NAME = 'sqlite';
 
 const READING: ReadonlySet<Operation> = new Set<Operation>([
+  'nodes',
   'shards',
   'read',
   'due',

@@ -1,4 +1,4 @@
-import { StoreSetupError } from '../../../errors/stores.ts';
+import { StoreSetupError, unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import type { EntityStore } from '../entity-store.ts';
@@ -7,9 +7,9 @@ import { Connection } from './connection.ts';
 import { isDatabase, loadDriver, type SqliteDatabase } from './driver.ts';
 import { openFailureOf } from './failure.ts';
 import { checkFolder, pathOf } from './file.ts';
-import { createTables } from './schema.ts';
+import { createTables, hasTable } from './schema.ts';
 import { type OpenFile, SqliteSession } from './sqlite-session.ts';
-import { Transactions } from './transactions.ts';
+import { repeatWhileBusy, Transactions } from './transactions.ts';
 import { WalFile } from './wal-file.ts';
 
 const ofFiles = new Map<string, EntityStore>();
@@ -36,26 +36,29 @@ export function sqliteStore(file: string | URL | SqliteDatabase): EntityStore {
     return store;
   }
   const path = pathOf(file);
-  const store = ofFiles.get(path) ?? storeOn(path, () => connect(path));
+  const store = ofFiles.get(path) ?? storeOn(path, (clock) => connect(path, clock));
   ofFiles.set(path, store);
   return store;
 }
 
-async function connect(path: string): Promise<Connection> {
+async function connect(path: string, clock: Clock): Promise<Connection> {
   checkFolder(path);
-  return Connection.open(await loadDriver(), path);
+  const driver = await loadDriver();
+  // `libsql` reads the file at once, which a process that starts at the same moment may have
+  // locked.
+  return repeatWhileBusy(clock, () => Connection.open(driver, path), DURABLE.openTimeoutMs);
 }
 
 /** `label` names the file in errors. */
-function storeOn(label: string, open: () => Promise<Connection>): EntityStore {
+function storeOn(label: string, open: (clock: Clock) => Promise<Connection>): EntityStore {
   return {
     name: 'sqlite',
-    open: async (cluster, clock) => {
+    open: async (cluster, clock, { mustExist = false } = {}) => {
       checkCluster(cluster);
       let connection: Connection | undefined;
       try {
-        connection = await open();
-        return new SqliteSession(await prepare(connection, clock), cluster, clock);
+        connection = await open(clock);
+        return new SqliteSession(await prepare(connection, clock, mustExist), cluster, clock);
       } catch (error) {
         connection?.close();
         throw openFailureOf(error, label);
@@ -64,8 +67,16 @@ function storeOn(label: string, open: () => Promise<Connection>): EntityStore {
   };
 }
 
-async function prepare(connection: Connection, clock: Clock): Promise<OpenFile> {
+async function prepare(
+  connection: Connection,
+  clock: Clock,
+  mustExist: boolean,
+): Promise<OpenFile> {
   const transactions = new Transactions(connection, clock);
+  const isUsed = () => hasTable(connection, 'chartmesh_node');
+  if (mustExist && !(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {
+    throw unusedStore('sqlite');
+  }
   // The first process locks the file for a moment.
   await transactions.whenFree(() => configure(connection), DURABLE.openTimeoutMs);
   const create = () => {

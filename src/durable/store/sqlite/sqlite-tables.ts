@@ -1,4 +1,5 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE, LISTING } from '../../../limits.ts';
+import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import type {
   DeadRow,
   DueEntity,
@@ -31,6 +32,7 @@ import * as sql from './sql.ts';
 import { SqliteInbox } from './sqlite-inbox.ts';
 import { Statements } from './statements.ts';
 
+type NodeColumns = Omit<ListedNode, 'yields'> & { readonly yields: number };
 type LifeColumns = Omit<LifeRow, 'serves'> & { readonly serves: string };
 type ShardColumns = Omit<ShardRow, 'isFree' | 'isMarked'> & {
   readonly free: number;
@@ -52,6 +54,20 @@ export class SqliteTables implements Tables {
   constructor(connection: Connection, cluster: string) {
     this.#statements = new Statements(connection, cluster);
     this.#inbox = new SqliteInbox(this.#statements);
+  }
+
+  enlist(entry: NodeEntry): void {
+    this.#statements.run(sql.REMOVE_OLD_NODES, { kept: LISTING.keptMs });
+    this.#statements.run(sql.ENLIST, { ...entry, yields: Number(entry.yields) });
+  }
+
+  delist(uid: string): void {
+    this.#statements.run(sql.DELIST, { uid });
+  }
+
+  nodes(): readonly ListedNode[] {
+    const rows = this.#statements.all<NodeColumns>(sql.NODES, { limit: LISTING.maxNodes });
+    return rows.map((row) => ({ ...row, yields: row.yields === 1 }));
   }
 
   join(life: Life, name: string, serves: readonly Served[], shards: number): void {

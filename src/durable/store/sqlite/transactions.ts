@@ -10,6 +10,25 @@ const RETRY_MS = [1, 2, 4, 8];
 
 type Begin = 'begin' | 'begin immediate';
 
+/** @throws StoreError */
+export async function repeatWhileBusy<Answer>(
+  clock: Clock,
+  work: () => Answer,
+  limitMs: number,
+): Promise<Answer> {
+  const until = clock.now() + limitMs;
+  for (let attempt = 0; ; attempt += 1) {
+    try {
+      return work();
+    } catch (error) {
+      if (!isBusy(error)) throw failureOf(error, 'undone');
+      if (clock.now() >= until) throw failure('timeout', 'undone', error);
+    }
+    const delayMs = RETRY_MS[attempt % RETRY_MS.length] ?? 1;
+    await new Promise<void>((resolve) => void clock.setTimeout(resolve, delayMs));
+  }
+}
+
 /**
  * Transactions on one connection. Each transaction begins and ends within one turn of the event
  * loop.
@@ -24,18 +43,8 @@ export class Transactions {
   }
 
   /** Repeats the work while the file or the connection is in use. @throws StoreError */
-  async whenFree<Answer>(work: () => Answer, limitMs: number): Promise<Answer> {
-    const until = this.#clock.now() + limitMs;
-    for (let attempt = 0; ; attempt += 1) {
-      try {
-        return this.#withoutWaiting(work);
-      } catch (error) {
-        if (!isBusy(error)) throw failureOf(error, 'undone');
-        if (this.#clock.now() >= until) throw failure('timeout', 'undone', error);
-      }
-      const delayMs = RETRY_MS[attempt % RETRY_MS.length] ?? 1;
-      await new Promise<void>((resolve) => void this.#clock.setTimeout(resolve, delayMs));
-    }
+  whenFree<Answer>(work: () => Answer, limitMs: number): Promise<Answer> {
+    return repeatWhileBusy(this.#clock, () => this.#withoutWaiting(work), limitMs);
   }
 
   /** To be called within `whenFree`. */

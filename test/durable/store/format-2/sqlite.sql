@@ -79,6 +79,11 @@ CREATE TABLE chartmesh_relay (
 CREATE TRIGGER chartmesh_format_2 before update on chartmesh_shard
   when old.marked is not null and new.marked is not new.epoch
   begin select raise(ignore); end;
+CREATE TABLE chartmesh_node (
+  cluster text not null, uid text not null, id text not null, since integer not null,
+  founded integer not null, links integer not null, yields integer not null, seen integer not null,
+  primary key (cluster, uid)
+) without rowid;
 
 insert into chartmesh_format (format) values (1);
 insert into chartmesh_store (id, commits) values ('00112233445566778899aabbccddeeff', 40);

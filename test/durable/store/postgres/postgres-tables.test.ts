@@ -128,6 +128,14 @@ describePostgres('the tables in PostgreSQL', () => {
     await expectToWork({ ...database, user });
   });
 
+  test('of format 2 get the table of nodes if they lack it, and keep their id', async () => {
+    const database = await lab.database();
+    const { id } = await lab.open(database);
+    await lab.sql(database, 'drop table chartmesh_node');
+    const session = await lab.open(database);
+    expect([session.id, await session.nodes()]).toEqual([id, []]);
+  });
+
   describe('of format 1', () => {
     test('are upgraded with their rows, and without a new file for the entities', async () => {
       const database = await lab.database();
@@ -141,7 +149,7 @@ describePostgres('the tables in PostgreSQL', () => {
       const database = await lab.database();
       await lab.sql(database, `${FORMAT_1}; create schema test`);
       await expectSample(await lab.open(database));
-      expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '12']]);
+      expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '13']]);
     });
 
     test('need their owner, whose upgrade passes the rights on to the new tables', async () => {
@@ -211,7 +219,7 @@ describePostgres('the tables in PostgreSQL', () => {
       await Promise.all([lab.open(store), lab.open(store), lab.open(store)]);
       await expectToWork(store);
       expect(await lab.sql(database, SCHEMAS)).toEqual([
-        [`My "shop", it's`, '12'],
+        [`My "shop", it's`, '13'],
         ['public', '5'],
       ]);
       expect(postgresStore(pool, { schema: `My "shop", it's` })).toBe(store);
@@ -268,8 +276,8 @@ describePostgres('the tables in PostgreSQL', () => {
       await lab.sql(database, 'create schema staging');
       await expectToWork(staging(database));
       expect(await lab.sql(database, SCHEMAS)).toEqual([
-        ['public', '12'],
-        ['staging', '12'],
+        ['public', '13'],
+        ['staging', '13'],
       ]);
     });
 
@@ -280,7 +288,7 @@ describePostgres('the tables in PostgreSQL', () => {
       lab.atEnd(() => warn.mockRestore());
       await lab.open(staging(database));
       await expectSample(await lab.open(staging(database)));
-      expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '12']]);
+      expect(await lab.sql(database, SCHEMAS)).toEqual([['public', '13']]);
       expect(warn).toHaveBeenCalledWith(expect.stringContaining('{ schema }'), {
         code: 'CHARTMESH_STORE_SCHEMA',
       });

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.ts';
+import { systemClock } from '../../../../src/system/clock.ts';
 import { describeSqlite, newFile, sessionOf } from '../../../support/sqlite.ts';
 import { newMessage, newRecord } from '../contract.ts';
 import { expectSample, sampleOf } from '../format-1/sample.ts';
@@ -84,6 +85,14 @@ describeSqlite('a file of format 2', () => {
     const sent = [newMessage('o-18', 'm')];
     await session.write(newRecord(OLD_LIFE, 'o-18', { shard: 0, sent }));
     expect((await session.read({ ...O_17, key: 'o-18', inbox: 9 })).inbox[0]?.id).toBe(10);
+  });
+
+  test('gets the table of nodes if it lacks it, but not from a visitor', async () => {
+    const { store } = await fileWith(`${readFileSync(FORMAT_2, 'utf8')} drop table chartmesh_node`);
+    await expect(store.open('shop', systemClock, { mustExist: true })).rejects.toThrow(
+      'it has no table chartmesh_node',
+    );
+    expect(await (await sessionOf(store)).nodes()).toEqual([]);
   });
 
   // Nothing changes the tables that a released format has made.

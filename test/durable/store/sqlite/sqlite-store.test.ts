@@ -117,6 +117,23 @@ describeSqlite('the store in a file of SQLite', () => {
     expect(await Promise.all(Array.from({ length: 6 }, () => open('new.db')))).toHaveLength(6);
   });
 
+  test('a node waits for a file that another process is creating', async () => {
+    const other = await openDatabase(join(folder, 'locked.db'));
+    other.exec('begin exclusive; create table first (a)');
+    const clock: Clock = {
+      ...systemClock,
+      setTimeout: (fire: () => void) => {
+        clock.setTimeout = systemClock.setTimeout;
+        other.exec('commit');
+        return systemClock.setTimeout(fire, 0);
+      },
+    };
+    const session = await sqliteStore(join(folder, 'locked.db')).open('shop', clock);
+    expect(await session.nodes()).toEqual([]);
+    await session.close();
+    other.close();
+  });
+
   test('a file of another kind is refused', async () => {
     writeFileSync(
       join(folder, 'text.db'),

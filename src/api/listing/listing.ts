@@ -1,0 +1,239 @@
+/**
+ * Finds the other nodes through a store, during one life of this node.
+ *
+ * Each second a node renews its entry, and then reads all entries: of two nodes that start at the
+ * same moment, at least one sees the other. A guest only reads, and only while it has no link. An
+ * entry proves nothing. It only leads to a dial, and no link ends for anything in the store.
+ */
+import type { StoreStanding } from '../../actors/actors.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { ClusterError, ConnectError, type ConnectReason, mostTelling } from '../../errors.ts';
+import { LISTING } from '../../limits.ts';
+import { NodeId } from '../../membership/node-id.ts';
+import { type Standing, StandingJudge } from '../../membership/standing.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
+import type { RunningNode } from '../../node/node.ts';
+import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
+import type { ResolvedConfig } from '../config/config.ts';
+import { apartText } from './apart-text.ts';
+import { type Listed, ListedDials } from './listed-dials.ts';
+
+/** Failures of a dial that may be over in a moment. */
+const PASSING: ReadonlySet<ConnectReason> = new Set(['busy', 'leaving', 'stale', 'timeout']);
+
+export interface ListingOwner {
+  /** All listed nodes were tried, so `start` need not wait any longer. */
+  settled(): void;
+  /** The node has another standing. */
+  changed(): void;
+  /** The store will never take the entry of this node. */
+  refused(error: unknown): void;
+  warn(warnings: readonly Warning[]): void;
+}
+
+export class Listing implements StoreStanding {
+  readonly #store: ClusterStore;
+  readonly #config: ResolvedConfig;
+  readonly #clock: Clock;
+  readonly #owner: ListingOwner;
+  readonly #judge: StandingJudge;
+  #list: NodeList | null = null;
+  #running: { readonly node: RunningNode; readonly dials: ListedDials } | null = null;
+  /** The other entries at the last reading, the latest first. Null before the first reading. */
+  #others: readonly Listed[] | null = null;
+  /** Kept here, too, since the store may lose the entry. */
+  #seniority: Pick<ListedNode, 'founded' | 'since'> | null = null;
+  #hasSettled = false;
+  #whyApart: Error | null = null;
+  /** Null while the store answers. */
+  #outage: { readonly sinceMs: number; isTold: boolean } | null = null;
+  /** The opening or the round under way. Never rejects. */
+  #work: Promise<unknown> = Promise.resolve();
+  #timer: Timer = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(store: ClusterStore, config: ResolvedConfig, clock: Clock, owner: ListingOwner) {
+    this.#store = store;
+    this.#config = config;
+    this.#clock = clock;
+    this.#owner = owner;
+    // The two ends of a silent link notice its loss up to a heartbeat apart.
+    this.#judge = new StandingJudge(config.heartbeatIntervalMs + LISTING.graceMs);
+  }
+
+  /** Opens the store, and tries a reading. Rejects with the error of the store. */
+  open(): Promise<void> {
+    const { clusterName, isGuest } = this.#config;
+    const open = async () => {
+      this.#list = await this.#store.open(clusterName, this.#clock, { mustExist: isGuest });
+      await this.#list.nodes();
+    };
+    const opened = open();
+    this.#work = opened.catch(() => {});
+    return opened;
+  }
+
+  /** The node listens. Only the first call has an effect. */
+  begin(node: RunningNode): void {
+    if (this.#running || this.#closing || !this.#list) return;
+    this.#running = { node, dials: new ListedDials(node, () => this.#consider()) };
+    this.#work = this.#round(node, this.#list);
+  }
+
+  get standing(): Standing {
+    return this.#config.isGuest ? 'member' : this.#judge.standing;
+  }
+
+  get problem(): Error | null {
+    return this.#config.isGuest ? this.#whyAlone() : this.#whyApart;
+  }
+
+  /** Removes the entry, and closes the store. Waits for `leaveTimeoutMs` at most; never rejects. */
+  close(): Promise<void> {
+    this.#closing ??= new Promise((resolve) => {
+      this.#clock.clearTimeout(this.#timer);
+      this.#running?.dials.want([]);
+      const timer = this.#clock.setTimeout(resolve, this.#config.leaveTimeoutMs);
+      void this.#leave().then(() => {
+        this.#clock.clearTimeout(timer);
+        resolve();
+      });
+    });
+    return this.#closing;
+  }
+
+  async #leave(): Promise<void> {
+    await this.#work;
+    const uid = this.#config.isGuest ? undefined : this.#running?.node.nodes.self.uid;
+    // An entry that stays behind counts for a few seconds, like that of a killed node.
+    if (uid !== undefined) await this.#list?.delist(uid).catch(() => {});
+    await this.#list?.close().catch(() => {});
+  }
+
+  async #round(node: RunningNode, list: NodeList): Promise<void> {
+    const { isGuest } = this.#config;
+    const beganAtMs = this.#clock.now();
+    try {
+      if (!isGuest) await list.enlist(this.#entryOf(node));
+      if (!isGuest || node.sessions.ofNodes.length === 0) this.#take(node, await list.nodes());
+      this.#outage = null;
+    } catch (error) {
+      if (!this.#closing) this.#failed(error);
+    }
+    this.#consider();
+    if (this.#closing) return;
+    const isHurried = !this.#hasSettled && this.#outage === null;
+    const everyMs = isHurried ? LISTING.joiningMs : LISTING.renewMs;
+    this.#timer = this.#clock.setTimeout(
+      () => {
+        this.#work = this.#round(node, list);
+      },
+      Math.max(LISTING.joiningMs, beganAtMs + everyMs - this.#clock.now()),
+    );
+  }
+
+  #entryOf({ nodes, sessions }: RunningNode) {
+    const { id, uid } = nodes.self;
+    const { since = null, founded = null } = this.#seniority ?? {};
+    const yields = this.#judge.rivals.length > 0;
+    return { id, uid, since, founded, links: sessions.ofNodes.length, yields };
+  }
+
+  #take({ nodes }: RunningNode, listed: readonly ListedNode[]): void {
+    const { uid } = nodes.self;
+    this.#seniority ??= listed.find((each) => each.uid === uid) ?? null;
+    this.#others = listed.flatMap((each) => {
+      const id = NodeId.tryParse(each.id);
+      return id && each.uid !== uid ? [{ ...each, id }] : [];
+    });
+    this.#judge.read(this.#clock.now());
+  }
+
+  #failed(error: unknown): void {
+    const isPassing = ClusterError.is(error) && error.retryable;
+    if (this.#others === null && !isPassing) this.#owner.refused(error);
+    const nowMs = this.#clock.now();
+    this.#outage ??= { sinceMs: nowMs, isTold: false };
+    if (this.#outage.isTold || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
+    this.#outage.isTold = true;
+    const message =
+      `the list of nodes in the ${this.#store.name} store fails: ${textOf(error)}. Connected nodes ` +
+      'stay connected, but new nodes may not find each other before the store works again';
+    this.#owner.warn([{ code: 'CHARTMESH_NOT_LISTED', message }]);
+  }
+
+  /** Also runs while the store is away: a link that comes back counts without the store. */
+  #consider(): void {
+    if (this.#closing || !this.#running || !this.#others) return;
+    const { node, dials } = this.#running;
+    const isSettled = this.#config.isGuest
+      ? this.#considerAsGuest(node, dials)
+      : this.#considerAsNode(node, dials, this.#others);
+    if (!isSettled || this.#hasSettled || this.#closing) return;
+    this.#hasSettled = true;
+    this.#owner.settled();
+  }
+
+  #considerAsGuest({ sessions }: RunningNode, dials: ListedDials): boolean {
+    if (sessions.ofNodes.some(({ hasGreeted }) => hasGreeted)) {
+      dials.want([]);
+      return true;
+    }
+    const targets = this.#guestTargets();
+    dials.want(targets, LISTING.guestDials);
+    return targets.every((target) => dials.failureOf(target) !== null);
+  }
+
+  /** A guest should not land on a node that is apart. A frozen node has only an old entry. */
+  #guestTargets(): readonly Listed[] {
+    const recent = (this.#others ?? []).filter(({ ageMs }) => ageMs < LISTING.guestsMs);
+    const members = recent.filter(({ ageMs, yields }) => ageMs < LISTING.deadMs && !yields);
+    return members.length > 0 ? members : recent;
+  }
+
+  #whyAlone(): ConnectError {
+    const targets = this.#guestTargets();
+    const failures = targets.map((target) => this.#running?.dials.failureOf(target));
+    const reason = mostTelling(failures.flatMap((failure) => failure?.reason ?? [])) ?? 'timeout';
+    const at = Math.max(
+      0,
+      failures.findIndex((failure) => failure?.reason === reason),
+    );
+    if (targets[at]) return new ConnectError(targets[at].id, reason, failures[at]?.detail);
+    const cluster = JSON.stringify(this.#config.clusterName);
+    const detail = `it lists no running node of the cluster ${cluster}; only nodes with the option \`store\` are listed`;
+    return new ConnectError(`the nodes of the ${this.#store.name} store`, 'refused', detail);
+  }
+
+  #considerAsNode(node: RunningNode, dials: ListedDials, others: readonly Listed[]): boolean {
+    if (!this.#seniority) return false;
+    const { nodes, sessions } = node;
+    const hasLink = ({ id, uid }: Listed) => {
+      const session = sessions.with(id);
+      return session?.peerUid === uid && session.hasGreeted;
+    };
+    const unlinked = others.filter((other) => !hasLink(other));
+    dials.want(unlinked.filter(({ ageMs }) => ageMs < LISTING.deadMs));
+    // A cluster keeps its age while its nodes are replaced one by one.
+    const ages = [this.#seniority, ...others.filter(hasLink)].map(({ founded }) => founded);
+    this.#seniority = { since: this.#seniority.since, founded: Math.min(...ages) };
+    const self = { ...this.#seniority, uid: nodes.self.uid, links: sessions.ofNodes.length };
+    const refuses = (other: ListedNode) => !PASSING.has(dials.failureOf(other)?.reason ?? 'busy');
+    const before = this.#judge.standing;
+    this.#judge.judge({ self, unlinked, refuses }, this.#clock.now());
+    const { standing, rivals } = this.#judge;
+    const rival = unlinked.find((other) => rivals.includes(other));
+    this.#whyApart = null;
+    if (standing === 'apart' && rival) {
+      const link = { store: this.#store, self: nodes.self.id, other: rival.id };
+      const failure = dials.failureOf(rival);
+      this.#whyApart = new Error(apartText({ ...link, more: rivals.length - 1, failure }));
+    }
+    if (standing !== before) this.#owner.changed();
+    if (standing !== before && this.#whyApart) {
+      this.#owner.warn([{ code: 'CHARTMESH_APART', message: this.#whyApart.message }]);
+    }
+    const isTried = (other: Listed) => other.ageMs >= LISTING.freshMs || dials.failureOf(other);
+    return standing === 'apart' || (standing === 'member' && unlinked.every(isTried));
+  }
+}

@@ -6,6 +6,7 @@ export type { ReplyTo } from './actors/association/reply-to.ts';
 export { reply } from './actors/refs/reply.ts';
 export type * from './durable/machine/action-key.ts';
 export type { StepArgs } from './durable/machine/attempts.ts';
+export { cron } from './durable/machine/cron.ts';
 export {
   askEntity,
   type EntityAddress,

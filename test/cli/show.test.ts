@@ -1,7 +1,11 @@
 /** `chartmesh show` with nodes of this process. */
 import { expect, test } from 'vitest';
+import { type AnyActorLogic, setup } from 'xstate';
+import { entities, memoryStore } from '../../src/durable/index.ts';
+import { askEntity, step } from '../../src/machine.ts';
 import { startEnd } from '../actors/actor-pair.ts';
 import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
 
 const show = (target: string, seed: string) =>
   callProgram(['show', target, '--seed', seed, '--timeout', '1']);
@@ -18,4 +22,37 @@ test('a node is found by its name or address, and two of one name are told apart
     ...{ code: 1, stdout: '' },
     stderr: `chartmesh: several nodes are called web\nName one: ${both}.\n`,
   });
+});
+
+test('an entity shows the attempts of its steps, and whose answer it waits for', async () => {
+  const node = await LocalNode.start({ nodeName: 'shop' });
+  const failing = step(() => Promise.reject(new Error('503\u001b')), { minDelayMs: 7_230_000 });
+  const endless = step(() => new Promise(() => {}), { concurrency: 1 });
+  const hold = (askEntity as (kind: string, type: string) => AnyActorLogic)('shows', 'hold');
+  const machine = setup({ actors: { failing, endless, hold } }).createMachine({
+    invoke: [
+      { src: 'failing' },
+      { src: 'endless' },
+      { src: 'endless' },
+      { src: 'hold', input: { key: 'gig' } },
+    ],
+  });
+  const orders = entities(node.cluster, {
+    name: 'orders',
+    machine,
+    store: memoryStore(),
+    handOverMs: 1,
+  });
+  orders.get('o').send({ type: 'begin' });
+  await expect
+    .poll(async () => (await orders.get('o').snapshot())?.steps?.[0]?.status, { timeout: 30_000 })
+    .toBe('paused');
+  const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
+  expect(stdout.split('\n').slice(1, 6)).toEqual([
+    'runs: failing, endless, endless, hold',
+    'failing: attempt 2 in 2 h; last error: Error: 503\uFFFD',
+    'endless: attempt 1 runs',
+    'endless: attempt 1 waits for a turn',
+    'hold: waits for the answer of shows/gig',
+  ]);
 });

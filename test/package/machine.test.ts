@@ -23,6 +23,28 @@ actor.send({ type: 'add' });
 globalThis.count = actor.getSnapshot().context.count;
 `;
 
+const NIGHTLY = `
+import { askEntity, cron, entity, step } from 'chartmesh/machine';
+import { createActor, fromPromise, SimulatedClock, sendTo, setup, toPromise } from 'xstate';
+const nightly = setup({
+  actors: { count: askEntity('shows', 'count'), mail: step(async ({ attempt }) => attempt) },
+  delays: { night: cron('0 3 * * *', 'Europe/Prague') },
+}).createMachine({
+  initial: 'waiting',
+  states: {
+    waiting: { after: { night: 'counting' }, exit: sendTo(entity('logs', 'a'), { type: 'note' }) },
+    counting: { invoke: { src: 'count', onDone: 'mailing' } },
+    mailing: { invoke: { src: 'mail', onDone: 'sent' } },
+    sent: { type: 'final' },
+  },
+});
+const clock = new SimulatedClock();
+const actors = { count: fromPromise(async () => 7) };
+const actor = createActor(nightly.provide({ actors }), { clock }).start();
+clock.increment(2 * 3_600_000);
+toPromise(actor).then(() => actor.getSnapshot().value).then(finish);
+`;
+
 const SERVICE = `
 import * as root from 'chartmesh';
 import { entities, memoryStore } from 'chartmesh/durable';
@@ -40,7 +62,10 @@ await cluster.stop();
 `;
 
 const TYPED = `
-import { type ReplyTo, reply } from 'chartmesh/machine';
+import { askEntity, entity, type ReplyTo, reply } from 'chartmesh/machine';
+// While Kinds is empty, all names and events compile.
+entity('shows', 'gig').send({ type: 'release', order: 'o' });
+askEntity('shows', 'hold');
 type Add = { type: 'add'; replyTo?: ReplyTo<number> };
 reply<unknown, Add>(() => 1);
 // @ts-expect-error
@@ -70,6 +95,21 @@ test('a machine with `reply` bundles for a browser, and runs without any part of
   const globals = { console, setTimeout, clearTimeout };
   runInNewContext(outputFiles[0]?.text ?? '', globals);
   expect([warnings, globals]).toEqual([[], expect.objectContaining({ count: 1 })]);
+});
+
+test('so does a machine with a step, a schedule and other entities', async () => {
+  const { outputFiles, warnings } = buildSync({
+    stdin: { contents: NIGHTLY, resolveDir: consumer.folder },
+    bundle: true,
+    write: false,
+    platform: 'browser',
+    logLevel: 'silent',
+  });
+  const state = await new Promise((finish) => {
+    const globals = { console, setTimeout, clearTimeout, AbortController, crypto, finish };
+    runInNewContext(outputFiles[0]?.text ?? '', globals);
+  });
+  expect([warnings, state]).toEqual([[], 'sent']);
 });
 
 test('the same machine answers as an actor and as an entity', () => {

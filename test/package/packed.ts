@@ -16,7 +16,7 @@ import { buildSync } from 'esbuild';
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 const MODULES = join(ROOT, 'node_modules');
-const SHARED = ['@noble/hashes', 'lru-cache', 'msgpackr', 'valibot', '@types/node'];
+const SHARED = ['@noble/hashes', 'croner', 'lru-cache', 'msgpackr', 'valibot', '@types/node'];
 
 export interface Tarball {
   readonly path: string;

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import {
   type AnyActorLogic,
+  type AnyActorRef,
   assign,
   createMachine,
   fromPromise,
@@ -12,9 +13,9 @@ import {
 import { askEntity, entity, reply } from '../../../src/machine.ts';
 import { fail, keepError, keepOutput, Site } from './site.ts';
 
-/** The tests of types fill `Kinds`, and these tests name other kinds. */
+/** These tests name any kind and key, whatever other files add to `Kinds`. */
 const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
-const at = entity as (kind: string, key: unknown) => ReturnType<typeof entity>;
+const at = entity as (kind: string, key: unknown) => AnyActorRef;
 
 const note = assign({ seen: ({ context, event }) => `${context.seen} ${event.n}`.trim() });
 
@@ -82,7 +83,7 @@ async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
 }
 
 test('a question keeps its place among the messages, also in the first state', async () => {
-  const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n } as never);
+  const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n });
   const invoke = (n: string) => ({ src: 'count', input: { key: 'd', payload: { n } } }) as const;
   const clerk = setup({ actors: { count: ask('desks', 'count') } }).createMachine({
     initial: 'first',

@@ -1,0 +1,66 @@
+/** `cron`: a delay that ends at the next match of a schedule. */
+import { Cron } from 'croner';
+import type { AnyActorRef } from 'xstate';
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { preview } from '../../errors.ts';
+import { plainDate } from '../../system/plain.ts';
+import { clockOf } from '../../xstate/actors.ts';
+
+/**
+ * For `setup({ delays })`: the time until the next match of five fields, in an IANA zone.
+ *
+ * @throws InvalidArgumentError at once, for an unknown zone or a pattern that never matches
+ */
+export function cron(
+  pattern: string,
+  timeZone: string,
+): (args: { readonly self: AnyActorRef }) => number {
+  checkZone(timeZone);
+  const schedule = scheduleOf(pattern, timeZone);
+  const matchAfter = (date: number): number => {
+    const match = schedule.nextRun(new Date(date));
+    if (match === null) throw wrongPattern(pattern, 'never matches');
+    return match.getTime();
+  };
+  // Any date will do, since five fields have no year.
+  matchAfter(0);
+  return ({ self }) => {
+    const clock = clockOf(self);
+    const now = clock.now?.() ?? plainDate();
+    // An entity counts its delays from the date of its node, which may lie before its `now`.
+    return matchAfter(now) - (clock.wallNow?.() ?? now);
+  };
+}
+
+function scheduleOf(pattern: string, timezone: string): Cron {
+  // croner takes a text with a colon for a single date.
+  if (typeof pattern !== 'string' || pattern.includes(':')) {
+    throw wrongPattern(pattern, "must have five fields, as in '0 3 * * *'");
+  }
+  try {
+    // By croner's default, `30 2,14 * * *` would be skipped in spring, and run twice in autumn.
+    return new Cron(pattern, { timezone, mode: '5-part', fixedTimeRule: 'no-wildcard' });
+  } catch (error) {
+    throw wrongPattern(pattern, `is not understood (${error})`);
+  }
+}
+
+/** Without a zone croner takes that of the process, which differs from node to node. */
+function checkZone(timeZone: string): void {
+  if (typeof timeZone === 'string' && isZone(timeZone)) return;
+  const reason = `cron takes an IANA zone, such as 'Europe/Prague' or 'UTC', got ${preview(timeZone)}`;
+  throw new InvalidArgumentError(reason, 'timeZone');
+}
+
+function isZone(timeZone: string): boolean {
+  try {
+    new Intl.DateTimeFormat('en', { timeZone });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function wrongPattern(pattern: unknown, fault: string): InvalidArgumentError {
+  return new InvalidArgumentError(`the pattern ${preview(pattern)} of cron ${fault}`, 'pattern');
+}

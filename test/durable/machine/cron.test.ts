@@ -1,0 +1,133 @@
+/** `cron`, in plain XState and in simulated nodes. */
+import { expect, test } from 'vitest';
+import { assign, createActor, createMachine, SimulatedClock, setup } from 'xstate';
+import { cron } from '../../../src/machine.ts';
+import { Site } from '../entities/site.ts';
+
+const DAY_MS = 86_400_000;
+const PRAGUE = 'Europe/Prague';
+
+/** The next three times of a schedule, in UTC and without the year. */
+function timesOf(pattern: string, zone: string, from: string): string {
+  const delay = cron(pattern, zone);
+  const clock = new SimulatedClock();
+  const self = createActor(createMachine({}), { clock });
+  clock.set(Date.parse(from));
+  const times = Array.from({ length: 3 }, () => {
+    clock.increment(delay({ self }));
+    return new Date(clock.now()).toISOString().slice(5, 16);
+  });
+  return times.join(' ');
+}
+
+test.each([
+  ['0 3 * * *', PRAGUE, '2027-03-27T00:00Z', '03-27T02:00 03-28T01:00 03-29T01:00'],
+  // A skipped time runs right after the gap, and a repeated one once.
+  ['30 2 * * *', PRAGUE, '2027-03-27T00:00Z', '03-27T01:30 03-28T01:00 03-29T00:30'],
+  ['30 2 * * *', PRAGUE, '2027-10-31T00:00Z', '10-31T00:30 11-01T01:30 11-02T01:30'],
+  ['30 2 * * *', PRAGUE, '2027-10-31T01:10Z', '11-01T01:30 11-02T01:30 11-03T01:30'],
+  ['30 2,14 * * *', PRAGUE, '2027-03-27T20:00Z', '03-28T01:00 03-28T12:30 03-29T00:30'],
+  ['30 2,14 * * *', PRAGUE, '2027-10-31T00:00Z', '10-31T00:30 10-31T13:30 11-01T01:30'],
+  // A frequent schedule runs in both hours.
+  ['*/30 * * * *', PRAGUE, '2027-10-31T00:10Z', '10-31T00:30 10-31T01:00 10-31T01:30'],
+  // Chile skips midnight, and Lord Howe half an hour.
+  ['0 0 * * *', 'America/Santiago', '2027-09-03T12:00Z', '09-04T04:00 09-05T04:00 09-06T03:00'],
+  ['15 2 * * *', 'Australia/Lord_Howe', '2027-10-01T00:00Z', '10-01T15:45 10-02T15:30 10-03T15:15'],
+])('%s in %s from %s', (pattern, zone, from, times) => {
+  expect(timesOf(pattern, zone, from)).toBe(times);
+});
+
+test.each([
+  ['0 3 * * *', 'Europe/Prag', 'timeZone'],
+  ['0 3 * * *', '', 'timeZone'],
+  ['0 3 * * *', undefined, 'timeZone'],
+  ['0 0 30 2 *', 'UTC', 'pattern'],
+  ['0 0 3 * * *', 'UTC', 'pattern'],
+  ['0 25 * * *', 'UTC', 'pattern'],
+  ['2027-01-01T03:00:00', 'UTC', 'pattern'],
+  [3, 'UTC', 'pattern'],
+])('refuses %j in %j at once', (pattern, zone, path) => {
+  const wrong = expect.objectContaining({ name: 'InvalidArgumentError', path });
+  expect(() => cron(pattern as string, zone as string)).toThrow(wrong);
+});
+
+/** Counts the nights. Each report takes a second. The simulation begins with the year 2026. */
+const report = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMachine({
+  context: { nights: 0 },
+  initial: 'waiting',
+  states: {
+    waiting: { after: { night: 'sending' } },
+    sending: {
+      entry: assign({ nights: ({ context }) => context.nights + 1 }),
+      after: { 1000: 'waiting' },
+    },
+  },
+});
+
+/** Two seconds before the first night, with the entity awake. */
+async function startReport() {
+  const site = await Site.start(() => [{ name: 'reports', machine: report }]);
+  const skipTo = (date: string) => site.sim.skip(Date.parse(date) - site.sim.clock.wallNow());
+  await skipTo('2026-01-01T01:59:57Z');
+  site.get('reports', 'r').send({ type: 'begin' });
+  await site.sim.advance(1_000);
+  const nights = async () => Reflect.get((await site.context('reports', 'r')) ?? {}, 'nights');
+  return { site, skipTo, nights };
+}
+
+test('an entity goes by the date of the simulation, and a missed time fires once', async () => {
+  const { site, skipTo, nights } = await startReport();
+  expect(await nights()).toBe(0);
+  await site.sim.advance(4_000);
+  expect(await nights()).toBe(1);
+  site.sim.kill('n1');
+  await skipTo('2026-03-29T00:50Z');
+  site.sim.start('n1');
+  await skipTo('2026-03-29T00:59:58Z');
+  expect(await nights()).toBe(2);
+  await site.sim.advance(4_000);
+  expect(await nights()).toBe(3);
+});
+
+const jump = (site: Site) => site.sim.jumpWall('n1', -5_000);
+const restart = (site: Site) => {
+  site.sim.kill('n1', { power: false });
+  site.sim.start('n1', { wallOffsetMs: -5_000 });
+};
+
+test.each([
+  ['while the delay runs', 0, jump],
+  ['after the delay', 2_500, jump],
+  ['for the next process', 2_500, restart],
+])('a date that is set back %s repeats no time', async (_, afterMs, setBack) => {
+  const { site, nights } = await startReport();
+  await site.sim.advance(afterMs);
+  setBack(site);
+  await site.sim.advance(20_000);
+  expect(await nights()).toBe(1);
+  await site.sim.skip(DAY_MS);
+  expect(await nights()).toBe(2);
+});
+
+test('after a move to a slower clock, a later entry of the state repeats no time', async () => {
+  const machine = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMachine({
+    initial: 'waiting',
+    states: { waiting: { after: { night: 'sent' } }, sent: { on: { again: 'waiting' } } },
+  });
+  const site = await Site.start(() => [{ name: 'reports', machine }]);
+  site.get('reports', 'r').send({ type: 'begin' });
+  await site.sim.skip(Date.parse('2026-01-01T02:00:01Z') - site.sim.clock.wallNow());
+  restart(site);
+  await site.sim.settle(site.get('reports', 'r').ask({ type: 'again' }));
+  await site.sim.advance(20_000);
+  const state = await site.sim.settle(site.get('reports', 'r').snapshot());
+  expect(state).toMatchObject({ value: 'waiting' });
+});
+
+test('a date that was ahead by a month does not silence the schedule', async () => {
+  const { site, nights } = await startReport();
+  site.sim.jumpWall('n1', -30.5 * DAY_MS);
+  await site.sim.advance(5_000);
+  await site.sim.skip(DAY_MS);
+  expect(await nights()).toBe(2);
+});

@@ -1,0 +1,120 @@
+/** `step`, `entity` and `askEntity` in plain XState. */
+import { expect, test } from 'vitest';
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  createActor,
+  SimulatedClock,
+  sendTo,
+  setup,
+} from 'xstate';
+import { getShortestPaths } from 'xstate/graph';
+import { askEntity, cron, entity, type StepArgs, step } from '../../../src/machine.ts';
+import { tick } from '../executor/world.ts';
+
+const ask = askEntity as (kind: unknown, type: unknown) => AnyActorLogic;
+const at = entity as (kind: unknown, key: unknown) => AnyActorRef;
+
+function started(logic: AnyActorLogic, options: object) {
+  const actor = createActor(logic, options);
+  actor.subscribe({ error: () => {} });
+  return actor.start();
+}
+
+test('a step retries under one key, by the clock of its actor', async () => {
+  const clock = new SimulatedClock();
+  const calls: string[] = [];
+  const keys = new Set<string>();
+  const run = ({ key, attempt }: StepArgs<unknown>) => {
+    keys.add(key);
+    calls.push(`${attempt}@${clock.now()}`);
+    if (attempt === 2) return new Promise(() => {});
+    throw new Error(`no. ${attempt}`);
+  };
+  const actor = started(step(run, { retries: 3, timeoutMs: 5_000 }), { clock });
+  for (let second = 0; second < 20; second += 1) {
+    await tick();
+    clock.increment(1_000);
+  }
+  expect([calls, keys.size]).toEqual([['1@0', '2@1000', '3@8000', '4@12000'], 1]);
+  expect(actor.getSnapshot().error).toEqual(new Error('no. 4'));
+});
+
+test('a restored step keeps its key, and another one has its own', () => {
+  const keys: string[] = [];
+  const logic = step(({ key }) => new Promise(() => keys.push(key)));
+  const clock = new SimulatedClock();
+  const snapshot = JSON.parse(JSON.stringify(started(logic, { clock }).getPersistedSnapshot()));
+  started(logic, { clock, snapshot });
+  started(logic, { clock });
+  expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
+});
+
+test('actors share the turns of a step, and one that stops starts nothing more', async () => {
+  const clock = new SimulatedClock();
+  const begun: unknown[] = [];
+  const logic = step(
+    ({ input, signal }) =>
+      new Promise((_, reject) => {
+        begun.push(input);
+        signal.addEventListener('abort', reject);
+      }),
+    { concurrency: 1 },
+  );
+  const [a, b] = ['a', 'b', 'c', 'd'].map((input) => started(logic, { clock, input }));
+  b?.stop();
+  expect(begun).toEqual(['a']);
+  a?.stop();
+  await tick();
+  clock.increment(10_000);
+  expect(begun).toEqual(['a', 'c']);
+});
+
+test.each([
+  [{ attempts: 3 }, 'unknown option'],
+  [{ retries: -1 }, 'retries must be'],
+  [{ retries: '3' }, 'retries must be'],
+  [{ concurrency: 0 }, 'concurrency must be'],
+  [{ timeoutMs: Number.POSITIVE_INFINITY }, 'timeoutMs must be'],
+  [{ minDelayMs: Number.NaN }, 'minDelayMs must be'],
+  [{ minDelayMs: 9, maxDelayMs: 8 }, 'maxDelayMs must be at least'],
+  [null, 'are an object'],
+])('step refuses the options %o', (options, text) => {
+  expect(() => step(async () => {}, options as object)).toThrow(text);
+});
+
+test('wrong names and keys are refused at once', () => {
+  expect(() => step('charge' as never)).toThrow('step takes a function');
+  expect(() => at('shows', undefined)).toThrow('is a text, got undefined');
+  expect(() => at('shows/gig', 'a')).toThrow('without a slash');
+  expect(() => ask('shows', 'xstate.init')).toThrow('an event of your own');
+});
+
+test('askEntity fails, and says how to replace it', async () => {
+  const actor = started(ask('shows', 'hold'), { input: { key: 'gig' } });
+  await tick();
+  expect(actor.getSnapshot().error).toMatchObject({
+    entity: 'shows/gig',
+    cause: { message: expect.stringContaining('machine.provide') },
+  });
+});
+
+test('xstate/graph walks a machine with all of them, and runs no step', () => {
+  let runs = 0;
+  const machine = setup({
+    actors: { hold: ask('shows', 'hold'), charge: step(async () => runs++) },
+    delays: { night: cron('0 3 * * *', 'UTC') },
+  }).createMachine({
+    context: { show: at('shows', 'gig') },
+    initial: 'waiting',
+    states: {
+      waiting: { after: { night: 'holding' } },
+      holding: { invoke: { src: 'hold', onDone: 'charging' } },
+      charging: { invoke: { src: 'charge', onDone: 'paid', onError: 'released' } },
+      paid: {},
+      released: { entry: sendTo(at('shows', 'gig'), { type: 'release' }) },
+    },
+  });
+  const states = getShortestPaths(machine).map(({ state }) => state.value);
+  expect([states, runs]).toEqual([['waiting', 'holding', 'charging', 'paid', 'released'], 0]);
+});

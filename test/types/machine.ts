@@ -1,0 +1,82 @@
+/**
+ * The types of `chartmesh/machine`. Each marked line must not compile, and all others must. Nothing
+ * here runs. The file adds to `Kinds`, so it is compiled alone, against the installed package.
+ */
+import { askEntity, cron, entity, type ReplyTo, reply, step } from 'chartmesh/machine';
+import { assign, fromPromise, sendTo, setup } from 'xstate';
+
+type IsSame<A, B> =
+  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
+declare function typeOf<T>(value: T): {
+  is<A>(...wrong: IsSame<A, T> extends true ? [] : [0]): void;
+};
+
+type RoomEvent =
+  | { type: 'book'; guest: string; nights: number; replyTo?: ReplyTo<{ cents: number }> }
+  | { type: 'leave'; guest: string };
+type GuestEvent = { type: 'count'; replyTo?: ReplyTo<number> };
+
+declare module 'chartmesh/machine' {
+  interface Kinds {
+    rooms: RoomEvent;
+    guests: GuestEvent;
+  }
+}
+
+const tax = step(async ({ input }: { input: { cents: number } }) => input.cents / 10);
+const guest = setup({
+  types: { context: {} as { room: ReturnType<typeof entity<'rooms'>> }, events: {} as GuestEvent },
+  actors: { tax, book: askEntity('rooms', 'book') },
+  actions: {
+    mail: ({ key }) => typeOf(key).is<string | undefined>(),
+    move: assign({ room: entity('rooms', '12') }),
+    leave: sendTo(({ context }) => context.room, { type: 'leave', guest: 'ann' }),
+  },
+  delays: { morning: cron('0 8 * * *', 'UTC') },
+});
+
+guest.createStateConfig({
+  invoke: {
+    src: 'tax',
+    input: { cents: 1 },
+    onDone: { actions: ({ event }) => typeOf(event.output).is<number>() },
+  },
+});
+guest.createStateConfig({
+  invoke: {
+    src: 'book',
+    input: { key: '12', payload: { guest: 'ann', nights: 1 } },
+    onDone: { actions: ({ event }) => typeOf(event.output).is<{ cents: number }>() },
+  },
+});
+
+// @ts-expect-error the step takes a number
+guest.createStateConfig({ invoke: { src: 'tax', input: { cents: '1' } } });
+// @ts-expect-error the step needs an input
+guest.createStateConfig({ invoke: { src: 'tax' } });
+// @ts-expect-error the event needs `nights`
+guest.createStateConfig({ invoke: { src: 'book', input: { key: '1', payload: { guest: 'a' } } } });
+// @ts-expect-error the answer is a number
+guest.createStateConfig({ on: { count: { actions: reply(() => 'one') } } });
+// @ts-expect-error no such option
+step(async () => {}, { attempts: 3 });
+// @ts-expect-error no such kind
+askEntity('room', 'book');
+// @ts-expect-error the event of another kind
+askEntity('rooms', 'count');
+// @ts-expect-error no such kind
+entity('room', '12');
+// @ts-expect-error a field is missing
+sendTo(entity('rooms', '12'), { type: 'leave' });
+// @ts-expect-error the event of another kind
+sendTo(() => entity('rooms', '12'), { type: 'count' });
+// @ts-expect-error the zone of the process is no default
+cron('0 3 * * *');
+
+const machine = guest.createMachine({ context: { room: entity('rooms', '1') } });
+machine.provide({ actors: { book: fromPromise(async () => ({ cents: 1 })) } });
+// @ts-expect-error a stand-in with the wrong answer
+machine.provide({ actors: { book: fromPromise(async () => 'yes') } });
+
+// Two kinds may name each other.
+setup({ actors: { count: askEntity('guests', 'count') } });

@@ -56,8 +56,6 @@ guest.createStateConfig({ invoke: { src: 'tax', input: { cents: '1' } } });
 guest.createStateConfig({ invoke: { src: 'tax' } });
 // @ts-expect-error the event needs `nights`
 guest.createStateConfig({ invoke: { src: 'book', input: { key: '1', payload: { guest: 'a' } } } });
-// @ts-expect-error the answer is a number
-guest.createStateConfig({ on: { count: { actions: reply(() => 'one') } } });
 // @ts-expect-error no such option
 step(async () => {}, { attempts: 3 });
 // @ts-expect-error no such kind
@@ -80,3 +78,8 @@ machine.provide({ actors: { book: fromPromise(async () => 'yes') } });
 
 // Two kinds may name each other.
 setup({ actors: { count: askEntity('guests', 'count') } });
+setup({ types: { events: {} as GuestEvent } }).createMachine({
+  entry: sendTo(() => entity('rooms', '12'), { type: 'leave', guest: 'ann' }),
+  // @ts-expect-error the answer is a number
+  on: { count: { actions: reply(() => 'one') } },
+});

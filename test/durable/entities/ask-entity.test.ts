@@ -1,4 +1,6 @@
 /** `entity` and `askEntity` between entities of simulated nodes. */
+
+import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import {
   type AnyActorLogic,
@@ -10,6 +12,7 @@ import {
   sendTo,
   setup,
 } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
 import { askEntity, entity, reply } from '../../../src/machine.ts';
 import { fail, keepError, keepOutput, Site } from './site.ts';
 
@@ -230,4 +233,21 @@ test('addresses lie in contexts and events, and a key that no store takes is ref
   expect(seen).toMatchObject([{ seen: '1' }, { seen: '1' }]);
   await tell('clerks/c', 'move', { to: at('desks', 'x'.repeat(2_000)) });
   await expect(tell('clerks/c', 'go')).rejects.toMatchObject({ reason: 'not_storable' });
+});
+
+test('onError hears of each refusal by a kind of defineKind', async () => {
+  const { site, tell, result } = await startClerk(() => clerkOf(ask('offices', 'count')));
+  const schema = v.looseObject({ type: v.string(), n: v.optional(v.number()) });
+  const kind = defineKind({ name: 'offices', machine: desk, schema });
+  const offices = entities(site.sim.node('n1').cluster, kind);
+  const reasonFor = async (n: unknown) => {
+    await tell('clerks/c', 'go', { input: { payload: { n } } });
+    await site.sim.advance(2_000);
+    return (await result()).reason ?? (await result());
+  };
+  expect(await reasonFor(1)).toBe('not_found');
+  await site.sim.settle(offices.create('d'));
+  expect([await reasonFor('one'), await reasonFor(2)]).toEqual(['invalid', '2']);
+  await tell('offices/d', 'close');
+  expect(await reasonFor(3)).toBe('finished');
 });

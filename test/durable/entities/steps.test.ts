@@ -273,3 +273,31 @@ test('a running promise goes on as a step under its key, and a paused step as a 
   expect(keys).toEqual([expect.stringMatching(/^jobs\/a\/.+#1$/), keys[0], keys[0]]);
   expect(await site.sim.settle(site.get('jobs', 'a').snapshot())).not.toHaveProperty('steps');
 });
+
+test('a migration renames a paused step and rewrites its input; key, attempt and pause stay', async () => {
+  const calls: unknown[][] = [];
+  const work = step(
+    async ({ input, attempt, key }) => {
+      calls.push([input, attempt, key]);
+      throw new Error('503');
+    },
+    { minDelayMs: 20_000 },
+  );
+  const next = setup({ actors: { labour: work } }).createMachine({
+    initial: 'busy',
+    states: { busy: { invoke: { src: 'labour' } } },
+  });
+  const inputs = { labour: (old: string) => ({ job: old }) };
+  const migrate = { 1: { states: { working: 'busy' }, actors: { work: 'labour' }, inputs } };
+  const site = await Site.start(({ lives }) => [
+    lives === 1
+      ? { name: 'jobs', machine: jobOf(work) }
+      : { name: 'jobs', machine: next, version: 2, migrate },
+  ]);
+  await site.sim.settle(site.get('jobs', 'a').ask({ type: 'go' }));
+  await site.crash('n1', 19_000);
+  expect(calls.length).toBe(1);
+  await site.sim.advance(2_000);
+  expect(calls[1]).toEqual([{ job: 'a' }, 2, calls[0]?.[2]]);
+  expect(site.told).toEqual([]);
+});

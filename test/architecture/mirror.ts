@@ -5,7 +5,7 @@ import { partOf } from './layers.ts';
 /** Folders without a counterpart in `src/`: tests of whole parts, and what tests share. */
 const OWN_FOLDERS = [
   ...['architecture', 'compatibility', 'contract', 'docs', 'examples', 'gate', 'integration'],
-  ...['long', 'networks', 'package', 'readme', 'seeds', 'simulation', 'support'],
+  ...['long', 'networks', 'package', 'readme', 'seeds', 'simulation', 'support', 'types'],
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
   'durable/store/format-2',
 ];

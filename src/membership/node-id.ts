@@ -15,6 +15,20 @@ export interface NodeIdComponents {
   readonly port: number;
 }
 
+const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
+/** The most common form in one step, since a record of gossip may hold a thousand ids. */
+const WITH_IPV4 = new RegExp(
+  `^([A-Za-z][\\w-]{0,${FIXED.maxNodeNameLength - 1}})@((?:${OCTET}\\.){3}${OCTET}):([1-9]\\d{0,4})$`,
+);
+
+/** Null for all other texts, valid or not. The text of a result is canonical. */
+function readCommon(text: string): NodeIdComponents | null {
+  const match = WITH_IPV4.exec(text);
+  if (match === null) return null;
+  const port = Number(match[3]);
+  return port <= 65_535 ? { name: match[1] ?? '', host: match[2] ?? '', port } : null;
+}
+
 /** Returns the components, or the reason why the value is invalid. */
 function read(value: unknown): NodeIdComponents | string {
   if (typeof value !== 'string') return 'must be a string like name@host:port';
@@ -36,14 +50,15 @@ function format(parts: NodeIdComponents): NodeId {
 }
 
 function components(id: string): NodeIdComponents {
-  const parts = read(id);
+  const parts = (typeof id === 'string' && readCommon(id)) || read(id);
   if (typeof parts === 'string') throw new InvalidNodeIdError(id, parts);
   return parts;
 }
 
 /** Accepts only canonical texts. `App@HOST:1` can be parsed, but is not a `NodeId` yet. */
 export function isNodeId(value: unknown): value is NodeId {
-  return typeof value === 'string' && NodeId.tryParse(value) === value;
+  if (typeof value !== 'string') return false;
+  return readCommon(value) !== null || NodeId.tryParse(value) === value;
 }
 
 export const NodeId = {

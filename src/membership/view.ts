@@ -50,6 +50,7 @@ export function retentionMs(state: NodeState, retention: Retention): number {
 export class View {
   readonly #maxNodes: number;
   readonly #entries = new Map<NodeId, ViewEntry>();
+  readonly #tombstones = new Map<NodeId, ViewEntry>();
   #sorted: readonly ViewEntry[] | null = null;
   /** The combined prints of all live nodes. */
   #print = NO_PRINT;
@@ -89,11 +90,14 @@ export class View {
     const stored = entry.state === 'alive' ? { ...entry, since: 0 } : entry;
     this.#print ^= printOf(this.#entries.get(entry.id)) ^ printOf(stored);
     this.#entries.set(entry.id, stored);
+    if (stored.state === 'alive') this.#tombstones.delete(entry.id);
+    else this.#tombstones.set(entry.id, stored);
     this.#forgetDerived();
   }
 
   delete(id: NodeId): void {
     this.#print ^= printOf(this.#entries.get(id));
+    this.#tombstones.delete(id);
     if (this.#entries.delete(id)) this.#forgetDerived();
   }
 
@@ -101,6 +105,11 @@ export class View {
   entries(): readonly ViewEntry[] {
     this.#sorted ??= [...this.#entries.values()].sort(byId);
     return this.#sorted;
+  }
+
+  /** In no certain order. */
+  tombstones(): Iterable<ViewEntry> {
+    return this.#tombstones.values();
   }
 
   /** 16 hex digits. Tombstones do not count, since nodes forget them at different times. */

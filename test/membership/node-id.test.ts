@@ -5,6 +5,23 @@ import { isNodeId, NodeId } from '../../src/membership/node-id.ts';
 const LABEL_63 = 'a'.repeat(63);
 const HOST_253 = `${LABEL_63}.${LABEL_63}.${LABEL_63}.${'b'.repeat(61)}`;
 
+describe('an id with an IPv4 address', () => {
+  it.each([
+    ['a_B-1@0.10.199.255:65535', true],
+    [`${'a'.repeat(64)}@1.2.3.4:1`, true],
+    [`${'a'.repeat(65)}@1.2.3.4:1`, false],
+    ['1a@1.2.3.4:1', false],
+    ['a@1.2.3.256:1', false],
+    ['a@1.2.03.4:1', false],
+    ['a@1.2.3:1', false],
+    ['a@1.2.3.4:01', false],
+    ['a@1.2.3.4:65536', false],
+    ['a@1.2.3.4:1\n', false],
+  ])('is judged alike by the quick check and by parsing: %j', (text, isValid) => {
+    expect([isNodeId(text), NodeId.isValid(text)]).toEqual([isValid, isValid]);
+  });
+});
+
 describe('valid ids, with name, host and port', () => {
   test.each([
     ['app1@192.168.1.1:4369', 'app1', '192.168.1.1', 4369],

@@ -60,7 +60,7 @@ function memory() {
 const beats = new Map();
 const watching = cluster.nodes$.subscribe((nodes) => {
   // During a flood of names, watching all names would itself block the event loop.
-  if (nodes.length > 100) setImmediate(() => watching.unsubscribe());
+  if (nodes.length > 100) return void setImmediate(() => watching.unsubscribe());
   for (const { id, lastHeartbeatAt } of nodes) {
     if (beats.get(id) !== lastHeartbeatAt) note({ type: 'beat', nodeId: id });
     beats.set(id, lastHeartbeatAt);

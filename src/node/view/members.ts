@@ -19,7 +19,7 @@ const OLDEST_DATE = Date.UTC(2026, 0);
 /** How far this node may raise its incarnation above the date. */
 const MAX_OUTLIVED_MS = 2 * MAX_AHEAD_MS;
 
-/** Each eviction searches all known nodes, so only this many are allowed per `EVICTIONS_MS`. */
+/** Each eviction searches all tombstones, so only this many are allowed per `EVICTIONS_MS`. */
 const MAX_EVICTIONS = 32;
 const EVICTIONS_MS = 100;
 
@@ -183,9 +183,13 @@ export class Members extends Part<Parts> {
   }
 
   #oldestTombstone(): NodeId | null {
-    return oldestOf(
-      this.view.entries().filter(({ id, state }) => state !== 'alive' && !this.#owner.isKept(id)),
-    );
+    let oldest: ViewEntry | null = null;
+    for (const entry of this.view.tombstones()) {
+      const { id, since } = entry;
+      const isOlder = !oldest || since < oldest.since || (since === oldest.since && id < oldest.id);
+      if (isOlder && !this.#owner.isKept(id)) oldest = entry;
+    }
+    return oldest?.id ?? null;
   }
 
   #oldestHearsay(): NodeId | null {

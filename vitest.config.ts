@@ -19,6 +19,7 @@ const long = [
   'test/durable/{store/postgres/*,entities/store-outage,ownership/postgres}.test.ts',
   'test/cli/page/browser/charts.test.ts',
   'test/actors/association/resync.test.ts',
+  'test/durable/versions/{changes,generated}.test.ts',
 ];
 
 /** Tests of `long` that `npm test` has in a short form, with fewer random cases. */

@@ -295,6 +295,10 @@ export const DURABLE = {
   earlyBatch: 50,
   /** The same for SQLite, which stops the event loop for some 0.05 ms a record. */
   maxBlockingBatch: 100,
+  /** A page of `check` and `migrateAll`, which stops the event loop for some 20 ms. */
+  scanRecords: 200,
+  /** Such a page ends at so many bytes, so that large records take no more memory. */
+  scanBytes: 4_194_304,
   /** The bytes of all bodies in a statement. A slow line carries this within the time limit. */
   maxBatchBytes: 8_388_608,
   /** The answers, messages and other rows beside the records of one statement. */

@@ -4,7 +4,7 @@ import type { LocalCluster } from '../api/cluster.ts';
 import type { GuestConfig } from '../api/guest.ts';
 import type { ClusterError } from '../errors.ts';
 import type { Environment, ListFilter, PageArguments } from './arguments.ts';
-import type { Printer } from './printer.ts';
+import type { Output, Printer } from './printer.ts';
 
 export interface Call {
   readonly guest: LocalCluster;
@@ -23,7 +23,7 @@ export interface Call {
   readonly env: Environment;
 }
 
-type Argument = 'TARGET' | 'EVENT' | 'ENTITY' | 'KIND' | 'NODE' | 'WHAT' | 'KEY|NODE';
+type Argument = 'TARGET' | 'EVENT' | 'ENTITY' | 'KIND' | 'NODE' | 'WHAT' | 'KEY|NODE' | 'MODULE';
 
 interface Usage {
   /** The arguments after the name of the command. */
@@ -36,6 +36,19 @@ interface Usage {
 
 export interface Command extends Usage {
   run(call: Call): Promise<void>;
+}
+
+/** Works on the store, and joins no cluster. */
+export interface StoreCommand extends Usage {
+  /** Resolves to the exit code. */
+  onStore(
+    call: Pick<Call, 'target' | 'printer'> & {
+      /** For `openStore`. */
+      readonly store: string | undefined;
+      readonly clusterName: string | undefined;
+      readonly stderr: Output;
+    },
+  ): Promise<number>;
 }
 
 /** Joins the cluster itself, since that may be what fails. */

@@ -1,5 +1,5 @@
 /** The commands of the program. */
-import type { Command, Examination } from './call.ts';
+import type { Command, Examination, StoreCommand } from './call.ts';
 import { doctor } from './doctor.ts';
 import { drain } from './drain.ts';
 import { durationText } from './durations.ts';
@@ -8,6 +8,7 @@ import { ls } from './ls.ts';
 import { page } from './page.ts';
 import { show } from './show.ts';
 import { findEntity, findTarget } from './targets.ts';
+import { check, migrate } from './versions.ts';
 import { watch } from './watch.ts';
 
 const members: Command = {
@@ -60,6 +61,20 @@ const retry: Command = {
   run: async ({ guest, target }) => (await findEntity(guest, target)).retry(),
 };
 
-export const COMMANDS: ReadonlyMap<string, Command | Examination> = new Map(
-  Object.entries({ members, page, ls, show, snapshot, watch, ask, send, retry, drain, doctor }),
+export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand> = new Map(
+  Object.entries({
+    members,
+    page,
+    ls,
+    show,
+    snapshot,
+    watch,
+    ask,
+    send,
+    retry,
+    drain,
+    doctor,
+    check,
+    migrate,
+  }),
 );

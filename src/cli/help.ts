@@ -15,10 +15,13 @@ export const HELP = `Looks into a running cluster, and acts on it.
   chartmesh retry ENTITY         lets a halted entity go on
   chartmesh drain NODE           makes a node hand over all that it serves, and leave
   chartmesh doctor               looks for the usual mistakes, and says what to do
+  chartmesh check MODULE         before a deploy: whether all stored entities fit their machines
+  chartmesh migrate MODULE       after it: stores them with the new version, beside running nodes
 
 TARGET is the name of an actor, or an ENTITY: its kind and key, such as orders/o-17.
   Or an actor of \`ls actors\`: cart/16, or cart/16@NODE when several nodes have that number.
 NODE is the name of a node, its address or its whole id.
+MODULE is a file of JavaScript or TypeScript that exports kinds of defineKind(). It needs --store.
 EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
 
   --seed HOST:PORT       any node of the cluster; may be repeated. Default: $CHARTMESH_SEEDS

@@ -6,4 +6,9 @@ import { run } from './run.ts';
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   process.exit(error.code === 'EPIPE' ? 0 : 1);
 });
-process.exitCode = await run(process.argv.slice(2), process);
+const args = process.argv.slice(2);
+process.exitCode = await run(args, process);
+// These import a module of the user, whose pools and timers would keep the process alive.
+if (args.includes('check') || args.includes('migrate')) {
+  process.stdout.write('', () => process.stderr.write('', () => process.exit()));
+}

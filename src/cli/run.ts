@@ -53,6 +53,12 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     if ((values.host ?? values.port ?? values['no-open']) !== undefined && name !== 'page') {
       throw new UsageError('--host, --port and --no-open are for the command page');
     }
+    if ('onStore' in command) {
+      const store = values.store ?? env.CHARTMESH_STORE?.trim();
+      const printer = new Printer(stdout, values.json === true);
+      const clusterName = values['cluster-name'];
+      return await command.onStore({ target, store, clusterName, printer, stderr });
+    }
     const options = { timeoutMs: readSeconds(values.timeout ?? command.seconds) };
     const base = guestConfig(values, env);
     const { store } = readWayIn(values, env);

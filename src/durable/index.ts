@@ -18,6 +18,7 @@ export { ActionRejectedError, EndlessLoopError, NotDurableError } from '../error
 export { MissingPackageError } from '../errors/sharding.ts';
 export { StoreError, StoreSetupError, UnstorableTextError } from '../errors/stores.ts';
 export { UnsupportedXStateError } from '../errors/xstate.ts';
+export { check, migrateAll, type ScanOptions } from './check.ts';
 export {
   type Entities,
   type EntitiesOf,
@@ -42,3 +43,4 @@ export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
 export { type PostgresStoreOptions, postgresStore } from './store/postgres/postgres-store.ts';
 export { sqliteStore } from './store/sqlite/sqlite-store.ts';
+export type { Finding, Progress, Report, Warning } from './versions/report.ts';

@@ -136,6 +136,7 @@ const ENTITY_ADVICE = {
     not_an_event: 'See `cause`: send objects with a `type` of your own.',
     finished: 'Use another key, or call forget(key) to begin anew.',
     not_found: 'Call create(key, input) first, or give the kind an `input`.',
+    outdated: 'See `cause`; migrate when the deploy is over, with the version that the nodes have.',
     exists: 'Use another key, or the same input as before.',
     invalid: 'See `cause`, which names the field.',
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
@@ -165,6 +166,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   not_an_event: 'it is no event',
   finished: 'the entity has reached a final state',
   not_found: 'no entity has this key',
+  outdated: 'a node serves another version',
   exists: 'the entity was created with another input',
   invalid: 'the schema of the kind refuses it',
   too_large: 'the state is too large for a message',
@@ -191,14 +193,17 @@ export class EntityError extends ReasonError<EntityErrorReason> {
   readonly entity: string;
   readonly delivered: Delivered;
 
-  /** `isRepeatable`: the call changes nothing, or has a `once`. */
+  /**
+   * `isRepeatable`: the call changes nothing, or has a `once`. `subject` names a call that is no
+   * event.
+   */
   constructor(
     entity: string,
     reason: EntityErrorReason,
     delivered: Delivered,
-    options?: Cause & { readonly isRepeatable?: boolean },
+    options?: Cause & { readonly isRepeatable?: boolean; readonly subject?: string },
   ) {
-    const message = `The event for ${entity} failed: ${TEXTS[reason]}`;
+    const message = `${options?.subject ?? `The event for ${entity}`} failed: ${TEXTS[reason]}`;
     // A repetition would run the event twice, or would get the same stored refusal.
     const isSafe = delivered === 'no' || (options?.isRepeatable && reason !== 'no_transition');
     super(message, reason, isSafe ? ENTITY_ADVICE : { ...ENTITY_ADVICE, retryable: [] }, options);

@@ -86,9 +86,9 @@ export class StoreSetupError extends ClusterError {
 }
 
 /** For a visitor, which creates no tables. */
-export function unusedStore(store: string): StoreSetupError {
+export function unusedStore(store: string, table = 'chartmesh_node'): StoreSetupError {
   const hint = 'Name the store of the nodes, or start a node with Cluster.start({ store }).';
-  return new StoreSetupError(store, 'tables', 'it has no table chartmesh_node', hint);
+  return new StoreSetupError(store, 'tables', `it has no table ${table}`, hint);
 }
 
 /** Some stores cannot hold the text. Nothing was stored. */

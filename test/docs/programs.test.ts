@@ -40,8 +40,8 @@ test.each([
   expect(await output(source)).toBe(printed);
 });
 
-describe('docs/durable.md', () => {
-  const versions = blockOf('docs/durable.md', 'migrate');
+describe('docs/versions.md', () => {
+  const versions = blockOf('docs/versions.md', 'memoryStore()');
 
   test('has a program that migrates an entity, and prints its result', async () => {
     expect(await output(versions)).toBe("{ cents: 420, currency: 'EUR' }\n");
@@ -72,6 +72,7 @@ test('docs/durable.md has every reason of an EntityError', () => {
     not_found: true,
     exists: true,
     invalid: true,
+    outdated: true,
   };
   const rows = tableRows(section(read('docs/durable.md'), 'Errors'));
   expect(rows.flatMap(([cell = '']) => backticked(cell)).sort()).toEqual(

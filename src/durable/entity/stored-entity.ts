@@ -49,6 +49,23 @@ export interface Parts {
 
 export const NO_PARTS: Parts = { receipts: [], messages: [] };
 
+export type RowHost = Pick<
+  EntityHost,
+  | 'store'
+  | 'simulation'
+  | 'clock'
+  | 'random'
+  | 'form'
+  | 'envelopes'
+  | 'refusals'
+  | 'posted'
+  | 'refused'
+  | 'rewound'
+>;
+
+/** What `migrateAll` leaves as it is, although it writes another record. */
+export type Kept = Pick<RecordColumns, 'since' | 'halted'>;
+
 export class StoredEntity {
   /** `kind/key`. */
   readonly id: string;
@@ -64,7 +81,7 @@ export class StoredEntity {
   /** Every further statement, and each one under way, throws `MovedError`. */
   isClosed = false;
   readonly #place: EntityPlace;
-  readonly #host: EntityHost;
+  readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
   /** Of the last write from here, stored or not. Only the first is drawn: that takes long. */
   #sentTag: Tag | null = null;
@@ -73,7 +90,7 @@ export class StoredEntity {
   #answers: Map<string, StoredAnswer | null> | null = null;
 
   /** `changed` hears of each new row, but for the first one that is read. */
-  constructor(place: EntityPlace, host: EntityHost, changed: (record: StoredEntity) => void) {
+  constructor(place: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
     this.id = `${place.kind.name}/${place.key}`;
     this.#place = place;
     this.#host = host;
@@ -140,13 +157,15 @@ export class StoredEntity {
   }
 
   /** Stores the record of an execution. */
-  async save(written: Written, life: string, attempts: number, parts: Parts) {
+  async save(written: Written, life: string, attempts: number, parts: Parts, kept?: Kept) {
     const { body, due, nextDelay, awaitedUntil, snapshot } = written;
     const { version, forgetAfterMs } = this.#place.kind;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
-    const since = state === before?.state ? before.since : this.#host.clock.wallNow();
+    const since =
+      kept?.since ?? (state === before?.state ? before.since : this.#host.clock.wallNow());
+    const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
     const forgetAt =
       isOver && forgetAfterMs !== null ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
@@ -162,13 +181,14 @@ export class StoredEntity {
     };
     const bytes = this.#host.envelopes.write(envelope);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
-    const status = isOver ? 'done' : 'active';
+    const working = isOver ? 'done' : 'active';
+    const status = halted === null ? working : 'halted';
     const born = (before && this.row?.columns.born) ?? bornOf(life);
     const columns = {
       state,
       since,
       version,
-      halted: null,
+      halted,
       status,
       born,
       revision,
@@ -176,7 +196,8 @@ export class StoredEntity {
     } as const;
     // The record ends the body. Its own bytes share their memory with the records of others.
     envelope.record = bytes.subarray(bytes.length - body.length);
-    await this.#write({ body: bytes, due: envelope.due, columns }, parts, envelope);
+    const row = { body: bytes, due: halted === null ? envelope.due : null, columns };
+    await this.#write(row, parts, envelope);
   }
 
   /** Stores the same record with other columns, or with parts. */

@@ -228,11 +228,11 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, hasActor);
-  // The state invokes another actor now. The old one ends its work, if `setup` still has it.
-  pairs.pairSingle(
-    all.filter((child) => child.byId === null || !scene.isStrict || !isRunning(child)),
-    hasId,
-  );
+  // The state invokes another actor now. Work under way goes on with the old one, which `setup`
+  // must still have. When that is gone, ended work may be the same under a new name.
+  const keepsPlace = (child: Child) =>
+    isRunning(child) ? child.byId === null || !scene.isStrict : !logicOf(scene, child.src);
+  pairs.pairSingle(all.filter(keepsPlace), hasId);
   return pairs;
 }
 

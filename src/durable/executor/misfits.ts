@@ -2,6 +2,7 @@
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 
 /** With these an entity stands still. */
 export type HaltingReason =
@@ -58,7 +59,8 @@ export function placed(misfit: Misfit, inside: readonly string[], entry: Entry):
   const migration = entry.isNew
     ? `raise version to ${entry.version + 1}, with migrate: { ${entry.version}: { ${whole} } }`
     : `add to migrate[${entry.version}]: ${whole}`;
-  return { ...misfit, inside, remedy: advice ? `${advice} ${migration}` : migration };
+  const dropping = part.endsWith("'NEW_NAME' }") ? ', or null for NEW_NAME to drop it' : '';
+  return { ...misfit, inside, remedy: `${advice ? `${advice} ` : ''}${migration}${dropping}` };
 }
 
 /** The error with which an entity stands still. `id` is `kind/key`. */
@@ -110,8 +112,19 @@ export function failedRestore(version: number, cause: unknown): Misfit {
     reason: 'threw',
     name: `${version}`,
     ofOne: 'it cannot be restored',
-    ofMany: `of version ${version} cannot be restored`,
-    advice: `see the error of the first one (${thrownText(cause)})`,
+    ofMany: `cannot be restored from version ${version}, or not stored again`,
+    advice: `see the error of the first one (${[cause, fieldsOf(cause).cause].filter(Boolean).map(thrownText).join(': ')})`,
+    cause,
+  };
+}
+
+export function unreadableBytes(cause: unknown): Misfit {
+  return {
+    reason: 'threw',
+    name: 'format',
+    ofOne: 'its record cannot be read',
+    ofMany: 'cannot be read by this release of chartmesh',
+    advice: `run the release that wrote them (${thrownText(cause)})`,
     cause,
   };
 }
@@ -161,8 +174,7 @@ export function notFinished(path: string): Misfit {
   };
 }
 
-const renamed = (part: string, name: string) =>
-  `${part}: { '${name}': 'NEW_NAME' } (or null, which drops it)`;
+const renamed = (part: string, name: string) => `${part}: { '${name}': 'NEW_NAME' }`;
 
 export function unknownLogic(src: string, id: string, state: string | null): Misfit {
   return {

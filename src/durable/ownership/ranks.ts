@@ -12,6 +12,12 @@ export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
 }
 
+/** The version behind a rank of any format. */
+export function versionOf(rank: number): number {
+  if (isOld(rank)) return rank;
+  return rank >= FACTOR ? rank / FACTOR : rank * FACTOR;
+}
+
 /** The life has format 1, and serves the kind. */
 export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;

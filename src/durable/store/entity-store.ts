@@ -271,7 +271,15 @@ export interface EntityRow extends EntityColumns {
   readonly due: number | null;
 }
 
+export interface ScannedRecord {
+  readonly key: string;
+  readonly body: Uint8Array;
+}
+
 export interface SimulationHooks {
+  /** For work on the store that belongs to no node. */
+  readonly clock: Clock;
+  readonly random: Random;
   /**
    * When the next delay of the entity ends, or null. The `due` of an entity with running code does
    * not say that, and time must not be skipped beyond it.
@@ -288,6 +296,15 @@ export interface EntityStore extends ClusterStore {
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<StoreSession>;
+  /**
+   * All records of a kind in pages, by the UTF-8 bytes of their keys. It creates, upgrades and
+   * writes nothing, and reads tables of each format. An entity that exists all the while comes
+   * exactly once. A page has at most `DURABLE.scanRecords`, and ends once it has `scanBytes`.
+   * It is missing where a program has wrapped the `open` of a store.
+   *
+   * @throws StoreError, StoreSetupError, MissingPackageError
+   */
+  records?(cluster: string, kind: string, clock: Clock): AsyncIterable<readonly ScannedRecord[]>;
 }
 
 /**

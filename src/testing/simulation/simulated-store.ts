@@ -51,10 +51,7 @@ export interface StoreEnvironment {
 export class SimulatedStore implements EntityStore {
   readonly name = 'memory';
   /** Called by entities. */
-  readonly simulation: SimulationHooks = {
-    planned: (entity, at) =>
-      void (at === null ? this.#planned.delete(entity) : this.#planned.set(entity, at)),
-  };
+  readonly simulation: SimulationHooks;
   /** The next delays of entities with running code. */
   readonly #planned = new Map<string, number>();
   readonly #environment: StoreEnvironment;
@@ -75,6 +72,12 @@ export class SimulatedStore implements EntityStore {
   ) {
     this.#environment = environment;
     this.#original = original;
+    this.simulation = {
+      clock: environment.clock,
+      random: environment.random,
+      planned: (entity, at) =>
+        void (at === null ? this.#planned.delete(entity) : this.#planned.set(entity, at)),
+    };
     this.#store = new MemoryStore({
       clock: environment.clock,
       createTables,
@@ -91,6 +94,11 @@ export class SimulatedStore implements EntityStore {
   /** Called by `entities`. */
   open(cluster: string, clock: Clock): Promise<StoreSession> {
     return this.#store.open(cluster, clock);
+  }
+
+  /** Called by `check` and `migrateAll`. */
+  records(cluster: string, kind: string): ReturnType<MemoryStore['records']> {
+    return this.#store.records(cluster, kind);
   }
 
   /** Makes the store slow, or loses requests or replies. Missing values come from the options. */

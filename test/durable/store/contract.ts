@@ -9,6 +9,7 @@ import {
   type RecordColumns,
   type RelayBatch,
   randomId,
+  type ScannedRecord,
   type SentRow,
   type StoreSession,
   type WaitingPage,
@@ -173,6 +174,32 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     };
     return { on, life, read, write, send, bodies, refuse };
   }
+
+  describe('records', () => {
+    async function pages(kind = KIND) {
+      const all: (readonly ScannedRecord[])[] = [];
+      for await (const page of store.records?.(cluster, kind, systemClock) ?? []) all.push(page);
+      return all;
+    }
+
+    test('come in the order of their keys, without forgotten ones and those of others', async () => {
+      await (await post()).write('of another cluster');
+      const { write } = await post();
+      for (const key of ['😀', 'b', '\uffee', 'B', 'gone']) await write(key, { body: text(key) });
+      await write('gone', { body: null });
+      const found = (await pages()).flat().map(({ key, body }) => `${key} ${plain(body)}`);
+      expect(found).toEqual(['B B', 'b b', '\uffee \uffee', '😀 😀']);
+      expect(await pages('others')).toEqual([]);
+    });
+
+    test('a page ends at 200 records, or with the one that passes 4 MiB', async () => {
+      const { on, life, write } = await post();
+      const keys = Array.from({ length: 201 }, (_, n) => `a${n}`);
+      await Promise.all(keys.map((key) => on.write(newRecord(life, key))));
+      for (const key of ['x', 'y', 'z']) await write(key, { body: new Uint8Array(2 * MIB) });
+      expect((await pages()).map(({ length }) => length)).toEqual([200, 3, 1]);
+    });
+  });
 
   describe('lives', () => {
     test.each([0.5, 1_000_000.25, 2 ** 52 + 1, -3])(

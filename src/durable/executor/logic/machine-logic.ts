@@ -28,7 +28,7 @@ import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
 import { type Computing, hostedOf, nameActor } from './hosts.ts';
 import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
-import { withInvocations } from './new-invocations.ts';
+import { invokerOf } from './new-invocations.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
 /** What all logic of one kind of entities shares. */
@@ -129,13 +129,9 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       // A restored child repeats its snapshot to its parent, which has it already.
       if (host.isRestoring) return snapshot;
       throwIfFailed(event);
-      return compute(
-        scope,
-        snapshot,
-        event,
-        (inside) =>
-          withInvocations(snapshot, event, inside) ?? logic.transition(snapshot, event, inside),
-      );
+      const invoke = invokerOf(event);
+      if (invoke) return compute(scope, snapshot, event, (inside) => invoke(snapshot, inside));
+      return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
     },
   };
 }

@@ -29,19 +29,17 @@ export function invoking(all: readonly NewInvocation[]): EventObject {
   return event;
 }
 
-/** The snapshot with the children of an event of `invoking`; null for other events. */
-export function withInvocations(
-  snapshot: AnyMachineSnapshot,
-  event: EventObject,
-  scope: AnyActorScope,
-): AnyMachineSnapshot | null {
+/** What takes the place of the transition for an event of `invoking`; null for other events. */
+export function invokerOf(event: EventObject) {
   const all = event.type === MIGRATE_EVENT ? invocations.get(event) : undefined;
   if (all === undefined) return null;
-  const children = { ...snapshot.children };
-  for (const { logic, ...options } of all) {
-    const child = createActor(logic, { ...options, parent: scope.self });
-    children[options.id] = child;
-    scope.defer(() => void child.start());
-  }
-  return Object.assign({}, snapshot, { children });
+  return (snapshot: AnyMachineSnapshot, scope: AnyActorScope): AnyMachineSnapshot => {
+    const children = { ...snapshot.children };
+    for (const { logic, ...options } of all) {
+      const child = createActor(logic, { ...options, parent: scope.self });
+      children[options.id] = child;
+      scope.defer(() => void child.start());
+    }
+    return Object.assign({}, snapshot, { children });
+  };
 }

@@ -63,6 +63,11 @@ export class MemoryStore implements EntityStore {
     return session;
   }
 
+  async *records(cluster: string, kind: string) {
+    checkCluster(cluster);
+    yield* this.#clusters.get(cluster)?.records(kind) ?? [];
+  }
+
   /** The first time after the given one at which an entity has to run; null when there is none. */
   nextDue(after: number): number | null {
     const times = [...this.#clusters.values()].flatMap((tables) => tables.nextDue(after) ?? []);

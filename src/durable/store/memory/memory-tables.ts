@@ -17,6 +17,7 @@ import type {
   ReadRequest,
   RelayBatch,
   Renewal,
+  ScannedRecord,
   Served,
   ShardClaim,
   ShardName,
@@ -277,6 +278,23 @@ export class MemoryTables implements Tables {
     }
     const halted = present.filter(({ columns }) => columns.halted !== null).length;
     return { states: [...states.values()], halted };
+  }
+
+  /** See `EntityStore`. The keys are those at the first page. */
+  *records(kind: string): Generator<readonly ScannedRecord[]> {
+    const keys = this.#present(kind).map(({ key }) => key);
+    let page: ScannedRecord[] = [];
+    let bytes = 0;
+    for (const key of keys.sort(compareTexts)) {
+      const body = this.#entities.get(kind, key)?.body;
+      if (!body) continue;
+      page.push({ key, body });
+      bytes += body.length;
+      if (page.length < DURABLE.scanRecords && bytes < DURABLE.scanBytes) continue;
+      yield page;
+      [page, bytes] = [[], 0];
+    }
+    if (page.length > 0) yield page;
   }
 
   #present(kind: string): readonly Row[] {

@@ -6,6 +6,7 @@ import { checkCluster } from '../storable.ts';
 import { Dialer, type PostgresPool } from './client.ts';
 import { Connections, quoted } from './connections.ts';
 import { PostgresSession } from './postgres-session.ts';
+import { recordsIn } from './records.ts';
 import { find, prepareTables, schemaOfFormat1 } from './tables.ts';
 
 export interface PostgresStoreOptions {
@@ -40,6 +41,7 @@ export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions 
     name: 'postgres',
     spansMachines: true,
     open: (cluster, clock, how) => open(dialer, schema, cluster, clock, how),
+    records: (cluster, kind, clock) => records(dialer, schema, cluster, kind, clock),
   };
   stores.set(pool, ofPool.set(schema, store));
   return store;
@@ -64,6 +66,18 @@ async function open(
     await lives.close();
     throw error;
   }
+}
+
+async function* records(
+  dialer: Dialer,
+  given: string | null,
+  cluster: string,
+  kind: string,
+  clock: Clock,
+) {
+  checkCluster(cluster);
+  const schema = given ?? (await schemaBeforeListeners(dialer, clock));
+  yield* recordsIn(connectionsOf(dialer, schema, 1, clock), cluster, kind);
 }
 
 /**

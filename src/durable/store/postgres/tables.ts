@@ -94,7 +94,8 @@ export async function find(connections: Connections): Promise<Found | null> {
   return row === undefined ? null : { schema: row[0] ?? '', isUpToDate: row[1] === 't' };
 }
 
-async function checkUsable(connections: Connections): Promise<void> {
+/** @throws StoreError, StoreSetupError */
+export async function checkUsable(connections: Connections): Promise<void> {
   const [[hidden] = []] = await ask(connections, HIDDEN);
   // With this setting the server refuses the statement, and says why.
   if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);

@@ -35,6 +35,13 @@ export function checkFolder(path: string): void {
   throw new StoreSetupError(NAME, 'file', problem, `Create it: mkdir -p ${JSON.stringify(folder)}`);
 }
 
+/** SQLite would create the file, and a wrong name would pass for an empty store. */
+export function checkFile(path: string): void {
+  if (statSync(path, { throwIfNoEntry: false })) return;
+  const hint = 'Name the file in which the nodes keep their entities.';
+  throw new StoreSetupError(NAME, 'file', `the file ${path} does not exist`, hint);
+}
+
 function pathOfUrl(url: string, given: unknown): string {
   try {
     return fileURLToPath(url);

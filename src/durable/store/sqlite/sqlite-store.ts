@@ -6,7 +6,8 @@ import { checkCluster } from '../storable.ts';
 import { Connection } from './connection.ts';
 import { isDatabase, loadDriver, type SqliteDatabase } from './driver.ts';
 import { openFailureOf } from './failure.ts';
-import { checkFolder, pathOf } from './file.ts';
+import { checkFile, checkFolder, pathOf } from './file.ts';
+import { recordsIn } from './records.ts';
 import { createTables, hasTable } from './schema.ts';
 import { type OpenFile, SqliteSession } from './sqlite-session.ts';
 import { repeatWhileBusy, Transactions } from './transactions.ts';
@@ -36,12 +37,14 @@ export function sqliteStore(file: string | URL | SqliteDatabase): EntityStore {
     return store;
   }
   const path = pathOf(file);
-  const store = ofFiles.get(path) ?? storeOn(path, (clock) => connect(path, clock));
+  const store =
+    ofFiles.get(path) ?? storeOn(path, (clock, isReading) => connect(path, clock, isReading));
   ofFiles.set(path, store);
   return store;
 }
 
-async function connect(path: string, clock: Clock): Promise<Connection> {
+async function connect(path: string, clock: Clock, isReading = false): Promise<Connection> {
+  if (isReading) checkFile(path);
   checkFolder(path);
   const driver = await loadDriver();
   // `libsql` reads the file at once, which a process that starts at the same moment may have
@@ -50,7 +53,10 @@ async function connect(path: string, clock: Clock): Promise<Connection> {
 }
 
 /** `label` names the file in errors. */
-function storeOn(label: string, open: (clock: Clock) => Promise<Connection>): EntityStore {
+function storeOn(
+  label: string,
+  open: (clock: Clock, isReading?: boolean) => Promise<Connection>,
+): EntityStore {
   return {
     name: 'sqlite',
     open: async (cluster, clock, { mustExist = false } = {}) => {
@@ -62,6 +68,18 @@ function storeOn(label: string, open: (clock: Clock) => Promise<Connection>): En
       } catch (error) {
         connection?.close();
         throw openFailureOf(error, label);
+      }
+    },
+    async *records(cluster, kind, clock) {
+      checkCluster(cluster);
+      let connection: Connection | undefined;
+      try {
+        connection = await open(clock, true);
+        yield* recordsIn(connection, { cluster, kind }, clock);
+      } catch (error) {
+        throw openFailureOf(error, label);
+      } finally {
+        connection?.close();
       }
     },
   };

@@ -1,0 +1,60 @@
+/** Finds the kinds that a module of the user exports. */
+import { statSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { type AnyKind, isKind } from '../durable/kind.ts';
+import { ClusterError, preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { UsageError } from './failures.ts';
+
+class ModuleError extends ClusterError {
+  readonly code = 'MODULE_FAILED';
+  readonly hint: string;
+
+  constructor(path: string, cause: unknown, hint: string) {
+    super(`${preview(path)} cannot be imported`, { cause });
+    this.hint = hint;
+  }
+}
+
+/** Runs the module. Lists and objects of kinds count, too. @throws UsageError, ModuleError */
+export async function kindsIn(given: string): Promise<readonly AnyKind[]> {
+  const path = resolve(given);
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
+    throw new UsageError(`there is no file ${preview(path)}: MODULE exports kinds of defineKind()`);
+  }
+  const exported = Object.values(fieldsOf(await imported(path)));
+  // The exports of CommonJS are the fields of the default export.
+  const values = exported.flatMap((each) => (isKind(each) ? each : Object.values(fieldsOf(each))));
+  const kinds = [...new Set(values.filter(isKind))];
+  if (kinds.length === 0) throw new UsageError(`${preview(given)} exports no kind of defineKind()`);
+  const twice = kinds.find(({ name }, at) => kinds.findIndex((each) => each.name === name) < at);
+  if (twice) throw new UsageError(`${preview(given)} exports two kinds named '${twice.name}'`);
+  return kinds;
+}
+
+async function imported(path: string): Promise<unknown> {
+  const isTypeScript = /\.[cm]?tsx?$/.test(path);
+  const tsx = isTypeScript ? tsxFor(path) : null;
+  try {
+    // Where the project has tsx, its modules may use more than Node.js takes, such as `paths`.
+    if (tsx !== null) await import(tsx);
+    return await import(pathToFileURL(path).href);
+  } catch (cause) {
+    const hint =
+      isTypeScript && tsx === null
+        ? 'For TypeScript that this Node.js does not run, install tsx in the project: npm install -D tsx'
+        : 'See the cause. The module should only define kinds, and start nothing.';
+    throw new ModuleError(path, cause, hint);
+  }
+}
+
+/** The URL of the project's tsx, whose import registers its loader; null without one. */
+function tsxFor(path: string): string | null {
+  try {
+    return pathToFileURL(createRequire(path).resolve('tsx')).href;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,94 @@
+/** The commands `check` and `migrate`, which work on a store and join no cluster. */
+import { check as checkKind, migrateAll } from '../durable/check.ts';
+import { definitionOf } from '../durable/kind.ts';
+import type { Finding, Progress, Report, Warning } from '../durable/versions/report.ts';
+import { preview } from '../errors.ts';
+import { systemClock } from '../system/clock.ts';
+import type { StoreCommand } from './call.ts';
+import { UsageError } from './failures.ts';
+import { kindsIn } from './kind-module.ts';
+import { openStore } from './open-store.ts';
+import { type Output, printable } from './printer.ts';
+
+/** Between two lines of progress: on a terminal, which replaces the line, and in a log. */
+const TERMINAL_MS = 200;
+const LOG_MS = 5_000;
+
+export const check = commandOf(checkKind);
+export const migrate = commandOf(migrateAll);
+
+function commandOf(scan: typeof checkKind): StoreCommand {
+  return {
+    takes: ['MODULE'],
+    onStore: async ({ target, store: given, clusterName, printer, stderr }) => {
+      if (!given) throw new UsageError('name the store by --store, or in CHARTMESH_STORE');
+      const { store, close } = await openStore(given);
+      let code = 0;
+      try {
+        for (const kind of await kindsIn(target)) {
+          const line = new ProgressLine(stderr, kind.name);
+          const onProgress = (progress: Progress) => line.show(progress);
+          const report = await scan(kind, { store, clusterName, onProgress }).finally(line.clear);
+          const facts = { kind: kind.name, version: definitionOf(kind).version, ...report };
+          printer.say(linesOf(facts, clusterName), facts);
+          if (!report.ok) code = 1;
+        }
+      } finally {
+        await close();
+      }
+      return code;
+    },
+  };
+}
+
+function linesOf(report: Report & { kind: string; version: number }, cluster = 'default') {
+  const { kind, version, ok, total, findings, warnings } = report;
+  const head = `${kind}, version ${version}: `;
+  if (total === 0) {
+    return [`${head}none is stored for the cluster ${preview(cluster)}; see --cluster-name`];
+  }
+  const verdict = ok ? 'all fit' : 'some do not fit, and will stand still';
+  return [
+    `${head}${numbersOf(report)}; ${verdict}`,
+    ...findings.flatMap((each) => about(each.reason === 'not_started' ? 'note' : 'halts', each)),
+    ...warnings.flatMap((each) => about('warning', each)),
+  ];
+}
+
+function about(label: string, { text, count, keys, remedy }: Finding | Warning): string[] {
+  const samples = [...keys.map((key) => JSON.stringify(key)), ...(count > keys.length ? '…' : '')];
+  return [`  ${label}: ${text}`, `    keys: ${samples.join(', ')}`, `    remedy: ${remedy}`];
+}
+
+function numbersOf({ total, outdated, migrated }: Progress): string {
+  const shown = (count: number, what: string) => `${count.toLocaleString('en')} ${what}`;
+  const numbers = [shown(total, 'read'), shown(outdated, 'of other versions')];
+  return [...numbers, ...(migrated > 0 ? [shown(migrated, 'migrated')] : [])].join(', ');
+}
+
+class ProgressLine {
+  readonly #output: Output;
+  readonly #kind: string;
+  #shownAt = systemClock.now();
+  #isShown = false;
+
+  constructor(output: Output, kind: string) {
+    this.#output = output;
+    this.#kind = printable(kind);
+  }
+
+  show(progress: Progress): void {
+    const { isTTY } = this.#output;
+    const now = systemClock.now();
+    if (now - this.#shownAt < (isTTY ? TERMINAL_MS : LOG_MS)) return;
+    this.#shownAt = now;
+    this.clear();
+    this.#isShown = isTTY === true;
+    this.#output.write(`${this.#kind}: so far ${numbersOf(progress)}${isTTY ? '' : '\n'}`);
+  }
+
+  readonly clear = (): void => {
+    if (this.#isShown) this.#output.write('\r\u001b[K');
+    this.#isShown = false;
+  };
+}

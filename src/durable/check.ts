@@ -1,0 +1,129 @@
+/** All stored entities of a kind against its present machine: before a deploy, and after it. */
+import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { systemClock } from '../system/clock.ts';
+import { systemRandom } from '../system/random.ts';
+import { type AnyKind, definitionOf, isKind } from './kind.ts';
+import { pause } from './ownership/waits.ts';
+import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
+import { Rehearsal } from './versions/rehearsal.ts';
+import { type Progress, type Report, Tally, type Verdict } from './versions/report.ts';
+import { Rewriter } from './versions/rewriter.ts';
+
+export interface ScanOptions {
+  readonly store: EntityStore;
+  /** Default: 'default'. */
+  readonly clusterName?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Hears the numbers so far, after every few hundred entities. */
+  readonly onProgress?: ((progress: Progress) => void) | undefined;
+}
+
+/**
+ * Migrates and loads each stored entity in memory. It writes nothing, runs no action, and needs no
+ * cluster.
+ *
+ * @throws InvalidEntityOptionError, StoreError, StoreSetupError; EntityError `cancelled`
+ */
+export async function check(kind: AnyKind, options: ScanOptions): Promise<Report> {
+  const scan = new Scan('check', kind, options);
+  const { rehearsal } = scan;
+  return scan.run(
+    async (page) => new Map(page.map(({ key, body }) => [key, rehearsal.of(key, body)])),
+  );
+}
+
+/**
+ * Like `check`, and writes each outdated entity that fits. It works beside running nodes, and may
+ * be stopped and repeated.
+ *
+ * @throws the errors of `check`; EntityError `outdated` while a node serves another version
+ */
+export async function migrateAll(kind: AnyKind, options: ScanOptions): Promise<Report> {
+  const scan = new Scan('migrateAll', kind, options);
+  const { cluster, clock, random, rehearsal } = scan;
+  // A wrong database is refused here, where `open` would give it tables.
+  for await (const _first of scan.pages()) break;
+  const store = await options.store.open(cluster, clock);
+  try {
+    const rewriter = new Rewriter(definitionOf(kind), rehearsal, { store, clock, random });
+    await rewriter.begin();
+    return await scan.run((page) => rewriter.page(page));
+  } finally {
+    await store.close();
+  }
+}
+
+class Scan {
+  readonly cluster: string;
+  readonly clock;
+  readonly random;
+  readonly rehearsal: Rehearsal;
+  readonly #call: string;
+  readonly #kind: string;
+  readonly #options: ScanOptions;
+
+  constructor(call: string, kind: AnyKind, options: ScanOptions) {
+    const fault = faultOf(kind, options);
+    if (fault !== null) throw new InvalidEntityOptionError(`${call}(kind, { store }): ${fault}`);
+    const { simulation } = options.store;
+    this.cluster = options.clusterName ?? 'default';
+    this.clock = simulation?.clock ?? systemClock;
+    this.random = simulation?.random ?? systemRandom;
+    this.rehearsal = new Rehearsal(definitionOf(kind), this.clock, this.random);
+    this.#call = call;
+    this.#kind = kind.name;
+    this.#options = options;
+    this.#throwIfAborted();
+  }
+
+  pages(): AsyncIterable<readonly ScannedRecord[]> | readonly [] {
+    return this.#options.store.records?.(this.cluster, this.#kind, this.clock) ?? [];
+  }
+
+  async run(
+    judge: (page: readonly ScannedRecord[]) => Promise<ReadonlyMap<string, Verdict>>,
+  ): Promise<Report> {
+    const { store, onProgress } = this.#options;
+    const tally = new Tally();
+    for await (const page of this.pages()) {
+      this.#throwIfAborted();
+      const verdicts = await judge(page);
+      for (const { key } of page) {
+        const verdict = verdicts.get(key);
+        if (verdict) tally.add(key, verdict);
+      }
+      onProgress?.(tally.progress);
+      // SQLite answers at once, and this process may have a node, or wait for a signal.
+      if (store.simulation === undefined) await pause(this.clock, 0);
+    }
+    return tally.report();
+  }
+
+  #throwIfAborted(): void {
+    const { signal } = this.#options;
+    if (!signal?.aborted) return;
+    const subject = `${this.#call}() of ${this.#kind}`;
+    throw new EntityError(this.#kind, 'cancelled', 'no', { cause: signal.reason, subject });
+  }
+}
+
+function faultOf(kind: unknown, options: unknown): string | null {
+  if (!isKind(kind)) return `kind must come from defineKind(), got ${preview(kind)}`;
+  const given = fieldsOf(options);
+  const { store, clusterName = '', signal, onProgress } = given;
+  if (typeof fieldsOf(store).records !== 'function') {
+    return `store must be postgresStore(pool), sqliteStore(file) or memoryStore(), got ${preview(store)}`;
+  }
+  if (typeof clusterName !== 'string')
+    return `clusterName must be a text, got ${preview(clusterName)}`;
+  if (signal !== undefined && !(signal instanceof AbortSignal)) {
+    return `signal must be an AbortSignal, got ${preview(signal)}`;
+  }
+  if (onProgress !== undefined && typeof onProgress !== 'function') {
+    return `onProgress must be a function, got ${preview(onProgress)}`;
+  }
+  return unknownName(Object.keys(given), ['store', 'clusterName', 'signal', 'onProgress']);
+}

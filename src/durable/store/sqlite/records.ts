@@ -1,0 +1,43 @@
+/** Reads all records of a kind, from tables of any format, and changes nothing in the file. */
+import { unusedStore } from '../../../errors/stores.ts';
+import { DURABLE } from '../../../limits.ts';
+import type { Clock } from '../../../ports.ts';
+import type { ScannedRecord } from '../entity-store.ts';
+import type { Connection } from './connection.ts';
+import { hasTable } from './schema.ts';
+import { Transactions } from './transactions.ts';
+
+const AFTER = `
+from chartmesh_entity where cluster = :cluster and kind = :kind and key > :after
+  and body is not null
+order by key limit :limit`;
+
+/** Each page is a transaction of its own, so the log of the file does not grow. */
+export async function* recordsIn(
+  connection: Connection,
+  name: { readonly cluster: string; readonly kind: string },
+  clock: Clock,
+) {
+  const transactions = new Transactions(connection, clock);
+  const pageAfter = (after: string): readonly ScannedRecord[] => {
+    const values = { ...name, after, limit: DURABLE.scanRecords };
+    const sizes = connection.all<{ size: number }>(`select length(body) as size ${AFTER}`, values);
+    let [limit, bytes] = [0, 0];
+    for (; limit < sizes.length && bytes < DURABLE.scanBytes; limit += 1) {
+      bytes += sizes[limit]?.size ?? 0;
+    }
+    return connection.all<ScannedRecord>(`select key, body ${AFTER}`, { ...values, limit });
+  };
+  const isUsed = () => hasTable(connection, 'chartmesh_entity');
+  if (!(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {
+    throw unusedStore('sqlite', 'chartmesh_entity');
+  }
+  for (let after = ''; ; ) {
+    const read = () => transactions.run('begin', () => pageAfter(after));
+    const page = await transactions.whenFree(read, DURABLE.openTimeoutMs);
+    const last = page.at(-1);
+    if (last === undefined) return;
+    after = last.key;
+    yield page;
+  }
+}

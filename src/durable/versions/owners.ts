@@ -1,0 +1,76 @@
+/**
+ * What `migrateAll` has to know of the nodes: which of them own the shards, and what they serve.
+ */
+import { EntityError } from '../../errors/durable.ts';
+import type { Clock } from '../../ports.ts';
+import { isOld, versionOf } from '../ownership/ranks.ts';
+import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
+import { pause } from '../ownership/waits.ts';
+import type { Life, LifeRow, ShardRow, StoreSession } from '../store/entity-store.ts';
+
+/** No life has this number, so its renewal only reads the others. */
+const NOBODY: Life = 0;
+/** Between two looks at the beat of a node that may have died. */
+const LOOK_MS = 250;
+
+export class Owners {
+  readonly #session: StoreSession;
+  readonly #kind: { readonly name: string; readonly version: number };
+  readonly #clock: Clock;
+  #shards = new Map<number, ShardRow>();
+  /** Lives whose beat has stood still at this number. Without other nodes nobody ends them. */
+  readonly #silent = new Map<Life, number>();
+
+  constructor(session: StoreSession, kind: { name: string; version: number }, clock: Clock) {
+    this.#session = session;
+    this.#kind = kind;
+    this.#clock = clock;
+  }
+
+  /** The last owner of the shard, living or not. */
+  lifeOf(shard: number): Life {
+    return this.#shards.get(shard)?.life ?? NOBODY;
+  }
+
+  /** @throws EntityError while a node runs that could not read the new records; StoreError */
+  async look(): Promise<void> {
+    const rows = (await this.#session.shards()).filter(({ kind }) => kind === this.#kind.name);
+    this.#shards = new Map(rows.map((row) => [row.shard, row]));
+    const first = await this.#obstacles();
+    const until = this.#clock.now() + OWNERSHIP_TIMING.silenceMs;
+    let present = first;
+    while (present.length > 0 && this.#clock.now() < until) {
+      await pause(this.#clock, LOOK_MS);
+      present = await this.#obstacles();
+      const running = present.find(({ life, beat }) =>
+        first.every((each) => each.life !== life || each.beat !== beat),
+      );
+      if (running) throw this.#refusal(running);
+    }
+    for (const { life, beat } of present) this.#silent.set(life, beat);
+  }
+
+  async #obstacles(): Promise<readonly LifeRow[]> {
+    const { lives } = await this.#session.renew(NOBODY);
+    return lives.filter((row) => this.#silent.get(row.life) !== row.beat && this.#faultOf(row));
+  }
+
+  #faultOf({ life, serves }: LifeRow): string | null {
+    const { name, version } = this.#kind;
+    // A rank of 0 takes no shards.
+    const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
+    // The first write marks all shards of its life, also those of other kinds.
+    const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
+    if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
+      return 'runs a release of chartmesh that stores format 1';
+    }
+    const served = versionOf(rank);
+    return served === 0 || served === version ? null : `serves version ${served}, not ${version}`;
+  }
+
+  #refusal(row: LifeRow): EntityError {
+    const { name } = this.#kind;
+    const cause = new Error(`${row.name} ${this.#faultOf(row)}`);
+    return new EntityError(name, 'outdated', 'no', { cause, subject: `The migration of ${name}` });
+  }
+}

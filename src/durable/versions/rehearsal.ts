@@ -1,0 +1,182 @@
+/**
+ * Loads stored entities as a node does, but without one: no timer rings, and no effect runs, since
+ * nobody calls `act`.
+ */
+import { createEmptyActor } from 'xstate';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import { fieldsOf } from '../../fields.ts';
+import { NodeId } from '../../membership/node-id.ts';
+import type { Clock, Random } from '../../ports.ts';
+import type { Foreign } from '../../wire/payload/foreign.ts';
+import { coreOf, isMachine } from '../../xstate/machines.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
+import { entryFor, fitRecord } from '../executor/fit.ts';
+import {
+  failedRestore,
+  halts,
+  missingField,
+  type Placed,
+  placed,
+  unreadableBytes,
+} from '../executor/misfits.ts';
+import { RecordForm } from '../executor/record-form.ts';
+import { NodeTurns, Turns } from '../machine/turns.ts';
+import type { EntityRecord } from '../record/entity-record.ts';
+import { type Envelope, EnvelopeCodec } from '../record/envelope.ts';
+import type { Verdict } from './report.ts';
+
+/** The next record of an entity under the present machine. */
+export interface Rehearsed extends Verdict {
+  /** Null for an entity that does not fit. */
+  readonly next: { readonly written: Written; readonly life: string } | null;
+}
+
+/** An actor of some node in a stored value. It is written back as it was read. */
+class StoredReference extends ActorRefBase {
+  readonly id = 'stored';
+  readonly parts: readonly unknown[];
+
+  constructor(parts: readonly unknown[]) {
+    super();
+    this.parts = parts;
+  }
+
+  send(): void {}
+  _send(): void {}
+  stop(): void {}
+}
+
+/** A step that a migration starts waits for a node, and uses up no attempt here. */
+class NoTurns extends NodeTurns {
+  override of(): Turns {
+    return new Turns(0);
+  }
+}
+
+const refTo = (kind: string, key: string) => new EntityRef({ entities: null }, kind, key);
+
+const REFERENCES: Foreign = {
+  toParts: (value) => {
+    if (value instanceof EntityRef) return [value.kind, value.key];
+    return value instanceof StoredReference ? value.parts : null;
+  },
+  fromParts: (parts) => {
+    const [kind, key, ...rest] = parts;
+    const isEntity = typeof kind === 'string' && typeof key === 'string' && rest.length === 0;
+    return isEntity ? refTo(kind, key) : new StoredReference(parts);
+  },
+};
+
+export class Rehearsal {
+  readonly form = new RecordForm(REFERENCES);
+  readonly envelopes = new EnvelopeCodec();
+  readonly #kind: EntityKind;
+  readonly #host: Omit<ExecutionHost, 'id' | 'self'>;
+  /** Of the context of a new entity. Null until the first stored one needs them. */
+  #fields: readonly string[] | null = null;
+
+  constructor(kind: EntityKind, clock: Clock, random: Random) {
+    this.#kind = kind;
+    this.#host = {
+      input: undefined,
+      clock: withoutTimers(clock),
+      random,
+      form: this.form,
+      node: NodeId.create('migration', 'localhost', 1),
+      lentMs: kind.onceForMs,
+      watchesContext: false,
+      wasHalted: false,
+      dropsKeptReplyTo: kind.isStrict,
+      turns: new NoTurns(),
+      trace: () => undefined,
+      wake: ignore,
+      lent: ignore,
+      answered: ignore,
+      warn: ignore,
+    };
+  }
+
+  /** Null for bytes that this release cannot read. */
+  versionOf(body: Uint8Array): number | null {
+    try {
+      return this.envelopes.read(body).version;
+    } catch {
+      return null;
+    }
+  }
+
+  of(key: string, body: Uint8Array): Rehearsed {
+    const kind = this.#kind;
+    const misfits: Placed[] = [];
+    let envelope: Envelope | undefined;
+    let next: Rehearsed['next'] = null;
+    try {
+      envelope = this.envelopes.read(body);
+      next = this.#load(key, envelope, misfits);
+    } catch (error) {
+      const misfit = envelope ? failedRestore(envelope.version, error) : unreadableBytes(error);
+      if (!misfits.some(halts)) misfits.push(placed(misfit, [], entryFor(kind.version, kind)));
+    }
+    return { isOutdated: envelope?.version !== kind.version, misfits, next };
+  }
+
+  /** Adds to `misfits`, also when it throws. */
+  #load(key: string, { record, version }: Envelope, misfits: Placed[]): Rehearsed['next'] {
+    const kind = this.#kind;
+    const fit = (stored: EntityRecord) => {
+      const fitted = fitRecord(stored, version, kind);
+      const missing = this.#missingIn(fitted.record, key).map(missingField);
+      misfits.push(
+        ...fitted.misfits,
+        ...missing.map((m) => placed(m, [], entryFor(version, kind))),
+      );
+      return fitted;
+    };
+    const host = { ...this.#host, id: `${kind.name}/${key}`, self: refTo(kind.name, key) };
+    const execution = new Execution(kind.machine, host, { record, fit });
+    try {
+      if (execution.spoiled) throw execution.spoiled.cause;
+      return { written: execution.record(), life: execution.life };
+    } finally {
+      execution.stop();
+    }
+  }
+
+  #missingIn({ root: { status, context } }: EntityRecord, key: string): readonly string[] {
+    if (status !== 'active') return [];
+    this.#fields ??= newFields(this.#kind, key);
+    return this.#fields.filter((field) => !(field in fieldsOf(context)));
+  }
+}
+
+/**
+ * The fields that have a value in the context of a new entity. Without `input`, an empty object
+ * stands for the input, which many machines take. None when the context cannot be computed so.
+ */
+function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
+  try {
+    const given: unknown = isMachine(source) ? coreOf(source).config.context : undefined;
+    const input = inputOf ? inputOf(key) : {};
+    const args = { input, self: createEmptyActor(), spawn: () => createEmptyActor() };
+    const context = fieldsOf(typeof given === 'function' ? given(args) : given);
+    return Object.keys(context).filter((field) => context[field] !== undefined);
+  } catch {
+    return [];
+  }
+}
+
+function withoutTimers(clock: Clock): Clock {
+  return {
+    machineStartedAt: clock.machineStartedAt,
+    now: () => clock.now(),
+    wallNow: () => clock.wallNow(),
+    setTimeout: () => null,
+    clearTimeout: ignore,
+    endOfTurn: ignore,
+    afterPoll: ignore,
+  };
+}
+
+function ignore(): void {}

@@ -1,0 +1,126 @@
+/** Counts the misfits of many entities, in memory that does not grow with their number. */
+import { type HaltingReason, halts, type Placed, type WarningReason } from '../executor/misfits.ts';
+
+interface Counted<TReason> {
+  readonly reason: TReason;
+  /** The version, state, actor, delay, action or field. */
+  readonly name: string;
+  /** Of entities. */
+  readonly count: number;
+  /** Up to ten. */
+  readonly keys: readonly string[];
+  /** A sentence for people, such as "312 in `charging` wait for ...". */
+  readonly text: string;
+  readonly remedy: string;
+}
+
+/** Entities that will stand still, or with `not_started` go on without new work. */
+export type Finding = Counted<HaltingReason | 'not_started'>;
+
+/** Entities that go on, but perhaps not as it is meant. */
+export type Warning = Counted<WarningReason>;
+
+export interface Report {
+  /** No finding but `not_started`, with which an entity goes on. */
+  readonly ok: boolean;
+  readonly total: number;
+  /** Written by another version, at the time at which they were read. */
+  readonly outdated: number;
+  /** Those of them that `migrateAll` has written. */
+  readonly migrated: number;
+  /** Those that halt come first, and the frequent before the rare. */
+  readonly findings: readonly Finding[];
+  readonly warnings: readonly Warning[];
+}
+
+export type Progress = Pick<Report, 'total' | 'outdated' | 'migrated'>;
+
+/** What was found of one entity. */
+export interface Verdict {
+  readonly isOutdated: boolean;
+  readonly isMigrated?: boolean;
+  readonly misfits: readonly Placed[];
+}
+
+const MAX_KEYS = 10;
+/** States that one sentence names. */
+const MAX_STATES = 5;
+/** A migration may make up a name for each entity. Further names are counted as one. */
+const MAX_NAMES = 1_000;
+const OTHERS = { name: '…', ofMany: 'have further findings of this sort', inside: [], state: null };
+
+interface Group {
+  readonly first: Placed;
+  readonly keys: string[];
+  readonly states: Set<string | null>;
+  count: number;
+}
+
+export class Tally {
+  readonly #progress = { total: 0, outdated: 0, migrated: 0 };
+  readonly #groups = new Map<string, Group>();
+
+  get progress(): Progress {
+    return { ...this.#progress };
+  }
+
+  add(key: string, { isOutdated, isMigrated, misfits }: Verdict): void {
+    this.#progress.total += 1;
+    if (isOutdated) this.#progress.outdated += 1;
+    if (isMigrated) this.#progress.migrated += 1;
+    const groups = new Set<Group>();
+    // An entity that stands still misses nothing else.
+    for (const misfit of misfits.some(halts) ? misfits.filter(halts) : misfits) {
+      const group = this.#groupOf(misfit);
+      if (group.states.size <= MAX_STATES) group.states.add(misfit.state || null);
+      groups.add(group);
+    }
+    for (const group of groups) {
+      group.count += 1;
+      if (group.keys.length < MAX_KEYS) group.keys.push(key);
+    }
+  }
+
+  #groupOf(misfit: Placed): Group {
+    const idOf = ({ reason, inside, ofMany }: Placed) => [reason, ofMany, ...inside].join('\0');
+    const hasRoom = this.#groups.size < MAX_NAMES || this.#groups.has(idOf(misfit));
+    const first = hasRoom ? misfit : { ...misfit, ...OTHERS };
+    const group = this.#groups.get(idOf(first)) ?? { first, keys: [], states: new Set(), count: 0 };
+    this.#groups.set(idOf(first), group);
+    return group;
+  }
+
+  report(): Report {
+    const all = [...this.#groups.values()]
+      .map(counted)
+      .sort((a, b) => Number(halts(b)) - Number(halts(a)) || b.count - a.count);
+    const findings = all.filter((each): each is Finding => isFinding(each));
+    const warnings = all.filter((each): each is Warning => !isFinding(each));
+    return { ok: !all.some(halts), ...this.#progress, findings, warnings };
+  }
+}
+
+function isFinding(each: Pick<Placed, 'reason'>): boolean {
+  return halts(each) || each.reason === 'not_started';
+}
+
+function counted({ first, keys, states, count }: Group): Counted<Placed['reason']> {
+  const { reason, name, inside, ofMany, remedy } = first;
+  const names = [...states].map((state, at) => (at < MAX_STATES ? `\`${state}\`` : '…'));
+  const where = states.has(null) ? '' : ` in ${names.join(', ')}`;
+  const child = inside.length === 0 ? '' : ` (in the child \`${inside.join('/')}\`)`;
+  const what = count === 1 ? inSingular(ofMany) : ofMany;
+  const text = `${count.toLocaleString('en')}${where} ${what}${child}`;
+  return { reason, name, count, keys, text, remedy };
+}
+
+/** Each text about many begins with its verb. */
+function inSingular(text: string): string {
+  const irregular: Record<string, string> = {
+    are: 'is',
+    have: 'has',
+    will: 'will',
+    cannot: 'cannot',
+  };
+  return text.replace(/^\w+/, (verb) => irregular[verb] ?? `${verb}s`).replace(' their ', ' its ');
+}

@@ -1,0 +1,135 @@
+/**
+ * Writes migrated records beside running nodes. It writes in the name of the owner of each shard,
+ * and names the tag that it has read. So either this write or one of the node comes first, and the
+ * other side reads again, as after a late write of an earlier owner.
+ */
+import { EntityError } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import type { Clock, Random } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { Refusals } from '../entity/refusals.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { MovedError, OutdatedError, type RowHost, StoredEntity } from '../entity/stored-entity.ts';
+import { backoffMs, pause } from '../ownership/waits.ts';
+import { answerTo } from '../record/message.ts';
+import type { ScannedRecord, StoreSession } from '../store/entity-store.ts';
+import { Owners } from './owners.ts';
+import type { Rehearsal } from './rehearsal.ts';
+import type { Verdict } from './report.ts';
+
+/** For one page. With their pauses they outlast a hand-over, or a restart of the store. */
+const MAX_ROUNDS = 20;
+/** After a write without a reply, the store has so long to tell what became of it. */
+const DOUBT_MS = 30_000;
+/** A node looks for due entities each minute, and finds those of the next two. */
+const UNSEEN_MS = 120_000;
+
+export class Rewriter {
+  readonly #kind: EntityKind;
+  readonly #rehearsal: Rehearsal;
+  readonly #host: RowHost;
+  readonly #owners: Owners;
+
+  constructor(
+    kind: EntityKind,
+    rehearsal: Rehearsal,
+    needs: { readonly store: StoreSession; readonly clock: Clock; readonly random: Random },
+  ) {
+    const { form, envelopes } = rehearsal;
+    this.#kind = kind;
+    this.#rehearsal = rehearsal;
+    this.#owners = new Owners(needs.store, kind, needs.clock);
+    this.#host = {
+      ...needs,
+      form,
+      envelopes,
+      simulation: undefined,
+      refusals: new Refusals(),
+      posted: () => {},
+      refused: () => {},
+      rewound: () => {},
+    };
+  }
+
+  /** @throws EntityError while a node serves another version; StoreError */
+  begin(): Promise<void> {
+    return this.#owners.look();
+  }
+
+  /** By key. An entity that was forgotten meanwhile is missing. @throws EntityError, StoreError */
+  async page(records: readonly ScannedRecord[]): Promise<ReadonlyMap<string, Verdict>> {
+    const { name, version } = this.#kind;
+    const verdicts = new Map<string, Verdict>();
+    let keys: string[] = [];
+    for (const { key, body } of records) {
+      if ((this.#rehearsal.versionOf(body) ?? version) !== version) keys.push(key);
+      else verdicts.set(key, this.#rehearsal.of(key, body));
+    }
+    for (let round = 0; keys.length > 0; round += 1) {
+      const failures = await this.#round(keys, verdicts);
+      const fatal = [...failures].find(([, error]) => round >= MAX_ROUNDS || !isPassing(error));
+      if (fatal) {
+        const [key, cause] = fatal;
+        if (cause instanceof StoreError || !isPassing(cause)) throw cause;
+        const subject = `The migration of ${name}/${key}`;
+        throw new EntityError(`${name}/${key}`, 'timeout', 'no', { subject });
+      }
+      keys = [...failures.keys()];
+      if (keys.length > 0) await pause(this.#host.clock, backoffMs(round));
+    }
+    return verdicts;
+  }
+
+  /** Returns the errors by key. */
+  async #round(keys: readonly string[], verdicts: Map<string, Verdict>) {
+    try {
+      await this.#owners.look();
+    } catch (error) {
+      return new Map(keys.map((key) => [key, error]));
+    }
+    const failures = new Map<string, unknown>();
+    const rewrite = async (key: string) => {
+      const verdict = await this.#rewrite(key).catch((error) => void failures.set(key, error));
+      if (verdict) verdicts.set(key, verdict);
+    };
+    await Promise.all(keys.map(rewrite));
+    return failures;
+  }
+
+  async #rewrite(key: string): Promise<Verdict | null> {
+    const [kind, shard, { clock, form }] = [this.#kind, shardOf(key), this.#host];
+    const place = { kind, key, shard, life: this.#owners.lifeOf(shard), epoch: 0, since: 0 };
+    const stored = new StoredEntity(place, this.#host, () => {});
+    await stored.read();
+    const { row, halted, attempts, isStopped } = stored;
+    if (!row?.body) return null;
+    const { next, misfits, isOutdated } = this.#rehearsal.of(key, row.body);
+    if (next === null || !isOutdated) return { misfits, isOutdated: true };
+
+    const { written, life } = next;
+    const { due, receipts } = written;
+    const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
+    // An answer to no question only wakes the entity, and nodes find messages sooner than delays.
+    const nobody = { kind: kind.name, key, life: '-', id: '-' };
+    const isSoon = isNews && due < clock.wallNow() + UNSEEN_MS;
+    const messages = [
+      ...written.messages,
+      ...(isSoon ? [answerTo(nobody, form.nothing.bytes)] : []),
+    ];
+    const timer = clock.setTimeout(() => {
+      stored.isClosed = true;
+    }, DOUBT_MS);
+    try {
+      const kept = { since: row.columns.since, halted };
+      await stored.save(written, life, attempts, { receipts, messages }, kept);
+    } finally {
+      clock.clearTimeout(timer);
+    }
+    return { misfits, isOutdated, isMigrated: true };
+  }
+}
+
+function isPassing(error: unknown): boolean {
+  const hasLost = error instanceof OutdatedError || error instanceof MovedError;
+  return hasLost || (error instanceof StoreError && error.retryable);
+}

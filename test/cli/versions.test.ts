@@ -1,0 +1,77 @@
+import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { entities, sqliteStore } from '../../src/durable/index.ts';
+import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
+import { describeSqlite, newFile } from '../support/sqlite.ts';
+
+const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
+const MODULE = pathOf('bookings.mjs');
+
+/** Two rooms in `new`, and one in `old`. */
+async function storedRooms(): Promise<string> {
+  const file = newFile();
+  const machine = createMachine({
+    initial: 'new',
+    states: { new: { on: { book: {}, age: 'old' } }, old: {} },
+  });
+  const { cluster } = await LocalNode.start({ nodeName: 'inn' });
+  const rooms = entities(cluster, { name: 'rooms', machine, store: sqliteStore(file) });
+  await rooms.started;
+  await rooms.get('1').ask({ type: 'book' });
+  await rooms.get('2').ask({ type: 'book' });
+  await rooms.get('3\n').ask({ type: 'age' });
+  await cluster.stop();
+  return file;
+}
+
+describeSqlite('with a file of SQLite', () => {
+  test('`check` prints sentences, fails for a misfit, and leaves the file as it is', async () => {
+    const file = await storedRooms();
+    const before = readFileSync(file);
+    const { code, stdout } = await callProgram(['check', MODULE, '--store', file]);
+    expect(stdout.split('\n')).toEqual([
+      'rooms, version 2: 3 read, 3 of other versions; some do not fit, and will stand still',
+      '  halts: 1 is in the state `old`, which is gone',
+      '    keys: "3\\n"',
+      "    remedy: add to migrate[1]: states: { 'old': 'NEW_PATH' }",
+      '  note: 2 in `open` will not get the new delay `60000`',
+      '    keys: "1", "2"',
+      "    remedy: add to migrate[1]: start: { delays: ['60000'] }",
+      '  warning: 2 lack the field `guests`, which the context of a new entity has',
+      '    keys: "1", "2"',
+      "    remedy: add to migrate[1]: context: (old) => ({ ...old, 'guests': VALUE })",
+      'tables, version 1: none is stored for the cluster "default"; see --cluster-name',
+      '',
+    ]);
+    expect(code).toBe(1);
+    expect(readFileSync(file).equals(before)).toBe(true);
+  });
+
+  test('`migrate` writes those that fit, and `--json` has a line for each kind', async () => {
+    const env = { CHARTMESH_STORE: await storedRooms() };
+    const lines = async (command: string) => {
+      const { stdout } = await callProgram([command, MODULE, '--json'], env);
+      return stdout.split('\n', 2).map((line) => JSON.parse(line));
+    };
+    expect(await lines('migrate')).toMatchObject([
+      { kind: 'rooms', version: 2, ok: false, total: 3, outdated: 3, migrated: 2 },
+      { kind: 'tables', ok: true, total: 0 },
+    ]);
+    expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
+    const other = await callProgram(['check', MODULE, '--cluster-name', 'other'], env);
+    expect(other.code).toBe(0);
+  });
+});
+
+test.each([
+  [['check', MODULE], 'name the store by --store, or in CHARTMESH_STORE'],
+  [['migrate'], 'usage: chartmesh migrate MODULE'],
+  [['check', 'none.mjs', '--store', MODULE], 'there is no file'],
+  [['check', pathOf('../../package.json'), '--store', MODULE], 'exports no kind of defineKind()'],
+])('the wrong call %j ends with code 2', async (args, message) => {
+  const { code, stderr } = await callProgram(args);
+  expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
+});

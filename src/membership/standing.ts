@@ -52,6 +52,12 @@ export class StandingJudge {
     this.#graceMs = graceMs;
   }
 
+  /** A member does not give way to a node that may just have died: a third one could move up. */
+  get yields(): boolean {
+    const isAlive = ({ uid }: ListedNode) => this.#watched.get(uid)?.isAlive === true;
+    return this.standing === 'member' ? this.rivals.some(isAlive) : this.rivals.length > 0;
+  }
+
   /** The store has answered. */
   read(nowMs: number): void {
     if (this.#readAtMs !== null && !this.#isCurrent(nowMs)) this.#resumedAtMs = nowMs;

@@ -135,7 +135,7 @@ export class Listing implements StoreStanding {
   #entryOf({ nodes, sessions }: RunningNode) {
     const { id, uid } = nodes.self;
     const { since = null, founded = null } = this.#seniority ?? {};
-    const yields = this.#judge.rivals.length > 0;
+    const { yields } = this.#judge;
     return { id, uid, since, founded, links: sessions.ofNodes.length, yields };
   }
 

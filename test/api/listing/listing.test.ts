@@ -219,6 +219,21 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(reasons(...others)).toEqual([null, null]);
   });
 
+  test('stays apart when the oldest node dies', async () => {
+    const { start, pass, listed } = lab();
+    const a = await start(A);
+    const b = await start(B);
+    const wrong = await start(C, { clusterSecret: OTHER_SECRET });
+    await pass(2_000);
+    a.kill();
+    for (let step = 0; step < 40; step += 1) {
+      await pass(200);
+      expect(reasons(b, wrong)).toEqual([null, 'alone']);
+      const yielding = (await listed()).filter(({ yields }) => yields);
+      expect(yielding.map(({ id }) => id)).toEqual(['node@10.0.0.3:4369']);
+    }
+  });
+
   test('does no harm with the id of a living node', async () => {
     const { store, create, start, settle, pass, addAll } = lab();
     const a = await start(A);

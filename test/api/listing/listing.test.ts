@@ -63,7 +63,7 @@ function lab(seed = 1, storeOptions: MemoryStoreOptions = {}) {
     const { cluster } = world.node(address, { warn, random, clock, network, ...ports });
     const kill = () => {
       clock.stop();
-      world.network.vanish(address);
+      world.network.kill(network);
     };
     return { cluster, clock, said, kill };
   };
@@ -280,19 +280,21 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(reasons(...nodes)).toEqual([null, 'alone', null, 'alone']);
   });
 
-  test('stays apart through an outage of the store', async () => {
-    const { away, start, pass } = lab();
-    await start(A);
-    await pass(500);
+  test('stays apart when the store comes back for it first', async () => {
+    const away = new Set<unknown>();
+    const { start, pass } = lab(1, {
+      fate: (_statement, _cluster, clock) => (away.has(clock) ? { lost: 'refused' } : null),
+    });
+    const a = await start(A);
     const wrong = await start(B, { clusterSecret: OTHER_SECRET });
-    for (const outageMs of [6_000, 6_300, 6_600]) {
-      away.isStore = true;
-      await pass(outageMs);
-      away.isStore = false;
-      await pass(5_000);
-    }
+    away.add(a.clock).add(wrong.clock);
+    await pass(6_000);
+    away.delete(wrong.clock);
+    await pass(2_000);
     expect(reasons(wrong)).toEqual(['alone']);
-    expect(wrong.said).toHaveLength(1);
+    away.clear();
+    await pass(6_000);
+    expect([reasons(wrong), wrong.said.length]).toEqual([['alone'], 1]);
   });
 });
 

@@ -254,12 +254,12 @@ const MACHINES = [
       ),
       edit(
         'src/durable/executor/logic/machine-logic.ts',
-        '(inside) => logic.transition(snapshot, event, inside)',
-        `(inside) => {
+        'logic.transition(snapshot, event, inside)',
+        `(() => {
            const [next, actions] = transition(logic, snapshot, event);
            for (const action of actions) inside.actionExecutor(action);
            return next;
-         }`,
+         })()`,
       ),
     ],
   },

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { type AnyActorLogic, type createMachine, fromPromise, setup } from 'xstate';
 import { invocationKey } from '../../../src/durable/index.ts';
 import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
-import { keepError, keepOutput, Site, upTo } from './site.ts';
+import { fail, keepError, keepOutput, Site, upTo } from './site.ts';
 
 /** Invokes its logic at `go`, and keeps the result. */
 function jobOf(work: AnyActorLogic, handlesErrors = true) {
@@ -36,7 +36,7 @@ interface Call extends StepArgs<string> {
 async function startJobs(
   options: StepOptions,
   begin: (call: Call) => void = () => {},
-  { nodes = 1, handlesErrors = true } = {},
+  { nodes = 1, handlesErrors = true, maxAwake = 1_000 } = {},
 ) {
   const calls: Call[] = [];
   const work = step<unknown, string>(
@@ -49,7 +49,7 @@ async function startJobs(
     options,
   );
   const machine = jobOf(work, handlesErrors);
-  const site: Site = await Site.start(() => [{ name: 'jobs', machine }], nodes);
+  const site: Site = await Site.start(() => [{ name: 'jobs', machine, maxAwake }], nodes);
   const tell = async (type: string, ...keys: readonly string[]) => {
     for (const key of keys) await site.sim.settle(site.get('jobs', key).ask({ type }));
     await site.sim.advance(100);
@@ -105,7 +105,7 @@ test('an error that is not retryable ends the attempts', async () => {
   ]);
 });
 
-test('a pause is shown, lets the entity sleep, and outlives the death of all nodes', async () => {
+test('a pause is shown, and outlives the death of all nodes', async () => {
   const hours = { minDelayMs: 3_600_000 };
   const { site, calls, tell, state } = await startJobs(hours, failing, { nodes: 3 });
   await tell('go', 'a');
@@ -115,19 +115,26 @@ test('a pause is shown, lets the entity sleep, and outlives the death of all nod
     { ...paused, lastError: 'Error: 503 no. 1', retryAt: expect.closeTo(retryAt, -1) },
   ];
   expect((await state()).steps).toEqual(steps);
-  for (const _ of upTo(8)) {
-    site.sim.kill(['n1', 'n2', 'n3']);
-    site.sim.start();
-    await site.sim.advance(8_000);
-    // The entity is in memory at each death, and is never a suspect.
-    await site.outcome(site.get('jobs', 'a').ask({ type: 'unknown' }));
-  }
+  site.sim.kill(['n1', 'n2', 'n3']);
+  site.sim.start();
+  await site.sim.advance(8_000);
   expect((await state()).steps).toEqual(steps);
   await site.sim.skip(retryAt - site.sim.clock.wallNow() - 5_000);
   expect(calls.length).toBe(1);
   await site.sim.advance(6_000);
   expect(calls[1]).toMatchObject({ attempt: 2, key: calls[0]?.key, input: 'a' });
   expect(site.told).toEqual([]);
+});
+
+test('in a pause the entity sleeps to make room, and is no suspect of deaths', async () => {
+  const hours = { minDelayMs: 3_600_000 };
+  const { site, tell, inputs } = await startJobs(hours, failing, { maxAwake: 1 });
+  await tell('go', 'a', 'b');
+  for (const _ of upTo(9)) {
+    await site.crash('n1', 500);
+    await site.outcome(site.get('jobs', 'a').ask({ type: 'unknown' }));
+  }
+  expect([inputs(), site.told]).toEqual(['a b', []]);
 });
 
 test('the time limit aborts an attempt, whose late result does not count', async () => {
@@ -192,6 +199,30 @@ test('an outage of the store loses no turn', async () => {
     calls.at(-1)?.resolve('ok');
   }
   expect(inputs().split(' ').sort()).toEqual(['a', 'a', 'b', 'c']);
+});
+
+test('the step of a child that has failed gives its turn back, and tries no more', async () => {
+  const begun: unknown[] = [];
+  const ends: (() => void)[] = [];
+  const work = step(
+    ({ input }) =>
+      new Promise((_, reject) => {
+        begun.push(input);
+        ends.push(reject);
+      }),
+    { concurrency: 1 },
+  );
+  const child = setup({ actors: { work } }).createMachine({
+    context: ({ input }) => ({ key: input }),
+    invoke: { src: 'work', input: ({ context }: { context: { key: unknown } }) => context.key },
+    after: { 1000: { guard: ({ context }) => context.key !== 'c' && fail() } },
+  });
+  const site = await Site.start(() => [{ name: 'jobs', machine: jobOf(child) }]);
+  for (const key of ['a', 'b', 'c']) await site.outcome(site.get('jobs', key).ask({ type: 'go' }));
+  await site.sim.advance(2_000);
+  ends[0]?.();
+  await site.sim.advance(20_000);
+  expect(begun).toEqual(['a', 'c']);
 });
 
 test('an attempt that ignores its signal and blocks others is told once', async () => {

@@ -121,7 +121,7 @@ export function entities(cluster: EntityCluster, given: AnyKind | EntityOptions)
     },
     retry: async (key: string) => service.router.order(name, checkKey(key), 'retry'),
     forget: async (key: string) => service.router.order(name, checkKey(key), 'forget'),
-    stop: () => service.stop(name),
+    stop: given.machine === undefined ? async () => service.stop(name) : service.stopOf(name),
   };
 }
 

@@ -32,6 +32,8 @@ export class EntityService {
   readonly router: Router;
   readonly #host: ServiceHost;
   readonly #served = new Map<string, Served>();
+  /** The last stop of each kind. */
+  readonly #stops = new Map<string, Promise<void>>();
   #session: EntitySession | null = null;
   /** The present life of the node, or the last one. */
   #life: Life | null = null;
@@ -152,9 +154,17 @@ export class EntityService {
   }
 
   /** Hands the entities of a kind over to other nodes. */
-  async stop(name: string): Promise<void> {
+  stop(name: string): Promise<void> {
     this.#served.delete(name);
-    await this.#session?.stop(name);
+    const stopped = this.#session?.stop(name) ?? Promise.resolve();
+    this.#stops.set(name, stopped);
+    return stopped;
+  }
+
+  /** A `stop` for the kind as it is served now. It leaves alone what is served after a stop. */
+  stopOf(name: string): () => Promise<void> {
+    const before = this.#stops.get(name);
+    return async () => (this.#stops.get(name) === before ? this.stop(name) : this.#stops.get(name));
   }
 
   /** The kinds that connected nodes serve. */

@@ -271,6 +271,16 @@ describe('migrations', () => {
   });
 });
 
+test('a late `stop` of an old handle leaves the next version of the kind alone', async () => {
+  const deploy = await counters(1);
+  const { cluster } = deploy.sim.node('n1');
+  const old = entities(cluster, FIRST);
+  await deploy.sim.settle(old.stop());
+  const next = entities(cluster, SECOND);
+  await deploy.sim.settle(old.stop());
+  expect(await deploy.outcome(next.get('k0').ask({ type: 'look' }))).toEqual({ count: 1 });
+});
+
 describe('check', () => {
   test('counts all entities, names ten, and writes nothing', async () => {
     const deploy = await counters(12);

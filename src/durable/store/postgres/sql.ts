@@ -76,18 +76,21 @@ from chartmesh_shard s
 left join chartmesh_life l on l.cluster = $1 and l.life = s.life and not l.gone
 where s.cluster = $1`;
 
+/**
+ * No row is inserted. An upsert finds each row by the primary key and locks them in their order,
+ * while an update with a join may compare each shard with each other one.
+ */
 const hand = (condition: string) => `
-with taken as (
-  select s.kind, s.shard from chartmesh_shard s
-  join unnest($3::text[], $4::bigint[], $5::bigint[]) w (kind, shard, epoch)
-    on s.kind = w.kind and s.shard = w.shard and s.epoch = w.epoch
-  where s.cluster = $1 ${condition}
-  order by s.kind, s.shard for no key update of s
-)
-update chartmesh_shard s set life = $2::bigint, epoch = s.epoch + 1, marked = s.epoch + 1
-from taken t
-where s.cluster = $1 and s.kind = t.kind and s.shard = t.shard
-  and exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)
+insert into chartmesh_shard as s (cluster, kind, shard, life, epoch, marked)
+select distinct $1::text, w.kind collate "C", w.shard, $2::bigint, w.epoch + 1, w.epoch + 1
+from unnest($3::text[], $4::bigint[], $5::bigint[]) w (kind, shard, epoch)
+where exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)
+  and w.epoch = (
+    select epoch from chartmesh_shard where cluster = $1 and kind = w.kind and shard = w.shard)
+order by 2, 3
+on conflict (cluster, kind, shard) do update
+  set life = excluded.life, epoch = excluded.epoch, marked = excluded.marked
+  where s.epoch + 1 = excluded.epoch ${condition}
 returning s.kind, s.shard, s.epoch`;
 
 export const CLAIM = hand(`and not exists (
@@ -98,13 +101,10 @@ export const CLAIM = hand(`and not exists (
 export const GIVE = hand('');
 
 export const MARK = `
-with unmarked as (
-  select kind, shard from chartmesh_shard
-  where cluster = $1 and life = $2::bigint and marked is null
-  order by kind, shard for no key update
-)
-update chartmesh_shard s set marked = s.epoch from unmarked u
-where s.cluster = $1 and s.kind = u.kind and s.shard = u.shard`;
+insert into chartmesh_shard as s (cluster, kind, shard)
+select cluster, kind, shard from chartmesh_shard
+where cluster = $1 and life = $2::bigint and marked is null order by kind, shard
+on conflict (cluster, kind, shard) do update set marked = s.epoch where s.life = $2::bigint`;
 
 /**
  * Shard by shard along the index: after a long absence of all nodes millions may be due. $6 to $8

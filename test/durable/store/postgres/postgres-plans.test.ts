@@ -1,5 +1,7 @@
 /** How many rows the frequent statements read, whatever the server believes about the tables. */
 import { expect, test } from 'vitest';
+import { CLAIM, GIVE, MARK } from '../../../../src/durable/store/postgres/sql.ts';
+import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
 import { LIFE, read, SHARD, usePostgres } from './lab.ts';
@@ -94,4 +96,40 @@ describePostgres('the frequent statements read few rows', () => {
     expect(counts.filter(([, rows]) => Number(rows) > 200)).toEqual([]);
     expect(counts).toContainEqual(['chartmesh_entity', expect.toSatisfy((rows) => rows > 40)]);
   });
+
+  test.each([
+    ['claim', CLAIM],
+    ['hand-over', GIVE],
+    ['mark', MARK],
+  ])('a %s of the shards of 20 kinds takes a few steps for each', async (_, statement) => {
+    const database = await lab.database();
+    const session = await lab.open(database);
+    const serves = Array.from({ length: 20 }, (_, kind) => ({ kind: `k${kind}`, version: 1 }));
+    await session.join(LIFE, 'a', serves, 256);
+    const shards = await session.shards();
+    await session.close();
+    const client = await lab.client(database);
+    if (statement === MARK) await client.query(`update chartmesh_shard set life = ${LIFE}`);
+    await client.query('begin');
+    await client.query(SETTINGS, ['60000', null]);
+    const lists = (['kind', 'shard', 'epoch'] as const).map((name) =>
+      shards.map((row) => row[name]),
+    );
+    const values = ['shop', LIFE, ...(statement === MARK ? [] : lists)];
+    const { rows } = await client.query(`explain (analyze, format json) ${statement}`, values);
+    expect(stepsOf(rows[0]['QUERY PLAN'][0].Plan)).toBeLessThan(10 * shards.length);
+    const marked = await client.query('select count(marked)::int from chartmesh_shard');
+    expect(marked.rows).toEqual([{ count: 5_120 }]);
+  });
 });
+
+interface Plan {
+  readonly 'Actual Rows': number;
+  readonly 'Actual Loops': number;
+  readonly Plans?: readonly Plan[];
+}
+
+/** The rows that all parts of a plan have produced. */
+function stepsOf({ 'Actual Rows': rows, 'Actual Loops': loops, Plans = [] }: Plan): number {
+  return Plans.reduce((sum, plan) => sum + stepsOf(plan), rows * loops);
+}

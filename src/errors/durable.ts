@@ -179,7 +179,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   not_served: 'no node serves this kind',
   not_used: 'this program does not use entities',
   timeout: 'no answer came in time',
-  crashed: 'two nodes in a row were lost while they had it',
+  crashed: 'three nodes in a row were lost while they had it',
   cancelled: 'the signal was aborted',
   stopped: 'this node does not run',
 };

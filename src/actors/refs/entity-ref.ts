@@ -22,7 +22,7 @@ export interface EntityEndHandler {
 export interface EntityRouter {
   ask(kind: string, key: string, event: unknown, options?: EntityAskOptions): Promise<unknown>;
   /** Never throws: an undelivered event is a dead letter. */
-  send(kind: string, key: string, event: unknown): void;
+  send(kind: string, key: string, event: unknown, once?: string): void;
   snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown>;
   snapshots(kind: string, key: string): Observable<unknown>;
   /** Returns a function to end the monitor. */
@@ -59,9 +59,9 @@ export class EntityRef<TMessage = unknown, TState = unknown> extends ActorRefBas
     return `${this.kind}/${this.key}`;
   }
 
-  /** Sends an event. The entity starts with its first event. Never throws. */
-  send(event: TMessage): void {
-    this.#host.entities?.send(this.kind, this.key, event);
+  /** Sends an event. Never throws: an event that does not run is a dead letter. */
+  send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
+    this.#host.entities?.send(this.kind, this.key, event, options?.once);
   }
 
   /** Called by XState for `sendTo`. */

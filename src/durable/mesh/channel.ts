@@ -12,10 +12,15 @@ import type { EntityAnswer, EntityRequest } from './frames.ts';
 /** Before requests leave again: doubles with each further try. */
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
-/** A request is given up when so many owners in a row were lost with it: it may be the cause. */
-const MAX_LOST_OWNERS = 2;
+/**
+ * After so many owners were lost with an event, it may be the cause. Such events of a node leave
+ * one at a time, and the one that meets a further loss is given up.
+ */
+const LOSSES_OF_SUSPECT = 2;
 /** A node fails with these before it can see whether the record holds the event. */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
+
+const NO_LOSSES: readonly number[] = [];
 
 export interface Exchange {
   readonly request: EntityRequest;
@@ -41,14 +46,17 @@ interface Pending {
   /** What the nodes that have had the request know of its event. */
   delivered: Delivered;
   cause: unknown;
-  /** The owners that were lost while they had the request, and the epoch of the last. */
-  lostOwners: number;
-  lostEpoch: number;
+  /** Of the shard when the request last left; 0 if its node was only a guess. */
+  epoch: number;
+  /** The epochs of the owners that were lost while they had the request. */
+  losses: readonly number[];
 }
 
 export interface ChannelHost {
   readonly clock: Clock;
   readonly random: Random;
+  /** The suspect event of this node that is under way. */
+  suspect: object | null;
   /** Null while the node does not run. */
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
 }
@@ -96,8 +104,8 @@ export class Channel {
       hasCopy: false,
       delivered: 'no',
       cause: undefined,
-      lostOwners: 0,
-      lostEpoch: 0,
+      epoch: 0,
+      losses: NO_LOSSES,
     };
     this.#open.set(pending, pending);
     this.#unsent.push(pending);
@@ -139,6 +147,7 @@ export class Channel {
       if (!pending.isUnderWay) continue;
       pending.hasCopy = true;
       this.#return(pending);
+      this.#lost(pending);
     }
     this.#stopRetry();
     this.#pump();
@@ -188,7 +197,8 @@ export class Channel {
   /** False when the request cannot leave now. */
   #depart(node: string, pending: Pending): boolean {
     const { clock, mesh } = this.#host;
-    if (mesh === null) return false;
+    const isSuspect = pending.losses.length >= LOSSES_OF_SUSPECT && pending.delivered !== 'yes';
+    if (mesh === null || (isSuspect && this.#host.suspect !== null)) return false;
     const { kind, key, shard, number } = this.#end;
     const { exchange } = pending;
     const departure = pending.departures + 1;
@@ -202,15 +212,19 @@ export class Channel {
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
-    const ownedAt = this.#owner() === node ? frame.epoch : 0;
+    const epoch = this.#owner() === node ? frame.epoch : 0;
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
+          // A former owner that answers was not lost, but has handed the entity over.
+          if (answer && pending.losses.includes(epoch)) {
+            pending.losses = pending.losses.filter((each) => each !== epoch);
+          }
           this.#answered(node, pending, answer, departure);
-          if (answer === null) this.#lost(pending, ownedAt);
         },
         noticed: (delivered, cause) => {
           if (delivered === 'yes') pending.delivered = delivered;
+          if (delivered === 'yes') this.#endTurn(pending);
           pending.cause = cause;
         },
       });
@@ -220,6 +234,8 @@ export class Channel {
       exchange.refused(error);
       return true;
     }
+    if (isSuspect) this.#host.suspect = pending;
+    pending.epoch = epoch;
     pending.departures = departure;
     pending.isUnderWay = true;
     this.#underWay += 1;
@@ -240,6 +256,7 @@ export class Channel {
       // The node may only be silent.
       if (answer === null) pending.hasCopy = true;
       this.#return(pending);
+      if (answer === null) this.#lost(pending);
       return this.#pumpLater();
     }
     this.#tries = 0;
@@ -250,24 +267,24 @@ export class Channel {
     this.#pump();
   }
 
-  /**
-   * An event that ends the process of its entity must not go on to each further node. `epoch`: of
-   * the shard when the request left, or 0 if the node was only a guess.
-   */
-  #lost(pending: Pending, epoch: number): void {
-    const { exchange, delivered } = pending;
+  /** An event that ends the process of its entity must not go on to each further node. */
+  #lost(pending: Pending): void {
+    const { exchange, delivered, epoch, losses } = pending;
     // The attempts of a stored event are counted in the store.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
-    if (epoch <= pending.lostEpoch || !this.#open.get(pending)) return;
-    pending.lostEpoch = epoch;
-    pending.lostOwners += 1;
-    if (pending.lostOwners < MAX_LOST_OWNERS) return;
+    if (epoch === 0 || losses.includes(epoch)) return;
+    pending.losses = [...losses, epoch];
+    if (losses.length < LOSSES_OF_SUSPECT) return;
     const failure = { reason: 'crashed', delivered: this.#remove(pending), error: undefined };
     exchange.answered({ type: 'failed', ...failure }, true);
-    this.#pump();
+  }
+
+  #endTurn(pending: Pending): void {
+    if (this.#host.suspect === pending) this.#host.suspect = null;
   }
 
   #return(pending: Pending): void {
+    this.#endTurn(pending);
     pending.isUnderWay = false;
     this.#underWay -= 1;
     this.#isMoving = true;
@@ -290,6 +307,7 @@ export class Channel {
 
   #remove(pending: Pending): Delivered {
     const delivered = deliveredOf(pending);
+    this.#endTurn(pending);
     if (pending.isUnderWay) this.#underWay -= 1;
     pending.isUnderWay = false;
     if (this.#open.delete(pending) && this.isIdle) {

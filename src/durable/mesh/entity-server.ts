@@ -35,6 +35,7 @@ import {
   comesAgain,
   type EntityAnswer,
   type EntityRequest,
+  isOnce,
   type RelayRequest,
   type RequestFrame,
 } from './frames.ts';
@@ -215,7 +216,7 @@ export class EntityServer {
       throw new TypeError(`${problem}: rename the field, or use send()`);
     }
     const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
-    const print = mode === 'once' ? eventPrint(event, this.#form.outside) : null;
+    const print = isOnce(id) ? eventPrint(event, this.#form.outside) : null;
     const from = association.nodeId;
     return {
       type: 'event',

@@ -12,6 +12,11 @@ export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
+/** The id is a user's `once`. No id that a node makes begins like that. */
+export function isOnce(id: string): boolean {
+  return id.startsWith('=');
+}
+
 /** What is asked of the node that serves an entity. */
 export type EntityRequest =
   | {
@@ -121,7 +126,7 @@ export function writeRequest(
   switch (request.type) {
     case 'ask':
       wire.push(request.event, request.id, request.mode, timeoutMs, request.acknowledged, false);
-      if (request.mode === 'once') wire.push(request.trace ?? null, isRepeated, request.callId);
+      if (isOnce(request.id)) wire.push(request.trace ?? null, isRepeated, request.callId);
       else if (request.trace !== undefined || isRepeated)
         wire.push(request.trace ?? null, isRepeated);
       break;

@@ -30,12 +30,10 @@ import { Acknowledgements } from './acknowledgements.ts';
 import { Channel } from './channel.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import { Followers } from './followers.ts';
-import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './frames.ts';
+import { type AskMode, type EntityAnswer, type EntityRequest, errorOf, isOnce } from './frames.ts';
 
 /** Idle channels stay, since the next request for the entity may follow soon. */
 const MAX_IDLE = 1_000;
-
-const REPEATABLE: readonly AskMode[] = ['once', 'create'];
 
 export interface RouterHost {
   readonly clock: Clock;
@@ -50,6 +48,7 @@ export class Router implements EntityRouter {
   readonly random: Random;
   /** Null while the node does not run. */
   mesh: EntityMesh | null = null;
+  suspect: object | null = null;
   readonly #host: RouterHost;
   readonly #channels = new Map<string, Channel>();
   readonly #deadlines: Deadlines;
@@ -83,24 +82,19 @@ export class Router implements EntityRouter {
   ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
     checkAskOptions(options, 'once');
     const { once } = options;
-    const fault = once === undefined ? null : keyFault(once);
-    if (fault !== null) throw new InvalidEntityOptionError(`once ${fault}`);
-    const ask = (trace?: string) =>
-      once === undefined
-        ? this.#run(kind, key, event, this.#nextId(), 'ask', options, trace)
-        : // No id of this node begins like that.
-          this.#run(kind, key, event, `=${once}`, 'once', options, trace);
+    const [id, mode] = [this.#idOf(once), once === undefined ? 'ask' : 'once'] as const;
+    const ask = (trace?: string) => this.#run(kind, key, event, id, mode, options, trace);
     const { probe } = this.#host.counters;
     return probe ? probe.ask('entity', kind, ask) : ask();
   }
 
-  send(kind: string, key: string, event: unknown): void {
+  send(kind: string, key: string, event: unknown, once?: string): void {
     const ended = () => {
       this.#sends -= 1;
       if (this.#sends === 0) this.#sent?.resolve();
     };
     this.#sends += 1;
-    this.deliver(kind, key, event).then(ended, (error) => {
+    this.deliver(kind, key, event, { once }).then(ended, (error) => {
       this.#host.dead(`${kind}/${key}`, event, error);
       ended();
     });
@@ -111,10 +105,10 @@ export class Router implements EntityRouter {
     kind: string,
     key: string,
     event: unknown,
-    options: AskOptions = {},
+    options: EntityAskOptions = {},
   ): Promise<void> {
     const trace = this.#host.counters.probe?.trace();
-    await this.#run(kind, key, event, this.#nextId(), 'send', options, trace);
+    await this.#run(kind, key, event, this.#idOf(options.once), 'send', options, trace);
   }
 
   /** Resolves when the entity is stored. Rejects with EntityError or NotSerializableError. */
@@ -197,7 +191,7 @@ export class Router implements EntityRouter {
     trace?: string,
   ): Promise<unknown> {
     const acknowledged = this.#acknowledgements.take(`${kind}/${key}`);
-    const callId = mode === 'once' ? this.#nextId() : id;
+    const callId = isOnce(id) ? this.#nextId() : id;
     const request = {
       type: 'ask',
       event,
@@ -224,7 +218,8 @@ export class Router implements EntityRouter {
     return new Promise((resolve, reject) => {
       const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
       const signal = usableSignal(options.signal);
-      const isRepeatable = request.type !== 'ask' || REPEATABLE.includes(request.mode);
+      const isRepeatable =
+        request.type !== 'ask' || request.mode === 'create' || isOnce(request.id);
       let detach: (() => void) | undefined;
       const ended = () => {
         detach?.();
@@ -304,6 +299,14 @@ export class Router implements EntityRouter {
     return new Error(
       `${problem}: start both with common \`seeds\`, or with Cluster.start({ store })`,
     );
+  }
+
+  /** @throws InvalidEntityOptionError */
+  #idOf(once: string | undefined): string {
+    if (once === undefined) return this.#nextId();
+    const fault = keyFault(once);
+    if (fault !== null) throw new InvalidEntityOptionError(`once ${fault}`);
+    return `=${once}`;
   }
 
   #nextId(): string {

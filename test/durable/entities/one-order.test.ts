@@ -1,4 +1,6 @@
-/** Asks, sends, `retry` and `forget` stand in one queue, and a failure is the trouble of one event. */
+/**
+ * Asks, sends, `retry` and `forget` stand in one queue, and a failure is the trouble of one event.
+ */
 import { afterEach, expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { bug, fail, list, Site } from './site.ts';
@@ -384,4 +386,19 @@ test('calls that are open at the end of a stop fail, and sends are dead letters'
   await site.sim.settle(site.sim.node('n1').cluster.stop());
   expect(await site.sim.settle(asked, { withinMs: 1 })).toMatchObject({ reason: 'stopped' });
   expect(site.letters).toEqual(['lists/a add stopped']);
+});
+
+test('a send with once runs once, also after a crash, and another event with it is told', async () => {
+  const site = await Site.start(() => [{ name: 'lists', machine: list }]);
+  const add = (n: number, once: string) =>
+    site.get('lists', 'a').send({ type: 'add', n }, { once });
+  add(1, 'p-1');
+  add(1, 'p-1');
+  await site.sim.advance(100);
+  await site.crash();
+  add(1, 'p-1');
+  add(2, 'p-1');
+  add(3, 'p-3');
+  expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toEqual([1, 3]);
+  expect(site.letters).toEqual(['lists/a add once_conflict']);
 });

@@ -11,6 +11,7 @@ import type { Work } from '../../ports.ts';
 import { type Answered, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal, type Written } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
+import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { markedAsWhole } from '../executor/logic/whole-events.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
@@ -62,6 +63,7 @@ export class Batch implements Parts {
   readonly #begin: Begin;
   /** See `Execution.take`. */
   readonly #mustGoOn: boolean;
+  readonly #storesRefusals: boolean;
 
   constructor(
     place: EntityPlace,
@@ -74,6 +76,7 @@ export class Batch implements Parts {
     this.#host = host;
     this.#record = record;
     this.#begin = begin;
+    this.#storesRefusals = host.refusals.needWrite(record.id);
     this.execution = execution;
     this.hasOwnWork = execution?.isDirty ?? false;
     this.#mustGoOn =
@@ -81,6 +84,7 @@ export class Batch implements Parts {
   }
 
   get hasParts(): boolean {
+    if (this.#storesRefusals && this.refusedCalls.length > 0) return true;
     return this.ran.length + this.refused.length + this.receipts.length > 0;
   }
 
@@ -387,7 +391,8 @@ export class Batch implements Parts {
 
   /**
    * Gives the machine an event; null when it is taken. Unless the kind is strict or somebody waits
-   * for an answer, the first event begins the entity also without a transition.
+   * for an answer, the first event begins the entity also without a transition, and is refused all
+   * the same if the machine takes its type elsewhere.
    */
   #run(
     entry: Entry,
@@ -396,7 +401,7 @@ export class Batch implements Parts {
     eventFor: (execution: Execution) => EventObject,
   ): Refusal | null {
     if (entry.refusal) return entry.refusal;
-    const { input, isStrict, keepAwake } = this.#place.kind;
+    const { input, isStrict, keepAwake, machine } = this.#place.kind;
     const mayBegin = input !== null || keepAwake.has(this.#place.key);
     if (!mayBegin && !this.#hasBegun) return { reason: 'not_found', cause: undefined };
     const execution = this.execution ?? this.#begin();
@@ -418,7 +423,8 @@ export class Batch implements Parts {
     if (refusal !== null && !isBeginning) return refusal;
     this.taken.push(entry);
     execution.touch();
-    return null;
+    // Any other type only serves to begin the entity.
+    return isMachine(machine.source) && machine.source.events.includes(event.type) ? refusal : null;
   }
 
   /** @throws InvalidEventError */

@@ -272,7 +272,9 @@ export class Entity {
     } else if (isInbox) queue.putRows(found.inbox, found.hasMore);
     if (this.#trouble) return 'broken';
     if (record.halted !== null && !queue.isRetrying) return 'stopped';
-    if (this.#suspect.isUntried && this.#hasInherited()) return 'inherited';
+    if (!this.#suspect.isUntried) return 'read';
+    this.#suspect.found(record.attempts);
+    if (this.#hasInherited()) return 'inherited';
     this.#suspect.isUntried = false;
     return 'read';
   }
@@ -324,10 +326,9 @@ export class Entity {
 
   async #beginTrial(): Promise<Result<'probation'>> {
     const record = this.#record;
-    const before = this.#suspect.deaths || record.attempts;
-    if (before >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(before));
+    const { deaths } = this.#suspect;
+    if (deaths >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(deaths));
     await this.#suspect.begin(
-      before,
       (attempts) => record.mark({ attempts }),
       () => this.#host.troubled(record.id, new ProbationError()),
     );
@@ -339,6 +340,7 @@ export class Entity {
     const first = this.#queue.at(0);
     const { due = null } = this.#record.row ?? {};
     this.#suspect.isUntried = false;
+    this.#suspect.found(0);
     if (due !== null && due <= this.#host.clock.wallNow()) return this.#break('halted', cause);
     if (first?.request.type === 'row') first.refusal = { reason: 'halted', cause };
     return 'admitted';
@@ -346,10 +348,15 @@ export class Entity {
 
   /** For the next write: getting on with all inherited work clears the count. */
   #attempts(): number {
-    const { attempts, deaths } = this.#suspect;
-    if (deaths === 0 || this.#leaving) return 0;
-    if (attempts > 0 && (this.#execution?.hasInheritedWork || this.#queue.hasRows)) return attempts;
-    return this.#execution?.mayRetry ? deaths : 0;
+    if (this.#suspect.deaths === 0 || this.#leaving) return 0;
+    return this.#suspect.count(this.#execution, this.#queue.hasRows);
+  }
+
+  #retries(execution: Execution): boolean {
+    const suspect = this.#suspect;
+    if (suspect.deaths === 0 || !suspect.retries(execution, execution.startingCode)) return false;
+    execution.inheritStarts();
+    return true;
   }
 
   // ---- running ----------------------------------------------------------------------------------
@@ -378,13 +385,9 @@ export class Entity {
     if (this.#record.isStopped) execution?.touch();
     if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
     if (first && this.#needsRead(first)) return 'unknown';
-    const { attempts, deaths } = this.#suspect;
-    if (deaths > 0 && attempts === 0 && execution?.hasDueDelays && execution.mayRetry) {
-      execution.beginRetry();
-      return 'inherited';
-    }
     execution?.endDelays(DURABLE.maxEventsInWrite);
     if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
+    if (execution && this.#retries(execution)) return 'inherited';
     if (first === undefined || execution?.hasDueDelays) return this.#compute(0);
     const { type } = first.request;
     const isAlone = type === 'forget' || type === 'retry' || first.isSuspect;
@@ -414,7 +417,10 @@ export class Entity {
   #isExpired(): boolean {
     const { envelope } = this.#record;
     if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
-    return envelope.due >= envelope.since && envelope.due <= this.#host.clock.wallNow();
+    // A deploy may have lengthened the time since that write, or removed it.
+    const keptUntil = envelope.since + (this.place.kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
+    const now = this.#host.clock.wallNow();
+    return envelope.due >= envelope.since && envelope.due <= now && keptUntil <= now;
   }
 
   /** Computes at most so many entries, and the record that holds them and the own work. */
@@ -543,6 +549,7 @@ export class Entity {
     const { batch, written } = this.#computed ?? unreachable();
     const [sentAt, dateSent] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
+    if (batch.ran.length > 0 && !batch.execution?.hasInheritedEffects) this.#suspect.progressed();
     const attempts = this.#attempts();
     this.#computed = null;
     try {

@@ -50,17 +50,34 @@ export class Probation {
   }
 }
 
-/** One entity, while it runs work that another process has left undone. */
+/** What an entity is doing, as far as its count depends on it. See `Execution`. */
+interface Doing {
+  readonly hasInheritedWork: boolean;
+  readonly stoppedCode: readonly string[];
+  readonly hasDelays: boolean;
+}
+
+/** Stands for code whose name was lost in a sleep. */
+const ANY_CODE = '';
+
+/**
+ * One entity, while it runs work that another process has left undone. A time limit may stop that
+ * work before it runs. The count then waits, as a negative number, until a delay starts it again.
+ */
 export class Suspect {
   /** The entity does not know yet whether it has inherited work. */
   isUntried = true;
-  /** With the present one; 0 for an entity that is no suspect. */
+  /** With the present one; 0 while no attempt runs. */
   attempts = 0;
-  /** The count that waits for a retry, when a time limit has kept this attempt from running. */
+  /** The attempts that have ended in a death; 0 for an entity that is no suspect. */
   deaths = 0;
   readonly #probation: Probation;
   readonly #clock: Clock;
   readonly #passed: () => void;
+  /** The names of the code for which the count waits. */
+  #awaited: readonly string[] = [];
+  /** The present attempt has started such code. If that is stopped, the process has survived it. */
+  #isRetry = false;
   #seat: Seat | null = null;
   #timer: Timer = null;
 
@@ -78,16 +95,21 @@ export class Suspect {
     return this.#seat?.share === 1;
   }
 
+  /** Takes the count of the first read. */
+  found(count: number): void {
+    this.deaths = Math.abs(count);
+    this.#awaited = count < 0 ? [ANY_CODE] : [];
+    this.#isRetry = false;
+  }
+
   /**
-   * Waits for the turn of the entity, and lets `count` store the attempt. `before`: the attempts so
-   * far, fewer than `MAX_ATTEMPTS`. `beginsLine`: see `Probation.enter`.
+   * Waits for the turn of the entity, and lets `count` store the attempt. `deaths` is below
+   * `MAX_ATTEMPTS`. `beginsLine`: see `Probation.enter`.
    */
-  async begin(
-    before: number,
-    count: (attempts: number) => Promise<void>,
-    beginsLine: () => void,
-  ): Promise<void> {
+  async begin(count: (attempts: number) => Promise<void>, beginsLine: () => void): Promise<void> {
+    const before = this.deaths;
     const seat = { share: 1 / (TOGETHER[before] ?? 1), admitted: new Deferred<void>() };
+    this.clear();
     this.#seat = seat;
     this.#probation.enter(seat, beginsLine);
     try {
@@ -99,6 +121,7 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
+    // Inherited work shows a death that nobody has counted.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
@@ -106,13 +129,47 @@ export class Suspect {
     }, PROBATION_MS);
   }
 
-  /** The store has this count now. Any other than that of the present attempt ends the attempt. */
-  stored(attempts: number): void {
-    if (attempts === 0) this.deaths = 0;
-    if (attempts !== this.attempts) this.clear();
+  /** Whether the count has waited for some of the starting code, which then is a new attempt. */
+  retries(doing: Doing, starting: readonly string[]): boolean {
+    this.#await(doing);
+    const isStarting = (name: string) =>
+      name === ANY_CODE ? starting.length > 0 : starting.includes(name);
+    if (!this.#awaited.some(isStarting)) return false;
+    this.#awaited = this.#awaited.filter((name) => !isStarting(name));
+    this.#isRetry = true;
+    return true;
   }
 
-  /** Makes room for the next suspects. */
+  #await({ stoppedCode }: Doing): void {
+    if (this.attempts === 0 || this.#isRetry) return;
+    this.#awaited = [...new Set([...this.#awaited, ...stoppedCode])];
+  }
+
+  /**
+   * Messages have run, so earlier deaths were not theirs. A solitary run goes on as such: it may be
+   * close to the message that is to blame.
+   */
+  progressed(): void {
+    if (this.attempts === 0 || this.#awaited.length > 0) return;
+    this.attempts = this.isAlone ? MAX_ATTEMPTS - 1 : 1;
+  }
+
+  /** The count for the next write. `hasRows`: messages wait behind that write. */
+  count(doing: Doing | null, hasRows: boolean): number {
+    if (this.deaths === 0) return 0;
+    if (doing) this.#await(doing);
+    if (this.attempts > 0 && (hasRows || doing?.hasInheritedWork)) return this.attempts;
+    return this.#awaited.length > 0 && doing?.hasDelays ? -this.deaths : 0;
+  }
+
+  /** The store has this count now. */
+  stored(count: number): void {
+    if (count > 0) return;
+    this.clear();
+    if (count === 0) this.found(0);
+  }
+
+  /** Ends the present attempt, and makes room for the next suspects. */
   clear(): void {
     if (this.#seat === null) return;
     this.#probation.leave(this.#seat);

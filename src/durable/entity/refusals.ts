@@ -12,8 +12,10 @@ import type { Entry } from './queue.ts';
 
 /** Of a node, some 200 bytes each. Most are acknowledged with the next call. */
 const MAX_REFUSALS = 100_000;
-/** Of one entity, which one write has to carry. */
+/** Of one entity, which one write has to carry. Only one that cannot write has so many. */
 const MAX_OF_ENTITY = 10_000;
+/** So many of one entity get a write of their own. */
+const WORTH_A_WRITE = 1_000;
 
 export interface RefusedCall {
   readonly callId: string;
@@ -40,6 +42,10 @@ export class Refusals {
 
   of(entity: string): readonly RefusedCall[] {
     return [...(this.#entities?.get(entity)?.values() ?? [])];
+  }
+
+  needWrite(entity: string): boolean {
+    return (this.#entities?.get(entity)?.size ?? 0) >= WORTH_A_WRITE;
   }
 
   /** The store has these, or their callers have the answers. */

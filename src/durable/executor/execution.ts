@@ -98,7 +98,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   readonly #places: Places;
   /** The code that the record had as running. */
   #inherited: readonly AnyActorRef[] = [];
-  #hasInheritedEffects = false;
+  #hasInheritedActions = false;
   #recordBytes: number;
   #messages: Outgoing[] = [];
   #messageBytes = 0;
@@ -144,7 +144,7 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   #inherit({ effects, messages }: EntityRecord): void {
     this.#inherited = this.#actors.tree.running(isInvokedCode);
-    this.#hasInheritedEffects = effects.length > 0;
+    this.#hasInheritedActions = effects.length > 0;
     for (const message of messages) this.#postOld(message);
   }
 
@@ -171,24 +171,42 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** The unfinished work of the record is still under way, or code that it has started is. */
   get hasInheritedWork(): boolean {
     // Until a record says that the actions have run, a death makes them run again.
-    if (this.#hasInheritedEffects || this.isUnsettled || this.hasDueDelays) return true;
-    return this.#hasInherited('active') || (this.hasRunningCode && !this.#hasInherited('done'));
+    if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays) return true;
+    return this.hasRunningCode && this.#inheritedAs('done').length === 0;
   }
 
-  /** Code of the record was stopped, as by a time limit, and a delay may start it again. */
-  get mayRetry(): boolean {
-    return this.#hasInherited('stopped') && this.#actors.delays.all.length > 0;
+  /** Actions of the record have yet to run, or its code is running. */
+  get hasInheritedEffects(): boolean {
+    return this.#hasInheritedActions || this.#inheritedAs('active').length > 0;
   }
 
-  /** The code that runs from now on takes the place of the inherited code. */
-  beginRetry(): void {
-    this.#inherited = [];
+  /** The names of the code of the record that was stopped, as by a time limit. */
+  get stoppedCode(): readonly string[] {
+    return this.#inheritedAs('stopped').map(({ src }) => String(src));
   }
 
-  #hasInherited(status: string): boolean {
-    // A step in a pause has failed without harm to its process.
-    const has = (each: AnyActorRef) => status !== 'active' || isInvokedCode(each);
-    return this.#inherited.some((each) => each.getSnapshot().status === status && has(each));
+  /** The names of the code that starts after the next write, unless the record had it. */
+  get startingCode(): readonly string[] {
+    const isNew = (actor: AnyActorRef) => !this.#inherited.includes(actor);
+    return this.#starting.filter(isNew).map(({ src }) => String(src));
+  }
+
+  get hasDelays(): boolean {
+    return this.#actors.delays.all.length > 0;
+  }
+
+  /** The code that starts after the next write counts as work of the record. */
+  inheritStarts(): void {
+    this.#inherited = this.#starting;
+  }
+
+  get #starting(): readonly AnyActorRef[] {
+    const starts = this.#actors.effects.held.filter(({ kind }) => kind === 'start');
+    return starts.map(({ self }) => self).filter(isInvokedCode);
+  }
+
+  #inheritedAs(status: string): readonly AnyActorRef[] {
+    return this.#inherited.filter((each) => each.getSnapshot().status === status);
   }
 
   /** The next write should take no further event. */
@@ -308,7 +326,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** Runs the effects of the last record, which is stored. Returns the questions that end so. */
   act(): readonly Answered[] {
     this.#actors.effects.run();
-    this.#hasInheritedEffects = false;
+    this.#hasInheritedActions = false;
     this.isUnsettled = this.#hasActions;
     const ended = this.spoiled ? [] : this.asks.effectsRan();
     // An answer for another entity leaves with a write.

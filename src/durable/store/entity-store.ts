@@ -163,7 +163,10 @@ export interface RecordColumns extends EntityColumns {
   readonly born: number | null;
   /** Grows within one `born`. */
   readonly revision: number | null;
-  /** Processes that have begun the unfinished work of the entity, and have not got on with it. */
+  /**
+   * Processes that have begun the unfinished work of the entity, and have not got on with it.
+   * Negative while that work waits for a retry.
+   */
   readonly attempts: number;
 }
 

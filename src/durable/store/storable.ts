@@ -189,7 +189,7 @@ function checkWrite(request: WriteRequest, store: string): void {
   checkWhole('version', columns.version, store);
   checkWhole('born', columns.born ?? 0, store);
   checkWhole('revision', columns.revision ?? 0, store);
-  checkWhole('number of attempts', columns.attempts, store, 0, MAX_INT32);
+  checkWhole('number of attempts', columns.attempts, store, -MAX_INT32, MAX_INT32);
   checkWhole('erased born', erases, store);
   checkBytes('the record', body?.length ?? 0, store);
   for (const { id, print, answer } of once) {

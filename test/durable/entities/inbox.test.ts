@@ -236,3 +236,25 @@ test('a finished entity is not forgotten by time while its passed question is op
   await site.sim.advance(1_000);
   expect(await site.outcome(site.get('fronts', 'f').snapshot())).toBeUndefined();
 });
+
+test('a first message that the machine takes only later begins the entity, and is told', async () => {
+  const account = createMachine({
+    initial: 'new',
+    states: { new: { on: { open: 'open' } }, open: { on: { credit: 'open' } } },
+  });
+  const site = await Site.start((life) => [
+    { name: 'senders', machine: sender(life, 'accounts') },
+    { name: 'accounts', machine: account },
+  ]);
+  site.get('senders', 's').send({ type: 'tell', to: 'a', events: [{ type: 'credit' }] });
+  await site.sim.advance(100);
+  site.get('accounts', 'b').send({ type: 'credit' });
+  site.get('accounts', 'c').send({ type: 'begin' });
+  await site.sim.advance(100);
+  expect(site.letters).toEqual([
+    'accounts/a credit no_transition',
+    'accounts/b credit no_transition',
+  ]);
+  const states = ['a', 'b', 'c'].map((key) => site.get('accounts', key).snapshot());
+  expect(await site.sim.settle(Promise.all(states))).toMatchObject(Array(3).fill({ value: 'new' }));
+});

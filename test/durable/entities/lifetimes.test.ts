@@ -1,8 +1,10 @@
 /** When an entity begins, how long it knows an event, and how it ends. */
 import { expect, test } from 'vitest';
+import { fieldsOf } from '../../../src/fields.ts';
 import { DURABLE } from '../../../src/limits.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
+import { list, Site } from './site.ts';
 
 const MINUTE_MS = 60_000;
 const add = (number: number) => ({ type: 'add', number }) as const;
@@ -57,4 +59,20 @@ test('an event with `once` is known for `onceForMs`, by default for a day', asyn
   await pay();
   expect(await numbers()).toEqual([1, 1]);
   expect(DURABLE.onceForMs).toBe(86_400_000);
+});
+
+test.each([
+  ['removed', {}, 'closed'],
+  ['lengthened', { forgetAfterMs: 60_000 }, undefined],
+])('forgetAfterMs that a deploy has %s holds for finished entities', async (_, option, later) => {
+  const site = await Site.start(({ lives }) => [
+    { name: 'lists', machine: list, ...(lives === 1 ? { forgetAfterMs: 10_000 } : option) },
+  ]);
+  const state = async () =>
+    fieldsOf(await site.sim.settle(site.get('lists', 'a').snapshot())).value;
+  await site.sim.settle(site.get('lists', 'a').ask({ type: 'close' }));
+  await site.crash('n1', 30_000);
+  expect(await state()).toBe('closed');
+  await site.sim.advance(40_000);
+  expect(await state()).toBe(later);
 });

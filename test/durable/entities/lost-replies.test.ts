@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
 import { entities, StoreError } from '../../../src/durable/index.ts';
 import { createSimulation, type Simulation } from '../../../src/testing/index.ts';
 import { counter } from './machines.ts';
+import { Site, upTo } from './site.ts';
 
 test('an event whose write had no reply before its node left may have been delivered', async () => {
   const sim: Simulation = createSimulation({
@@ -60,4 +62,24 @@ test('an event that the only server has stored before its death may have been de
   expect(await sim.settle(failed)).toMatchObject({
     ...{ reason: 'not_served', delivered: 'maybe', cause: refusal },
   });
+});
+
+test('none of 12,000 refused sends runs behind a later event when their answers are lost', async () => {
+  const machine = createMachine({
+    initial: 'safe',
+    states: { safe: { on: { arm: 'armed' } }, armed: { on: { fire: 'fired' } }, fired: {} },
+  });
+  const site = await Site.start(
+    ({ name }) => (name === 'n2' ? [{ name: 'guns', machine }] : []),
+    2,
+  );
+  const gun = site.get('guns', 'a');
+  for (const _ of upTo(12_000)) gun.send({ type: 'fire' });
+  gun.send({ type: 'arm' });
+  site.sim.slowReceiver('n1', 2_000);
+  await site.sim.advance(1_000);
+  site.sim.resetLinks('n1', 'n2');
+  site.sim.restore();
+  await site.sim.advance(12_000);
+  expect(await site.sim.settle(gun.snapshot())).toMatchObject({ value: 'armed' });
 });

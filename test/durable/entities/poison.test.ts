@@ -1,7 +1,8 @@
 /** Work that ends its process is set aside, and no other work is. */
+import { firstValueFrom, skip } from 'rxjs';
 import { expect, test } from 'vitest';
-import { assign, createMachine, fromCallback, sendTo, setup } from 'xstate';
-import { type Life, Site, upTo } from './site.ts';
+import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
+import { adds, type Life, Site, sender, upTo } from './site.ts';
 
 /** Keys that begin with `bad` ask the test to kill their process. */
 async function startJobs() {
@@ -78,18 +79,25 @@ test('of many invocations that always run, the one that kills is halted, and ret
   expect(running.size).toBe(41);
 });
 
-/** Each restart takes longer than the time limit of the work. `ticks`: an endless callback runs. */
-async function startRetries(pauseMs: number, ticks = false) {
+/** Each restart takes longer than the time limit of the work. `beside`: a parallel region. */
+async function startRetries(pauseMs: number, beside = {}) {
   const state = { starts: 0 };
   const work = fromCallback(() => {
     state.starts += 1;
   });
-  const machine = setup({ actors: { work, ticks: fromCallback(() => {}) } }).createMachine({
-    invoke: ticks ? [{ src: 'ticks' }] : [],
-    initial: 'working',
+  const actors = { work, endless: fromCallback(() => {}), brief: fromPromise(async () => {}) };
+  const machine = setup({ actors }).createMachine({
+    type: 'parallel',
     states: {
-      working: { invoke: { src: 'work' }, after: { 5000: 'waiting' } },
-      waiting: { after: { [pauseMs]: 'working' } },
+      beside,
+      job: {
+        initial: 'working',
+        states: {
+          working: { invoke: { src: 'work' }, after: { 5000: 'waiting' } },
+          waiting: { after: { [pauseMs / 2]: 'soon' } },
+          soon: { after: { [pauseMs / 2]: 'working' } },
+        },
+      },
     },
   });
   const site = await Site.start(() => [{ name: 'jobs', machine, idleMs: 10_000 }]);
@@ -108,13 +116,17 @@ async function startRetries(pauseMs: number, ticks = false) {
   return { site, killAtNextStart };
 }
 
+const beat = { invoke: { src: 'brief' }, after: { 700: { target: 'beat', reenter: true } } };
+const heartbeat = { initial: 'beat', states: { beat } };
+
 test.each([
   { pause: 'of a second', pauseMs: 1_000 },
   { pause: 'beyond the probation', pauseMs: 5_000 },
-  { pause: 'beside other code', pauseMs: 5_000, ticks: true },
+  { pause: 'beside other code', pauseMs: 5_000, beside: { invoke: { src: 'endless' } } },
+  { pause: 'beside a heartbeat', pauseMs: 5_000, beside: heartbeat },
   { pause: 'in which the entity sleeps', pauseMs: 30_000 },
 ])('work that is retried after a time limit and a pause $pause is found', async (shape) => {
-  const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.ticks);
+  const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.beside);
   let deaths = 0;
   while (deaths < 10 && (await killAtNextStart())) deaths += 1;
   expect(deaths).toBeOneOf([6, 7]);
@@ -130,26 +142,60 @@ test('a retry that its process survives clears the count', async () => {
   expect(site.told).toEqual([]);
 });
 
-test('an ask that ends its process fails after two nodes, and the others live', async () => {
-  const dead: string[] = [];
-  const site: Site = await Site.start(({ name }) => {
-    const exit = () => {
-      if (!dead.includes(name)) dead.push(name);
-      site.sim.kill(name);
-      // A dead process writes nothing.
-      return false;
-    };
-    const machine = createMachine({ on: { bad: { guard: exit }, good: {} } });
-    return name === 'n1' ? [] : [{ name: 'jobs', machine }];
-  }, 5);
-  const job = site.get('jobs', 'a');
-  expect(await site.outcome(job.ask({ type: 'bad' }))).toMatchObject({
-    reason: 'crashed',
-    delivered: 'maybe',
-    retryable: false,
+test.each([
+  ['ends', true],
+  ['freezes', false],
+])(
+  'an ask that %s its process fails after three nodes, and no other call does',
+  async (_, power) => {
+    const dead = new Set<string>();
+    const site: Site = await Site.start(({ name }) => {
+      const exit = () => {
+        dead.add(name);
+        // A dead process writes nothing.
+        site.sim.store.cut(name);
+        site.sim.kill(name, { power });
+        return false;
+      };
+      const machine = createMachine({ on: { bad: { guard: exit }, good: {} } });
+      return name === 'n1' ? [] : [{ name: 'jobs', machine }];
+    }, 6);
+    const ask = (key: string, type: string) =>
+      site
+        .get('jobs', key)
+        .ask({ type }, { timeoutMs: 60_000 })
+        .catch((error) => error);
+    const keys = ['a', ...upTo(50).map(String)];
+    const calls = [ask('a', 'bad'), ...keys.map((key) => ask(key, 'good'))];
+    expect(await site.outcome(Promise.all(calls))).toMatchObject([
+      { reason: 'crashed', delivered: 'maybe', retryable: false },
+      ...keys.map(() => undefined),
+    ]);
+    expect(dead.size).toBe(3);
+  },
+);
+
+test('kills from outside fail no message while the entity gets on with its inbox', async () => {
+  const machine = createMachine({
+    context: { count: 0 },
+    on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
   });
-  expect(await site.outcome(job.ask({ type: 'good' }))).toBeUndefined();
-  expect(dead).toHaveLength(2);
+  const site = await Site.start((life) => [
+    { name: 'senders', machine: sender(life, 'sums') },
+    ...(life.lives > 1 ? [{ name: 'sums', machine }] : []),
+  ]);
+  const events = adds(...upTo(5_000));
+  await site.sim.settle(site.get('senders', 's').ask({ type: 'tell', to: 'a', events }));
+  for (let kills = 0; kills < 10; kills += 1) {
+    await site.crash('n1', 0);
+    await site.sim.settle(firstValueFrom(site.get('sums', 'a').snapshots$.pipe(skip(1))));
+  }
+  await site.sim.advance(5_000);
+  expect([await site.context('sums', 'a'), site.letters, site.told]).toEqual([
+    { count: 5_000 },
+    [],
+    [],
+  ]);
 });
 
 test('an action whose process dies just after its return is found', async () => {

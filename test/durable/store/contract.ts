@@ -530,7 +530,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
         status: 'halted',
         born: BORN,
         revision: 2 ** 40,
-        attempts: 3,
+        attempts: -3,
       } as const;
       const record = newRecord(life, 'a', { columns, due: 77 });
       await on.write(record);

@@ -12,7 +12,7 @@ import {
 } from 'xstate';
 import { check, entities, memoryStore, migrateAll } from '../../../src/durable/index.ts';
 import { fieldsOf } from '../../../src/fields.ts';
-import { reply, step } from '../../../src/machine.ts';
+import { askEntity, reply, step } from '../../../src/machine.ts';
 import { Deploy, kindOf, linesOf } from './deploy.ts';
 
 function deployed(): Deploy {
@@ -130,6 +130,32 @@ describe('migrateAll', () => {
     expect(await rowsOf(deploy)).toMatchObject([{ state: 'late' }, { state: 'late' }]);
   });
 
+  test('starts a child machine and a question, whose work a node then does once', async () => {
+    const deploy = deployed();
+    let greetings = 0;
+    const clerk = createMachine(
+      {
+        entry: 'greet',
+        initial: 'busy',
+        states: { busy: { after: { 20: 'off' } }, off: { type: 'final' } },
+      },
+      { actions: { greet: () => (greetings += 1) } },
+    );
+    const add = { src: 'add', input: { key: 'k', payload: {} } };
+    const open = { invoke: [{ src: 'clerk', onDone: 'late' }, add] };
+    const machine = counterOf('n', open, { actors: { clerk, add: askEntity('counters', 'add') } });
+    const desks = kindOf('desks', machine, { 1: { start: { actors: ['clerk', 'add'] } } });
+    await deploy.serve(FIRST, kindOf('desks', counterOf('n')));
+    await deploy.sim.settle(deploy.tell('desks', 'd', ['add']));
+    deploy.kill();
+    expect(await deploy.migrate(desks)).toMatchObject({ migrated: 1, findings: [] });
+    expect(greetings).toBe(0);
+    await deploy.serve(FIRST, desks);
+    expect(greetings).toBe(1);
+    expect(await deploy.state('desks', 'd')).toMatchObject({ value: 'late' });
+    expect((await deploy.state('counters', 'k')).context).toEqual({ n: 1 });
+  });
+
   test('leaves a halted entity halted, and one that does not fit untouched', async () => {
     const deploy = await counters(2);
     await deploy.sim.settle(deploy.tell('counters', 'k0', ['break']));
@@ -243,7 +269,8 @@ describe('migrations', () => {
     await deploy.sim.settle(deploy.tell(name, 'k', ['add']));
     for (let loads = 0; loads < 2; loads += 1) {
       await deploy.serve({ name, machine: counterOf('n') });
-      await deploy.sim.settle(deploy.tell(name, 'k', ['look']));
+      // This loads the entity, and has no reason of its own for a write.
+      await deploy.outcome(deploy.of(name).retry('k'));
     }
     expect(deploy.told).toEqual([
       expect.stringMatching(/^entity.troubled counters\/k: .*no delay 'patience'.* is dropped/),

@@ -266,7 +266,9 @@ describe.each([
     expect(compile(TYPED)).toEqual([]);
     // The compiler did look: one mistake is found, and only that.
     expect(compile(`${TYPED}Cluster.start({ port: 1 });`)).toEqual([
-      expect.stringMatching(/^main\.ts\(\d+,15\): error TS2741: Property 'nodeName' is missing/),
+      expect.stringMatching(
+        /^main\.ts\(\d+,15\): error TS2345: .* 'ClusterConfig \| StoreClusterConfig'/,
+      ),
     ]);
   });
 });

@@ -100,7 +100,7 @@ export interface ClusterConfig {
   readonly limits?: { readonly [K in keyof Limits]?: number | undefined } | undefined;
 }
 
-/** With a store, each other option has a default.  */
+/** With a store, each other option has a default. */
 export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
   /**
    * Keeps the entities of this cluster and the addresses of its nodes, but no secret. `port` is

@@ -1,6 +1,6 @@
 /** A node in this process with real sockets. Stops with the test, or as set by `whenOver`. */
 import { onTestFinished } from 'vitest';
-import type { ClusterConfig, LocalCluster } from '../../src/index.ts';
+import type { ClusterConfig, LocalCluster, StoreClusterConfig } from '../../src/index.ts';
 import { type ClusterPorts, createTestCluster } from '../../src/testing/index.ts';
 import type { WhenOver } from './child-node.ts';
 import { Journal, timeNow } from './journal.ts';
@@ -8,12 +8,12 @@ import { Journal, timeNow } from './journal.ts';
 export class LocalNode {
   readonly cluster: LocalCluster;
   readonly journal: Journal;
-  readonly #config: ClusterConfig;
+  readonly #config: ClusterConfig | StoreClusterConfig;
 
-  constructor(config: ClusterConfig, ports: Partial<ClusterPorts> = {}) {
+  constructor(config: ClusterConfig | StoreClusterConfig, ports: Partial<ClusterPorts> = {}) {
     this.#config = { host: '127.0.0.1', port: 0, ...config };
     this.cluster = createTestCluster({ warn: () => {}, ...ports });
-    this.journal = new Journal(config.nodeName);
+    this.journal = new Journal(config.nodeName ?? 'node');
     const { cluster, journal } = this;
     cluster.status$.subscribe((status) => journal.add({ type: 'status', at: timeNow(), status }));
     cluster.events$.subscribe((event) => journal.add({ type: 'event', at: timeNow(), event }));
@@ -26,7 +26,7 @@ export class LocalNode {
   }
 
   static async start(
-    config: ClusterConfig,
+    config: ClusterConfig | StoreClusterConfig,
     ports: Partial<ClusterPorts> = {},
     whenOver: WhenOver = onTestFinished,
   ): Promise<LocalNode> {

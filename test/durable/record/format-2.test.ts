@@ -19,7 +19,13 @@ import { inGate } from '../../support/gate.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
-import { clerkMachine, DELIVERY_MS, orderMachine, PLACED } from '../store/format-2/machines.ts';
+import {
+  clerkMachine,
+  DELIVERY_MS,
+  orderMachine,
+  PLACED,
+  rentalKind,
+} from '../store/format-2/machines.ts';
 
 type Row = Readonly<Record<string, string | number | Buffer | null>>;
 
@@ -27,13 +33,14 @@ interface Sample {
   readonly commit: string;
   readonly placedAt: number;
   readonly invocation: string;
+  readonly stepKey: string;
   readonly tables: Readonly<Record<string, readonly Row[]>>;
 }
 
 const stored = (name: string) =>
   readFileSync(new URL(`../store/format-2/${name}`, import.meta.url), 'utf8');
 
-const { commit, placedAt, invocation, tables }: Sample = JSON.parse(
+const { commit, placedAt, invocation, stepKey, tables }: Sample = JSON.parse(
   stored('rows.json'),
   (column, value) =>
     value && ['body', 'answer'].includes(column) ? Buffer.from(value, 'base64') : value,
@@ -52,7 +59,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
       pay = resolve;
     });
   });
-  const { cluster } = await LocalNode.start({ nodeName: 'later' }, { clock });
+  const { cluster } = await LocalNode.start({ nodeName: 'later', store }, { clock });
   const orders = entities(cluster, { name: 'orders', machine, store });
   const clerks = entities(cluster, { name: 'clerks', machine: clerkMachine, store });
   await Promise.all([orders.started, clerks.started]);
@@ -80,6 +87,19 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
     context: { notes: ['from the clerk', 'from SQL'] },
   });
 
+  const attempts: unknown[] = [];
+  const rentals = entities(
+    cluster,
+    rentalKind(async ({ key, attempt }) => attempts.push([key, attempt])),
+  );
+  entities(cluster, { name: 'garages', machine: clerkMachine, store });
+  const rental = await rentals.create('r-1', { car: 'van' });
+  await expect(rentals.create('r-1', { car: 'bus' })).rejects.toMatchObject({ reason: 'exists' });
+  await expect
+    .poll(() => rental.snapshot())
+    .toMatchObject({ value: 'paid', context: { nudges: 1, price: '12 EUR' } });
+  expect(attempts).toEqual([[stepKey, 2]]);
+
   const session = await store.open('default', clock);
   const letters = await session.deadLetters('clerks', 9);
   await session.close();
@@ -91,7 +111,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   expect(event).toEqual({ type: 'noise', level: 9 });
 }
 
-test('the inbox of the sample has an answer, an event, a question and a row of plain SQL', () => {
+test('the inbox of the sample has an answer, an event, questions and a row of plain SQL', () => {
   const messages = tables.chartmesh_inbox?.map(({ body }) =>
     body instanceof Buffer ? readMessage(body) : null,
   );
@@ -100,6 +120,7 @@ test('the inbox of the sample has an answer, an event, a question and a row of p
     { type: 'event', back: null },
     { type: 'event', back: { kind: 'clerks', key: 'c-1', id: '=weight 1' } },
     null,
+    { type: 'event', from: 'rentals/r-1', back: { kind: 'rentals', key: 'r-1' } },
   ]);
 });
 

@@ -9,7 +9,8 @@ import {
   setup,
 } from 'xstate';
 import { reply } from '../../../../src/actors/refs/reply.ts';
-import { invocationKey } from '../../../../src/durable/index.ts';
+import { defineKind, invocationKey } from '../../../../src/durable/index.ts';
+import { askEntity, type StepArgs, step } from '../../../../src/machine.ts';
 
 export const DELIVERY_MS = 5_000;
 export const PLACED = new Date('2026-01-02T03:04:05.678Z');
@@ -92,3 +93,26 @@ export const clerkMachine = createMachine({
     },
   },
 });
+
+/** Has a step, a question to a garage, and a delay that fires without leaving its state. */
+export const rentalKind = (charge: (args: StepArgs<unknown>) => Promise<unknown>) => {
+  const machine = setup({
+    types,
+    delays: { nudge: 1 },
+    actors: {
+      charge: step(charge, { minDelayMs: DELIVERY_MS }),
+      price: askEntity('garages', 'price'),
+    },
+  }).createMachine({
+    context: { nudges: 0, price: null },
+    after: { nudge: { actions: assign({ nudges: ({ context }) => context.nudges + 1 }) } },
+    invoke: {
+      src: 'price',
+      input: { key: 'g-1', payload: {} },
+      onDone: { actions: assign({ price: ({ event }) => event.output }) },
+    },
+    initial: 'charging',
+    states: { charging: { invoke: { src: 'charge', onDone: 'paid' } }, paid: {} },
+  });
+  return defineKind({ name: 'rentals', machine });
+};

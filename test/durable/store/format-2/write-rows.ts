@@ -1,7 +1,7 @@
 /**
- * `npm run stored:sample` writes `rows.json`: two entities with open questions, a stored answer, a
- * dead letter, and a row of each type in the inbox. Only the first release of a format may write
- * its sample, and later releases must read it. CONTRIBUTING.md names the commit.
+ * `npm run stored:sample` writes `rows.json`: entities with open questions, a paused step, a stored
+ * answer, a dead letter, and a row of each type in the inbox. Only the first release of a format
+ * may write its sample, and later releases must read it. CONTRIBUTING.md names the commit.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,11 +9,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { filter, firstValueFrom } from 'rxjs';
 import { entities, sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { createTestCluster } from '../../../../src/testing/index.ts';
-import { clerkMachine, orderMachine } from './machines.ts';
+import { clerkMachine, orderMachine, rentalKind } from './machines.ts';
 
 const SAMPLE = new URL('rows.json', import.meta.url);
 const GUIDE = new URL('../../../../CONTRIBUTING.md', import.meta.url);
@@ -31,7 +32,7 @@ const folder = mkdtempSync(join(tmpdir(), 'chartmesh-sample-'));
 const file = join(folder, 'orders.db');
 const store = sqliteStore(file);
 const cluster = createTestCluster({ warn: () => {} });
-await cluster.start({ nodeName: 'writer', host: '127.0.0.1', port: 0 });
+await cluster.start({ nodeName: 'writer', host: '127.0.0.1', port: 0, store });
 let invocation: string | undefined;
 const machine = orderMachine((key) => {
   invocation = key;
@@ -68,6 +69,21 @@ await untilRows('chartmesh_inbox', 3);
 database.exec(`insert into chartmesh_inbox (cluster, kind, key, once, event)
   values ('default', 'orders', 'o-17', 'note 1', '{"type":"note","text":"from SQL"}')`);
 
+// Nobody serves the garages.
+let stepKey: string | undefined;
+const rentals = entities(
+  cluster,
+  rentalKind(async ({ key }) => {
+    stepKey = key;
+    throw new Error('503');
+  }),
+);
+const rental = await rentals.create('r-1', { car: 'van' });
+const isPaused = filter((state: Awaited<ReturnType<typeof rental.snapshot>>) => {
+  return state?.steps?.[0]?.status === 'paused' && state.context.nudges === 1;
+});
+await firstValueFrom(rental.snapshots$.pipe(isPaused));
+
 const asText = ([column, value]: [string, unknown]) => {
   const isBytes = value instanceof Uint8Array || value instanceof ArrayBuffer;
   return [column, isBytes ? Buffer.from(new Uint8Array(value)).toString('base64') : value];
@@ -80,7 +96,7 @@ rmSync(folder, { recursive: true });
 
 const run = (...args: readonly string[]) => execFileSync('git', args, { encoding: 'utf8' }).trim();
 const commit = run('log', '-1', '--format=%h', '--abbrev=7', '--', 'src');
-const sample = { commit, placedAt, invocation, tables: Object.fromEntries(tables) };
+const sample = { commit, placedAt, invocation, stepKey, tables: Object.fromEntries(tables) };
 writeFileSync(SAMPLE, `${JSON.stringify(sample, null, 2)}\n`);
 const guide = readFileSync(GUIDE, 'utf8');
 writeFileSync(GUIDE, guide.replace(/^(\| 2 +\| )`\w{7,}`/m, `$1\`${commit}\``));

@@ -45,7 +45,9 @@ function linesOf(report: Report & { kind: string; version: number }, cluster = '
   const { kind, version, ok, total, findings, warnings } = report;
   const head = `${kind}, version ${version}: `;
   if (total === 0) {
-    return [`${head}none is stored for the cluster ${preview(cluster)}; see --cluster-name`];
+    return [
+      `${head}none is stored for the cluster ${preview(cluster)}; see the name of the kind, and --cluster-name`,
+    ];
   }
   const verdict = ok ? 'all fit' : 'some do not fit, and will stand still';
   return [

@@ -43,7 +43,7 @@ describeSqlite('with a file of SQLite', () => {
       '  warning: 2 lack the field `guests`, which the context of a new entity has',
       '    keys: "1", "2"',
       "    remedy: add to migrate[1]: context: (old) => ({ ...old, 'guests': VALUE })",
-      'tables, version 1: none is stored for the cluster "default"; see --cluster-name',
+      'tables, version 1: none is stored for the cluster "default"; see the name of the kind, and --cluster-name',
       '',
     ]);
     expect(code).toBe(1);

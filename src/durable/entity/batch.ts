@@ -14,7 +14,7 @@ import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { markedAsWhole } from '../executor/logic/whole-events.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
-import type { ReturnAddress } from '../record/entity-record.ts';
+import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
 import { eventPrint } from '../record/event-print.ts';
 import { answerTo, type Message, type Outgoing, readMessage } from '../record/message.ts';
 import type { InboxRow, RefusedRow } from '../store/entity-store.ts';
@@ -370,12 +370,35 @@ export class Batch implements Parts {
     const error = textOf(cause ?? reason);
     this.refused.push({ id: row.id, at: this.#host.clock.wallNow(), reason, error });
     this.letters.push({ event, refusal });
+    for (const inner of this.#invocationsIn(row, back)) {
+      this.messages.push(answerTo(inner, this.#replyOf(refusal, this.#record.id).bytes));
+    }
     if (back === null) return;
     // An `askEntity` would take the output of a finished entity for the answer to its event.
     const by = isOfInvocation(back.id) ? this.#record.id : undefined;
     const givesOutput = reason === 'finished' && !this.#place.kind.isStrict && !by;
     const output = givesOutput ? this.execution?.output() : undefined;
     this.messages.push(answerTo(back, (output ?? this.#replyOf(refusal, by)).bytes));
+  }
+
+  /**
+   * An `askEntity` has no time limit, so it hears of a refusal wherever the event has its question.
+   */
+  #invocationsIn({ body }: InboxRow, back: ReturnAddress | null): readonly ReturnAddress[] {
+    const found: ReturnAddress[] = [];
+    const replyTo = (question: StoredQuestion) => {
+      const inner = question.back;
+      if (inner && isOfInvocation(inner.id) && inner.id !== back?.id) found.push(inner);
+      return question;
+    };
+    try {
+      const message = body && readMessage(body);
+      if (message?.type === 'event')
+        this.#host.form.readEvent(message.event, { placeOf: () => null, replyTo });
+    } catch {
+      // The row is refused because it cannot be read.
+    }
+    return found;
   }
 
   #answer(entry: Entry, id: string, reply: Reply): void {

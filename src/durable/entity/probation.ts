@@ -53,16 +53,17 @@ export class Probation {
 /** What an entity is doing, as far as its count depends on it. See `Execution`. */
 interface Doing {
   readonly hasInheritedWork: boolean;
-  readonly stoppedCode: readonly string[];
-  readonly hasDelays: boolean;
+  readonly postponedCode: readonly string[];
+  readonly mayStartCode: boolean;
 }
 
 /** Stands for code whose name was lost in a sleep. */
 const ANY_CODE = '';
 
 /**
- * One entity, while it runs work that another process has left undone. A time limit may stop that
- * work before it runs. The count then waits, as a negative number, until a delay starts it again.
+ * One entity, while it runs work that another process has left undone. A time limit or a line of
+ * steps may keep that work from running. The count then waits, as a negative number, until it
+ * starts.
  */
 export class Suspect {
   /** The entity does not know yet whether it has inherited work. */
@@ -140,9 +141,9 @@ export class Suspect {
     return true;
   }
 
-  #await({ stoppedCode }: Doing): void {
+  #await({ postponedCode }: Doing): void {
     if (this.attempts === 0 || this.#isRetry) return;
-    this.#awaited = [...new Set([...this.#awaited, ...stoppedCode])];
+    this.#awaited = [...new Set([...this.#awaited, ...postponedCode])];
   }
 
   /**
@@ -159,7 +160,7 @@ export class Suspect {
     if (this.deaths === 0) return 0;
     if (doing) this.#await(doing);
     if (this.attempts > 0 && (hasRows || doing?.hasInheritedWork)) return this.attempts;
-    return this.#awaited.length > 0 && doing?.hasDelays ? -this.deaths : 0;
+    return this.#awaited.length > 0 && doing?.mayStartCode ? -this.deaths : 0;
   }
 
   /** The store has this count now. */

@@ -21,6 +21,7 @@ import { createRoot } from './logic/hosts.ts';
 import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
+import { withoutInnerReplyTo } from './logic/whole-events.ts';
 import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from './restore.ts';
 
 export interface ActorsHost {
@@ -266,13 +267,13 @@ export class EntityActors implements EffectHost {
   }
 
   sendOut(self: AnyActorRef, to: object, event: EventObject): void {
-    const sent = outward(event, this.tree.root, this.#host.self);
+    const sent = this.#outward(event);
     if (to instanceof EntityRef) this.#owner.post(to, sent);
     else this.hold(sendEffect(self, to, sent));
   }
 
   ask(to: EntityRef, event: EventObject, id: string): void {
-    this.#owner.ask(to, outward(event, this.tree.root, this.#host.self), id);
+    this.#owner.ask(to, this.#outward(event), id);
   }
 
   pathOf(actor: AnyActorRef): ActorPath | null {
@@ -280,6 +281,11 @@ export class EntityActors implements EffectHost {
   }
 
   // -----------------------------------------------------------------------------------------------
+
+  #outward(event: EventObject): EventObject {
+    const sent = outward(event, this.tree.root, this.#host.self);
+    return this.dropsKeptReplyTo ? withoutInnerReplyTo(sent) : sent;
+  }
 
   #failed({ self }: Effect, error: unknown): void {
     if (self.getSnapshot().status === 'active') self.send(effectFailed(error));

@@ -180,19 +180,27 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#hasInheritedActions || this.#inheritedAs('active').length > 0;
   }
 
-  /** The names of the code of the record that was stopped, as by a time limit. */
-  get stoppedCode(): readonly string[] {
-    return this.#inheritedAs('stopped').map(({ src }) => String(src));
+  /**
+   * The names of the code of the record that a time limit has stopped, or that waits for a turn.
+   */
+  get postponedCode(): readonly string[] {
+    return [...this.#inheritedAs('stopped'), ...this.#queued].map(({ src }) => String(src));
   }
 
-  /** The names of the code that starts after the next write, unless the record had it. */
+  /** The names of the code that starts after the next write. */
   get startingCode(): readonly string[] {
-    const isNew = (actor: AnyActorRef) => !this.#inherited.includes(actor);
-    return this.#starting.filter(isNew).map(({ src }) => String(src));
+    return this.#starting.map(({ src }) => String(src));
   }
 
-  get hasDelays(): boolean {
-    return this.#actors.delays.all.length > 0;
+  /** Code may start without an event from outside. */
+  get mayStartCode(): boolean {
+    return this.#actors.delays.all.length > 0 || this.#queued.length > 0;
+  }
+
+  get #queued(): readonly AnyActorRef[] {
+    return this.#inheritedAs('active').filter(
+      (each) => each.getSnapshot().step?.status === 'queued',
+    );
   }
 
   /** The code that starts after the next write counts as work of the record. */
@@ -202,7 +210,9 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   get #starting(): readonly AnyActorRef[] {
     const starts = this.#actors.effects.held.filter(({ kind }) => kind === 'start');
-    return starts.map(({ self }) => self).filter(isInvokedCode);
+    return starts
+      .map(({ self }) => self)
+      .filter((actor) => isInvokedCode(actor) && actor.getSnapshot().status === 'active');
   }
 
   #inheritedAs(status: string): readonly AnyActorRef[] {

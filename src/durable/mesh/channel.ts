@@ -13,14 +13,14 @@ import type { EntityAnswer, EntityRequest } from './frames.ts';
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
 /**
- * After so many owners were lost with an event, it may be the cause. Such events of a node leave
+ * After so many processes were lost with an event, it may be the cause. Such events of a node leave
  * one at a time, and the one that meets a further loss is given up.
  */
 const LOSSES_OF_SUSPECT = 2;
 /** A node fails with these before it can see whether the record holds the event. */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
-const NO_LOSSES: readonly number[] = [];
+const NO_LOSSES: readonly string[] = [];
 
 export interface Exchange {
   readonly request: EntityRequest;
@@ -46,10 +46,10 @@ interface Pending {
   /** What the nodes that have had the request know of its event. */
   delivered: Delivered;
   cause: unknown;
-  /** Of the shard when the request last left; 0 if its node was only a guess. */
-  epoch: number;
-  /** The epochs of the owners that were lost while they had the request. */
-  losses: readonly number[];
+  /** Of the process for which the request has last left. */
+  uid: string;
+  /** The uids of the processes that were lost while they had the request. */
+  losses: readonly string[];
 }
 
 export interface ChannelHost {
@@ -104,7 +104,7 @@ export class Channel {
       hasCopy: false,
       delivered: 'no',
       cause: undefined,
-      epoch: 0,
+      uid: '',
       losses: NO_LOSSES,
     };
     this.#open.set(pending, pending);
@@ -212,13 +212,13 @@ export class Channel {
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
-    const epoch = this.#owner() === node ? frame.epoch : 0;
+    const uid = mesh.routes.endpointOf(node)?.association.uid ?? node;
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A former owner that answers was not lost, but has handed the entity over.
-          if (answer && pending.losses.includes(epoch)) {
-            pending.losses = pending.losses.filter((each) => each !== epoch);
+          // A process that answers has only handed the entity over, or has renewed its link.
+          if (answer && pending.losses.includes(uid)) {
+            pending.losses = pending.losses.filter((each) => each !== uid);
           }
           this.#answered(node, pending, answer, departure);
         },
@@ -235,7 +235,7 @@ export class Channel {
       return true;
     }
     if (isSuspect) this.#host.suspect = pending;
-    pending.epoch = epoch;
+    pending.uid = uid;
     pending.departures = departure;
     pending.isUnderWay = true;
     this.#underWay += 1;
@@ -269,11 +269,11 @@ export class Channel {
 
   /** An event that ends the process of its entity must not go on to each further node. */
   #lost(pending: Pending): void {
-    const { exchange, delivered, epoch, losses } = pending;
+    const { exchange, delivered, uid, losses } = pending;
     // The attempts of a stored event are counted in the store.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
-    if (epoch === 0 || losses.includes(epoch)) return;
-    pending.losses = [...losses, epoch];
+    if (losses.includes(uid)) return;
+    pending.losses = [...losses, uid];
     if (losses.length < LOSSES_OF_SUSPECT) return;
     const failure = { reason: 'crashed', delivered: this.#remove(pending), error: undefined };
     exchange.answered({ type: 'failed', ...failure }, true);

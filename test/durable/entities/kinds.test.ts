@@ -22,7 +22,7 @@ import {
 } from '../../../src/durable/index.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { createCluster } from '../../../src/index.ts';
-import { reply } from '../../../src/machine.ts';
+import { askEntity, entity, reply } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { freePort } from '../../support/free-port.ts';
 
@@ -289,6 +289,39 @@ describe('a kept event', () => {
     const [waited] = await atOnce('a', { type: 'wait' }, { type: 'go' });
     expect(waited).toEqual({ type: 'gone' });
   });
+});
+
+test.each([
+  ['whole', (event: Event) => ({ type: 'log', event }), 'answered'],
+  ['by name', (event: Event) => ({ type: 'unknown', asker: event.replyTo }), 'refused'],
+])('a question that lies %s inside a message leaves no asker waiting', async (_, inside, value) => {
+  const machine = setup({
+    types: { events: {} as Event },
+    actors: { question: askEntity('nodes', 'question') },
+  }).createMachine({
+    on: {
+      question: { actions: sendTo(entity('nodes', 'audit'), ({ event }) => inside(event)) },
+      log: {},
+    },
+    initial: 'idle',
+    states: {
+      idle: { on: { begin: 'asking' } },
+      asking: {
+        invoke: {
+          src: 'question',
+          input: { key: 'desk', payload: {} },
+          onDone: 'answered',
+          onError: 'refused',
+        },
+      },
+      answered: {},
+      refused: {},
+    },
+  });
+  const { sim, ask, of } = await start(defineKind({ name: 'nodes', machine, input: () => 0 }));
+  await ask('asker', { type: 'begin' });
+  await sim.advance(1_000);
+  expect(await sim.settle(of().get('asker').snapshot())).toMatchObject({ value });
 });
 
 test('a kind opens the records of the form with a store of its own', async () => {

@@ -2,6 +2,7 @@
 import { firstValueFrom, skip } from 'rxjs';
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
+import { step } from '../../../src/machine.ts';
 import { adds, type Life, Site, sender, upTo } from './site.ts';
 
 /** Keys that begin with `bad` ask the test to kill their process. */
@@ -174,6 +175,57 @@ test.each([
     expect(dead.size).toBe(3);
   },
 );
+
+test('an ask that ends its process also fails when a supervisor starts that node again', async () => {
+  const dead = new Set<number>();
+  const site: Site = await Site.start(({ name, lives }) => {
+    const exit = () => {
+      if (dead.has(lives)) return false;
+      dead.add(lives);
+      site.sim.store.cut(name);
+      site.sim.kill(name, { power: false });
+      site.sim.clock.setTimeout(() => {
+        site.sim.store.heal(name);
+        site.sim.start(name);
+      }, 500);
+      return false;
+    };
+    const machine = createMachine({ on: { bad: { guard: exit } } });
+    return name === 'n1' ? [] : [{ name: 'jobs', machine }];
+  }, 2);
+  const asked = site.get('jobs', 'a').ask({ type: 'bad' }, { timeoutMs: 60_000 });
+  expect(await site.outcome(asked)).toMatchObject({ reason: 'crashed' });
+  expect(dead.size).toBe(3);
+});
+
+test('a step that waits for its turn beyond the probation is found', async () => {
+  let hasRun = false;
+  const slow = async ({ input }: { input: string }) => {
+    hasRun ||= input === 'bad';
+    await new Promise((resolve) => site.sim.clock.setTimeout(() => resolve(null), 4_000));
+    // The others always come back, and take the only turn.
+    throw new Error('503');
+  };
+  const work = step(slow, { concurrency: 1, retries: Infinity, minDelayMs: 1, maxDelayMs: 1 });
+  const machine = setup({ actors: { work } }).createMachine({
+    context: ({ input }) => input as { key: string },
+    invoke: { src: 'work', input: ({ context }) => context.key },
+  });
+  const site: Site = await Site.start(() => [{ name: 'jobs', machine }]);
+  for (const key of ['a', 'b', 'c', 'bad']) site.get('jobs', key).send({ type: 'begin' });
+  let deaths = 0;
+  for (; deaths < 12; deaths += 1) {
+    await site.sim.until(() => hasRun, { withinMs: 60_000 }).catch(() => {});
+    if (!hasRun) break;
+    await site.sim.advance(200);
+    hasRun = false;
+    await site.crash('n1', 0);
+  }
+  expect(deaths).toBeOneOf([6, 7]);
+  expect(site.told.filter((line) => !line.includes('ProbationError'))).toEqual([
+    expect.stringMatching(/^entity.halted jobs\/bad: PoisonError/),
+  ]);
+});
 
 test('kills from outside fail no message while the entity gets on with its inbox', async () => {
   const machine = createMachine({

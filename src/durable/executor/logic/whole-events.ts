@@ -26,6 +26,12 @@ export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before, 0) as T;
 }
 
+/** An event that is passed on keeps its own `replyTo`. Whole events in its fields lose theirs. */
+export function withoutInnerReplyTo(event: EventObject): EventObject {
+  if (!isPlain(event)) return event;
+  return withoutKeptReplyTo(Object.assign({}, event, { [WHOLE]: null }));
+}
+
 class Search {
   /** Objects may be shared, or form a cycle, which the write then refuses with its path. */
   readonly #seen = new Map<object, unknown>();

@@ -24,14 +24,30 @@ export async function kindsIn(given: string): Promise<readonly AnyKind[]> {
   if (!statSync(path, { throwIfNoEntry: false })?.isFile()) {
     throw new UsageError(`there is no file ${preview(path)}: MODULE exports kinds of defineKind()`);
   }
-  const exported = Object.values(fieldsOf(await imported(path)));
-  // The exports of CommonJS are the fields of the default export.
-  const values = exported.flatMap((each) => (isKind(each) ? each : Object.values(fieldsOf(each))));
-  const kinds = [...new Set(values.filter(isKind))];
+  const kinds = kindsBelow(await imported(path));
   if (kinds.length === 0) throw new UsageError(`${preview(given)} exports no kind of defineKind()`);
   const twice = kinds.find(({ name }, at) => kinds.findIndex((each) => each.name === name) < at);
   if (twice) throw new UsageError(`${preview(given)} exports two kinds named '${twice.name}'`);
   return kinds;
+}
+
+/** Getters may make new objects without end. No module keeps its kinds deeper than this. */
+const MAX_DEPTH = 16;
+
+function kindsBelow(module: unknown): readonly AnyKind[] {
+  const seen = new Set<unknown>();
+  const search = (value: unknown, depth: number): readonly AnyKind[] => {
+    if (seen.has(value) || depth > MAX_DEPTH) return [];
+    seen.add(value);
+    if (isKind(value)) return [value];
+    const isList = Array.isArray(value) || value instanceof Set || value instanceof Map;
+    const fields = fieldsOf(value);
+    // Instances of classes, such as a pool of connections, count only as exports themselves.
+    const isOpen = depth <= 1 || [null, Object.prototype].includes(Object.getPrototypeOf(fields));
+    const parts = isList ? [...value.values()] : Object.values(isOpen ? fields : {});
+    return parts.flatMap((part) => search(part, depth + 1));
+  };
+  return search(module, 0);
 }
 
 async function imported(path: string): Promise<unknown> {

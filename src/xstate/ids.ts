@@ -26,3 +26,13 @@ export function placeInId(id: string) {
 export function placeInSrc(src: string) {
   return src.startsWith(INLINE_PREFIX) ? placeInId(src.slice(INLINE_PREFIX.length)) : null;
 }
+
+/** The id of a state as XState looks it up, which would otherwise split the id at its dots. */
+export function escapedId(id: string): string {
+  return `#${id.replace(/[\\.]/g, '\\$&')}`;
+}
+
+/** The type of the event with which the state with this id is done. */
+export function doneType(stateId: string): string {
+  return `xstate.done.state.${stateId}`;
+}

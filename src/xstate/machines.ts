@@ -53,6 +53,18 @@ export function invokedBy({ config }: StateNode): readonly (string | AnyActorLog
   return [config.invoke ?? []].flat().map(({ src }) => src);
 }
 
+/** Whether the program has given an id to the `invoke` with this index. */
+export function namesInvoke({ config }: StateNode, index: number): boolean {
+  return [config.invoke ?? []].flat()[index]?.id !== undefined;
+}
+
+/** Whether the state has a transition for such events, also an empty one or a wildcard. */
+export function takes({ transitions }: StateNode, type: string): boolean {
+  const covers = (key: string) =>
+    key === '*' || (key.endsWith('.*') && `${type}.`.startsWith(key.slice(0, -1)));
+  return transitions.has(type) || [...transitions.keys()].some(covers);
+}
+
 /** Early releases of XState 5 took `{ src, input }` in `setup({ actors })`. */
 export function logicIn(entry: AnyActorLogic | { readonly src: AnyActorLogic }): AnyActorLogic {
   return 'src' in entry ? entry.src : entry;

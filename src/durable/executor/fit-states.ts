@@ -1,6 +1,7 @@
 /** Finds the stored states of one machine, present and remembered, among those of its chart. */
 import type { AnyStateMachine, StateValue } from 'xstate';
-import { coreOf, type StateNode, statesOf } from '../../xstate/machines.ts';
+import { doneType, escapedId } from '../../xstate/ids.ts';
+import { coreOf, type StateNode, statesOf, takes } from '../../xstate/machines.ts';
 import type { StoredHistory } from '../record/entity-record.ts';
 import { type Leaf, movedPath, own, type Path, type Stage } from './migrations.ts';
 import { droppedHistory, type Misfit, MisfitError, twoStates, unknownState } from './misfits.ts';
@@ -30,6 +31,8 @@ export class Chart {
   readonly #byId: ReadonlyMap<string, StateNode>;
   readonly #byPath: ReadonlyMap<string, StateNode>;
   readonly #histories: readonly StateNode[];
+  /** The states with a transition from their inside to their own history state. */
+  readonly #loops: readonly StateNode[];
 
   constructor(root: StateNode) {
     const nodes = statesOf(root).map(([, node]) => node);
@@ -37,13 +40,66 @@ export class Chart {
     this.#byId = new Map(nodes.map((node) => [node.id, node]));
     this.#byPath = new Map(nodes.map((node) => [pathText(node), node]));
     this.#histories = nodes.filter(isHistory);
+    this.#loops = nodes
+      .flatMap(({ transitions, always = [] }) => [...transitions.values(), always].flat())
+      .flatMap(({ source, target = [] }) =>
+        target.flatMap(({ type, parent }) =>
+          type === 'history' && parent && isWithin(source, parent) ? parent : [],
+        ),
+      );
+  }
+
+  /** Whether any state has a transition for such events. */
+  takes(type: string): boolean {
+    return [...this.#byPath.values()].some((node) => takes(node, type));
+  }
+
+  /**
+   * Whether XState itself may enter two inner states of this one at once. It does when one event
+   * takes a transition to a history state from its inside, and another one in a parallel region.
+   */
+  #mayOverlap(node: StateNode): boolean {
+    return this.#loops.some((loop) => isWithin(loop, node) || isWithin(node, loop));
+  }
+
+  /** The states that may have work though the stored value omits them: see `#mayOverlap`. */
+  hiddenBeside(present: readonly StateNode[]): readonly StateNode[] {
+    if (this.#loops.length === 0) return [];
+    return present
+      .filter((node) => node.type === 'compound' && this.#mayOverlap(node))
+      .flatMap((node) => Object.values<StateNode>(node.states))
+      .filter((node) => !present.includes(node))
+      .flatMap((node) => statesOf(node).map(([, each]) => each));
+  }
+
+  /**
+   * Traces ids that one machine has made. No record says where the id of that machine ends, and an
+   * earlier one may have had dots. So when the usual reading finds no state, the shortest beginning
+   * counts with which all ids lead to states that `suit`.
+   */
+  tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
+    const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
+    const made = ids.filter((id) => id.includes('.') && !this.#isChosen(id));
+    const usual = by();
+    if (made.some((id) => usual(id).node)) return usual;
+    const parts = made[0]?.split('.') ?? [];
+    for (let length = 1; length < parts.length; length += 1) {
+      const trace = by(parts.slice(0, length).join('.'));
+      if (made.map(trace).every(({ node }) => node && suit(node))) return trace;
+    }
+    return usual;
+  }
+
+  /** Whether the program has given this id to a state, or to the machine. */
+  #isChosen(id: string): boolean {
+    return this.#byId.get(id)?.config.id === id;
   }
 
   /** An id is that of the machine and the path, unless the state has one of its own. */
-  trace(id: string, stages: readonly Stage[]): Traced {
-    const { id: machine } = this.#root;
+  #trace(id: string, stages: readonly Stage[], machine = this.#root.id): Traced {
     const rest = id.startsWith(`${machine}.`) ? id.slice(machine.length) : id;
-    let path: Path | null = id.includes('.') ? rest.split('.').slice(1) : null;
+    let path: Path | null =
+      id.includes('.') && !this.#isChosen(id) ? rest.split('.').slice(1) : null;
     let isMoved = false;
     let before = '';
     const name = () => path?.join('.') ?? `#${id}`;
@@ -66,17 +122,18 @@ export class Chart {
    * @throws MisfitError
    */
   resolve(leaves: readonly Leaf[]): { value: StateValue; nodes: readonly StateNode[] } {
-    const chosen = new Map<StateNode, StateNode>();
+    const chosen = new Map<StateNode, Set<StateNode>>();
     const misfits = leaves.flatMap((leaf) => this.#choose(leaf, chosen) ?? []);
     if (misfits.length > 0) throw new MisfitError(...misfits);
     const nodes: StateNode[] = [];
     const enter = (node: StateNode): StateValue => {
       nodes.push(node);
       const inner = Object.values<StateNode>(node.states).filter((each) => !isHistory(each));
-      if (node.type === 'parallel') {
-        return Object.fromEntries(inner.map((each) => [each.key, enter(each)]));
+      const entered = node.type === 'parallel' ? inner : [...(chosen.get(node) ?? [])];
+      if (node.type === 'parallel' || entered.length > 1) {
+        return Object.fromEntries(entered.map((each) => [each.key, enter(each)]));
       }
-      const child = inner.length === 0 ? undefined : (chosen.get(node) ?? initialOf(node, inner));
+      const child = inner.length === 0 ? undefined : (entered[0] ?? initialOf(node, inner));
       if (child === undefined) return {};
       const value = enter(child);
       return child.type === 'atomic' || child.type === 'final' ? child.key : { [child.key]: value };
@@ -84,7 +141,7 @@ export class Chart {
     return { value: enter(this.#root), nodes };
   }
 
-  #choose({ path, before }: Leaf, chosen: Map<StateNode, StateNode>): Misfit | null {
+  #choose({ path, before }: Leaf, chosen: Map<StateNode, Set<StateNode>>): Misfit | null {
     let node = this.#root;
     for (const [depth, key] of path.entries()) {
       const child: StateNode | undefined = own(node.states, key);
@@ -93,9 +150,14 @@ export class Chart {
       if (child === undefined || isHistory(child)) {
         return unknownState(path.slice(0, depth + 1).join('.'), old, false);
       }
-      const other = node.type === 'parallel' ? child : (chosen.get(node) ?? child);
-      if (other !== child) return twoStates(pathText(other), pathText(child), old);
-      chosen.set(node, child);
+      const siblings = chosen.get(node) ?? new Set();
+      const [other = child] = siblings;
+      // Behind an atomic state, a value of XState names no second one.
+      const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
+      if (other !== child && node.type !== 'parallel' && !isOfXState) {
+        return twoStates(pathText(other), pathText(child), old);
+      }
+      chosen.set(node, siblings.add(child));
       node = child;
     }
     return null;
@@ -103,9 +165,11 @@ export class Chart {
 
   /** XState would leave out what it does not find, and later enter the initial state. */
   history(stored: StoredHistory, stages: readonly Stage[], tell: (misfit: Misfit) => void) {
+    const ids = Object.entries(stored).flatMap(([id, states]) => [id, ...states.map((s) => s.id)]);
+    const trace = this.tracer(ids, stages, () => true);
     const entries = Object.entries(stored).map(([id, states]) => ({
-      traced: this.trace(id, stages),
-      remembered: states.map((state) => this.trace(state.id, stages)),
+      traced: trace(id),
+      remembered: states.map((state) => trace(state.id)),
     }));
     const free = this.#histories.filter((node) => entries.every((e) => e.traced.node !== node));
     const fitted: Record<string, readonly { readonly id: string }[]> = {};
@@ -124,7 +188,7 @@ export class Chart {
           tell(unknownState(path?.join('.') ?? before, before, true));
         }
       } else if (nodes.every((each) => isBelow(each, node.parent))) {
-        fitted[node.id] = [...new Set(nodes)].map(({ id }) => ({ id }));
+        fitted[node.id] = [...new Set(nodes)].map(({ id }) => ({ id: escapedId(id) }));
       } else tell(droppedHistory(name));
     }
     return fitted;
@@ -149,6 +213,30 @@ export class Chart {
     const old = before.split('.').slice(0, -1).join('.');
     return free.some(isAlike) ? unknownState(outer.join('.'), old, true) : null;
   }
+}
+
+/**
+ * Of the present states of a running machine, the final one by which it should have finished, or
+ * should have taken an `onDone`. A machine may rest where `onDone` has a guard or no target.
+ */
+export function unfinishedIn(nodes: readonly StateNode[]): StateNode | undefined {
+  const finals = nodes.filter(({ type }) => type === 'final');
+  if (finals.length === 0) return undefined;
+  const isDone = (node: StateNode): boolean =>
+    node.type === 'parallel'
+      ? nodes.every((each) => each.parent !== node || each.type === 'final' || isDone(each))
+      : finals.some(({ parent }) => parent === node);
+  const leaves = ({ parent, id, transitions }: StateNode) => {
+    const ways = transitions.get(doneType(id)) ?? [];
+    const isSure = ways.some(({ guard }) => !guard) && ways.every(({ target }) => target?.length);
+    return parent === undefined || isSure;
+  };
+  const done = nodes.find((node) => isDone(node) && leaves(node));
+  return done && finals.find((each) => isBelow(each, done));
+}
+
+function isWithin(node: StateNode, outer: StateNode): boolean {
+  return node === outer || isBelow(node, outer);
 }
 
 function isHistory({ type }: StateNode): boolean {

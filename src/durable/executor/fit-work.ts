@@ -1,7 +1,14 @@
 /** Gives each stored delay and child of a machine its `after` or `invoke`. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { afterIn, placeInId, placeInSrc } from '../../xstate/ids.ts';
-import { coreOf, invokedBy, isMachine, logicIn, type StateNode } from '../../xstate/machines.ts';
+import {
+  coreOf,
+  invokedBy,
+  isMachine,
+  logicIn,
+  namesInvoke,
+  type StateNode,
+} from '../../xstate/machines.ts';
 import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import { chartOf, pathText, type Traced } from './fit-states.ts';
 import { migratedChild, own, type Path, renamed, type Stage, started } from './migrations.ts';
@@ -13,11 +20,15 @@ export interface Scene {
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
+  /** See `Chart.hiddenBeside`. Their stored work goes on, and they get no new work. */
+  readonly hidden: readonly StateNode[];
   readonly stages: readonly Stage[];
   /** A finished actor waits for nothing, and gets no new work. */
   readonly isActive: boolean;
   /** See `FittedKind`. */
   readonly isStrict: boolean;
+  /** A newer version has written the record, and may come back. */
+  readonly isWayDown: boolean;
   tell(misfit: misfits.Misfit): void;
 }
 
@@ -46,8 +57,9 @@ class Pairs<TWork, TPlace> {
 
 const NOWHERE: Traced = { node: undefined, path: null, before: '' };
 
-function traceIn({ machine, stages }: Scene, stateId: string): Traced {
-  return machine ? chartOf(machine).trace(stateId, stages) : NOWHERE;
+function traceIn({ machine, nodes, stages }: Scene, stateId: string): Traced {
+  if (machine === null) return NOWHERE;
+  return chartOf(machine).tracer([stateId], stages, (node) => nodes.includes(node))(stateId);
 }
 
 // ---- delays -------------------------------------------------------------------------------------
@@ -76,8 +88,9 @@ export function fitDelays(
 ): FittedDelays {
   const { stages, tell } = scene;
   const places = scene.isActive ? scene.nodes.flatMap(aftersOf) : [];
+  const hidden = scene.hidden.flatMap(aftersOf);
   const known = [
-    ...places.map(({ name }) => name),
+    ...[...places, ...hidden].map(({ name }) => name),
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
@@ -86,11 +99,12 @@ export function fitDelays(
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };
   const [running, fired] = [waiting.flatMap(read), (spent ?? []).flatMap(read)];
-  const pairs = new Pairs<(typeof running)[number], After>(places);
+  const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
   pairs.pairSingle(
     [...running, ...fired],
     ({ name, state }, place) => name === place.name && state.node === place.node,
   );
+  for (const place of hidden) pairs.free.delete(place);
   // A delay goes on in another state with a delay of its name. The most similar paths find each
   // other first, so that parallel states keep their own delays.
   for (const delays of [running, fired]) {
@@ -119,6 +133,10 @@ export function fitDelays(
     else if (scene.isStrict || idle.length > 0) {
       tell(misfits.unknownDelay(delay.name, delay.type, state));
     } else tell(misfits.droppedDelay(delay.name, state));
+  }
+  for (const delay of scene.isActive && scene.isWayDown ? fired : []) {
+    if (pairs.placeOf.has(delay)) continue;
+    tell(misfits.forgottenWork('delays', delay.name, delay.state.path?.join('.') ?? null));
   }
   const over = fired.flatMap((delay) => pairs.placeOf.get(delay) ?? []);
   for (const place of idle) {
@@ -221,10 +239,21 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     if (child.inline === null) return child.src === src;
     return placeInSrc(src) !== null && (hasId(child, place) || isAt(child.inline, place));
   };
+  const isSame = (child: Child, place: Invocation) =>
+    child.id === place.definition.id && hasActor(child, place);
+  pairs.pairSingle(all, (c, place) => isSame(c, place) && namesInvoke(place.node, place.index));
+  pairTwins(scene, all, pairs);
   pairs.pairSingle(all, (child, place) => hasId(child, place) && hasActor(child, place));
+  for (const place of scene.hidden.flatMap((node) => invocationsOf(scene, node))) {
+    const isTaken = scene.nodes.some(({ invoke }) =>
+      invoke.some((i) => i.id === place.definition.id),
+    );
+    const child = all.find((each) => each.isInvoked && !isTaken && isSame(each, place));
+    if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
+  }
   // Work under way chooses first.
   const movable = all
-    .filter(({ id, stored }) => stored.isInvoked ?? !/^actor-\d+$/.test(id))
+    .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, hasActor);
@@ -234,6 +263,31 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     isRunning(child) ? child.byId === null || !scene.isStrict : !logicOf(scene, child.src);
   pairs.pairSingle(all.filter(keepsPlace), hasId);
   return pairs;
+}
+
+/** Invocations of one actor in one state, which have no ids, are known only by their order. */
+function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invocation>): void {
+  const open = all.filter((child) => !child.inline && !pairs.placeOf.has(child));
+  for (const first of open) {
+    const { src, id, byId } = first;
+    const twins = open.filter((each) => each.src === src && each.byId?.node === byId?.node);
+    if (byId?.node === undefined || twins[0] !== first) continue;
+    const places = [...pairs.free].filter((p) => p.node === byId.node && p.definition.src === src);
+    if (places.length === 0 || places.length + twins.length === 2) continue;
+    const unnamed = places.filter(({ node, index }) => !namesInvoke(node, index));
+    const matching = [unnamed, places].find(({ length }) => length === twins.length);
+    twins.sort((a, b) => (a.byId?.index ?? 0) - (b.byId?.index ?? 0));
+    for (const [at, twin] of twins.entries()) {
+      const place = matching?.[at];
+      if (place) pairs.pair(twin, place);
+    }
+    const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
+    if (!scene.isActive || !matters || matching?.length === 1) continue;
+    // Within one version, `stopChild` may have made the numbers differ.
+    const isChanged = !matching && scene.isStrict && scene.stages.length > 0;
+    const misfit = isChanged ? misfits.unknownTwin : misfits.twinsByOrder;
+    scene.tell(misfit(src, id, pathText(byId.node)));
+  }
 }
 
 function invocationsOf(scene: Scene, node: StateNode): readonly Invocation[] {
@@ -259,7 +313,10 @@ function fitChild(scene: Scene, child: Child, place: Invocation | undefined): Fi
   const logic = isInline ? place?.logic : logicOf(scene, src);
   const state = (child.byId ?? child.inline)?.path?.join('.') ?? null;
   const isUseless = child.isInvoked ? place === undefined : !scene.isActive && !logic;
-  if (isUseless && !isRunning(child)) return null;
+  if (isUseless && !isRunning(child)) {
+    if (scene.isActive && scene.isWayDown) scene.tell(misfits.forgottenWork('actors', src, state));
+    return null;
+  }
   if (logic === undefined) scene.tell(misfits.unknownLogic(src, id, state));
   else if (child.isInvoked && place === undefined && scene.isActive) {
     scene.tell(misfits.unknownInvocation(src, id, state));

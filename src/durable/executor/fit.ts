@@ -5,7 +5,7 @@
  */
 import type { AnyActorLogic } from 'xstate';
 import { isAfter } from '../../xstate/ids.ts';
-import { isMachine } from '../../xstate/machines.ts';
+import { isMachine, replaces } from '../../xstate/machines.ts';
 import type {
   ActorPath,
   EntityRecord,
@@ -16,7 +16,7 @@ import type {
   StoredDelay,
   StoredEffect,
 } from '../record/entity-record.ts';
-import { chartOf, pathText } from './fit-states.ts';
+import { type Chart, chartOf, pathText, unfinishedIn } from './fit-states.ts';
 import { type After, fitChildren, fitDelays, type Invocation, type Scene } from './fit-work.ts';
 import { ActorPlace, withActors } from './logic/places.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
@@ -37,6 +37,7 @@ import {
   type Placed,
   placed,
   unknownAction,
+  untakenEvent,
 } from './misfits.ts';
 
 export interface FittedKind {
@@ -89,6 +90,8 @@ interface Spot {
 interface FittedActor extends Spot {
   /** See `FittedDelays`. */
   readonly types: ReadonlyMap<string, string>;
+  /** Null where the transitions do not tell which events are of use to the actor. */
+  readonly chart: Chart | null;
 }
 
 const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path));
@@ -159,11 +162,15 @@ class Fitting {
     const tell = (misfit: Misfit) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    const scene = { machine, nodes, stages, isActive, isStrict: this.#kind.isStrict, tell };
+    // A migration by function leaves work behind in states, too, and that work does not fit.
+    const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
+    const { isStrict, version } = this.#kind;
+    const isWayDown = this.#version > version;
+    const scene = { machine, nodes, hidden, stages, isActive, isStrict, isWayDown, tell };
     const children = this.#fitWork(stored, scene, spot);
     if (!chart || !states) return migrated;
-    const final = nodes.find(({ type, path }) => type === 'final' && path.length === 1);
-    if (isActive && final && nodes[0]?.type !== 'parallel') tell(notFinished(pathText(final)));
+    const final = isActive && unfinishedIn(nodes);
+    if (final) tell(notFinished(pathText(final)));
     // Nothing enters a history state of a finished machine.
     const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
     return { ...migrated, value: states.value, historyValue, children };
@@ -177,7 +184,11 @@ class Fitting {
     const { delays: waiting, spent } = this.#record;
     const delays = fitDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
     const { children, starts } = fitChildren(scene, stored.children ?? {});
-    this.#actors.set(key, { ...spot, types: delays.types });
+    const { machine, nodes, isActive } = scene;
+    // Any event may set off an `always`.
+    const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
+    const chart = isActive && isPlain ? chartOf(machine) : null;
+    this.#actors.set(key, { ...spot, types: delays.types, chart });
     for (const id of delays.spent) this.#spent.push({ from: spot.path, id });
     if (delays.starts.length + starts.length > 0) {
       this.#starts.push({ at: spot.path, delays: delays.starts, invocations: starts });
@@ -208,7 +219,12 @@ class Fitting {
     const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
     if (sender === undefined || to === null) return [];
     const moved = { ...delay, from: sender.path, to };
-    if (!isAfter(delay.id)) return moved;
+    if (!isAfter(delay.id)) {
+      const receiver = 'ref' in delay.to ? undefined : this.#actors.get(keyOf(delay.to));
+      const { type } = delay.event;
+      if (receiver?.chart?.takes(type) === false) this.#tell(receiver.inside, untakenEvent(type));
+      return moved;
+    }
     const type = sender.types.get(delay.id);
     return type === undefined ? [] : { ...moved, id: type, event: { ...delay.event, type } };
   }

@@ -14,7 +14,7 @@ export type HaltingReason =
   | 'unknown_action';
 
 /** With these it goes on. */
-export type WarningReason = 'missing_field' | 'dropped' | 'not_finished';
+export type WarningReason = 'missing_field' | 'dropped' | 'not_finished' | 'ambiguous';
 
 export interface Misfit {
   readonly reason: HaltingReason | WarningReason | 'not_started';
@@ -40,7 +40,13 @@ export interface Placed extends Misfit {
   readonly remedy: string;
 }
 
-const GOING_ON: readonly string[] = ['not_started', 'missing_field', 'dropped', 'not_finished'];
+const GOING_ON: readonly string[] = [
+  'not_started',
+  'missing_field',
+  'dropped',
+  'not_finished',
+  'ambiguous',
+];
 
 export function halts({ reason }: Pick<Misfit, 'reason'>): boolean {
   return !GOING_ON.includes(reason);
@@ -199,6 +205,31 @@ export function unknownInvocation(src: string, id: string, state: string | null)
   };
 }
 
+const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
+
+/** The state has more or fewer invokes of the actor than the record has children. */
+export function unknownTwin(src: string, id: string, state: string): Misfit {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `its state has another number of invokes of '${src}', and no id tells which is '${id}'`,
+    ofMany: `have an invocation of \`${src}\` that no id tells from the others of its state`,
+    advice: `${BY_ID} '${id}'`,
+    state,
+  };
+}
+
+export function twinsByOrder(src: string, id: string, state: string): Misfit {
+  return {
+    reason: 'ambiguous',
+    name: src,
+    ofOne: `only their order tells its invocations of '${src}' apart`,
+    ofMany: `have invocations of \`${src}\` that only their order tells apart`,
+    advice: `if that order has changed, ${BY_ID} '${id}'`,
+    state,
+  };
+}
+
 export function otherSort(src: string, state: string | null): Misfit {
   return {
     reason: 'unknown_actor',
@@ -231,6 +262,33 @@ export function droppedDelay(name: string, state: string | null): Misfit {
     ofOne: `the machine has no delay '${name}' in its state any more, so the delay is dropped`,
     ofMany: `lose the delay \`${name}\``,
     advice: 'put the delay back for the other entities',
+    state,
+  };
+}
+
+/** For a delayed `raise` or `sendTo`. It cannot halt, since the machine may never have taken it. */
+export function untakenEvent(type: string): Misfit {
+  return {
+    reason: 'dropped',
+    name: type,
+    ofOne: `no state takes the delayed event '${type}', so it will come to nothing`,
+    ofMany: `wait for the delayed event \`${type}\`, which no state takes`,
+    advice: `keep a transition for '${type}' until those events have come`,
+  };
+}
+
+export function forgottenWork(
+  part: 'delays' | 'actors',
+  name: string,
+  state: string | null,
+): Misfit {
+  const what = part === 'delays' ? 'delay' : 'invocation of';
+  return {
+    reason: 'dropped',
+    name,
+    ofOne: `it forgets that the ${what} '${name}' has ended, so a later start would repeat it`,
+    ofMany: `forget that the ${what} \`${name}\` has ended, so a later \`start\` would repeat it`,
+    advice: `keep it in its state in this version, or take '${name}' out of start before the next deploy`,
     state,
   };
 }

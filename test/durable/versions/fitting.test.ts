@@ -1,0 +1,212 @@
+/** Stored parts whose names alone do not tell where they belong, or whether they still fit. */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import {
+  type AnyStateMachine,
+  assign,
+  createActor,
+  createMachine,
+  fromPromise,
+  raise,
+  sendTo,
+} from 'xstate';
+import { fitRecord } from '../../../src/durable/executor/fit.ts';
+import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import type { Migrations } from '../../../src/durable/index.ts';
+import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
+import { Deploy, kindOf, linesOf } from './deploy.ts';
+
+/** In the first process, only `quick` ends. */
+function machineOf(config: object, isFirst = false): AnyStateMachine {
+  const mail = fromPromise(async ({ input }) => (isFirst ? new Promise(() => {}) : input));
+  const actors = { mail, quick: fromPromise(async () => {}), deaf: createMachine({}) };
+  const whole: object = { id: 'm', context: { log: [] }, on: { look: {} }, ...config };
+  return createMachine(whole, { actors });
+}
+
+/** Leads an entity by the events, and then loads it under the second machine. */
+async function changed(before: object, after: object, events: string[] = [], migrate?: Migrations) {
+  const deploy = new Deploy();
+  onTestFinished(() => deploy.sim.dispose());
+  const isWayDown = migrate?.[2] !== undefined;
+  await deploy.serve(kindOf('k', machineOf(before, true), undefined, isWayDown ? 2 : 1));
+  await deploy.sim.settle(deploy.tell('k', 'a', ['look', ...events]));
+  await deploy.sim.advance(500);
+  const kind = kindOf('k', machineOf(after), migrate, migrate && !isWayDown ? 2 : 1);
+  deploy.kill();
+  const says = linesOf(await deploy.check(kind));
+  await deploy.serve(kind);
+  const halts = await deploy.sim.settle(deploy.isUnreadable('k', 'a'));
+  const state = async (...types: string[]) => {
+    await deploy.sim.settle(deploy.tell('k', 'a', types));
+    await deploy.sim.advance(100);
+    return deploy.state('k', 'a');
+  };
+  return { says, halts, told: deploy.told, state };
+}
+
+const inState = (s: object) => ({ initial: 's', states: { s, z: {} } });
+
+test.each([
+  ['shop.order', 'shop.order', undefined],
+  ['a\\b', 'a\\b', undefined],
+  ['order', 'order', 'order.pay'],
+  ['shop.order', 'shop', undefined],
+  ['order-v1.2', 'order-v1.3', undefined],
+  ['shop', 'shop.work', undefined],
+])('history lasts from the id %s to %s, with a state of the id %s', async (old, next, own) => {
+  const of = (id: string) => ({
+    id,
+    initial: 'work',
+    states: {
+      work: {
+        initial: 'cart',
+        on: { hold: 'held' },
+        states: { cart: { on: { next: 'paying' } }, paying: { id: own }, h: { type: 'history' } },
+      },
+      held: { on: { resume: 'work.h' } },
+    },
+  });
+  const { says, state } = await changed(of(old), of(next), ['next', 'hold']);
+  expect(says).toEqual([]);
+  expect((await state('resume')).value).toEqual({ work: 'paying' });
+});
+
+test.each([
+  ['atomic', { after: { 900000: {} }, invoke: [{ src: 'mail' }] }],
+  ['compound', { initial: 'i', states: { i: { after: { 900000: {} } } } }],
+])('a machine goes on when XState has entered two %s siblings', async (sort, parts) => {
+  const loop = { on: { E: '#m.q.h' } };
+  const a = sort === 'atomic' ? { ...parts, ...loop } : loop;
+  const config = {
+    type: 'parallel',
+    states: {
+      p: { initial: 'x', states: { x: { on: { E: '#m.q.b' } } } },
+      q: { initial: 'a', states: { a, b: parts, h: { type: 'history' } } },
+    },
+  };
+  const plain = createActor(machineOf(config, true)).start();
+  plain.send({ type: 'E' });
+  const { value, _nodes } = plain.getSnapshot();
+  plain.stop();
+  expect(_nodes.map(({ id }: { id: string }) => id)).toEqual(
+    expect.arrayContaining(['m.q.a', 'm.q.b']),
+  );
+
+  const { says, halts, state } = await changed(config, config, ['E']);
+  expect({ says, halts }).toEqual({ says: [], halts: false });
+  expect((await state()).value).toEqual(value);
+});
+
+test('a spawned child of format 1 does not become a new invocation of its actor', () => {
+  const machine = prepareMachine(machineOf(inState({ invoke: { id: 'audit', src: 'deaf' } })), 'k');
+  const children = { w1: { src: 'deaf', snapshot: { status: 'active', value: {} } } };
+  const record: EntityRecord = {
+    life: 'l',
+    at: 0,
+    counter: 0,
+    root: { status: 'active', value: 's', children },
+    delays: [],
+    spent: null,
+    effects: [],
+    asks: [],
+    spilledUntil: 0,
+    messages: [],
+  };
+  const kind = { name: 'k', machine, version: 1, migrations: {}, isStrict: false };
+  const fit = fitRecord(record, 1, kind);
+  expect(Object.keys(fit.record.root.children ?? {})).toEqual(['w1']);
+  expect(fit.misfits).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);
+});
+
+describe('a delayed event', () => {
+  const entry = raise({ type: 'order.expire' }, { delay: 900_000 });
+
+  test.each([
+    [{ on: { timeout: 'z' } }, 1],
+    [{ on: { 'ord.*': 'z' } }, 1],
+    [{ on: { 'order.*': 'z' } }, 0],
+    [{ on: { '*': {} } }, 0],
+    [{ on: { 'order.expire': undefined } }, 0],
+    [{ always: { guard: () => false, target: 'z' } }, 0],
+  ])('for a state with %j is told %i times', async (parts, count) => {
+    const before = inState({ entry, on: { 'order.expire': 'z' } });
+    const { says, halts, told } = await changed(before, inState(parts));
+    expect(says).toEqual(Array(count).fill('dropped order.expire: a'));
+    expect(told).toEqual(Array(count).fill(expect.stringContaining("event 'order.expire'")));
+    expect(halts).toBe(false);
+  });
+
+  test('is judged by the machine that receives it', async () => {
+    const go = { actions: sendTo('kid', { type: 'look' }, { delay: 900_000 }) };
+    const config = inState({ invoke: { id: 'kid', src: 'deaf' }, on: { go } });
+    expect((await changed(config, config, ['go'])).says).toEqual(['dropped look: a']);
+  });
+});
+
+describe('invocations of one actor in one state', () => {
+  const to = (input: string, id?: string) => {
+    const log = assign(({ context, event }) => ({
+      log: [...context.log, `${input} ${event.output}`].sort(),
+    }));
+    return { src: 'mail', id, input, onDone: { actions: log } };
+  };
+  const of = (...invoke: object[]) => inState({ invoke });
+  const START = { 1: { start: { actors: ['mail'] } } };
+  const RIGHT = { log: ['admin admin', 'buyer buyer'] };
+
+  test('halt when their number changes', async () => {
+    const after = of(to('admin'), to('buyer'));
+    const { says, halts } = await changed(of(to('buyer')), after, [], START);
+    expect({ says, halts }).toEqual({ says: ['unknown_actor mail: a'], halts: true });
+  });
+
+  test.each([undefined, '0.m.s'])(
+    'go on when the new one has an id, and the old %s',
+    async (id) => {
+      const after = of(to('admin', 'new'), to('buyer', id));
+      const { says, state } = await changed(of(to('buyer')), after, [], START);
+      expect(says).toEqual([]);
+      expect((await state()).context).toEqual(RIGHT);
+    },
+  );
+
+  test('keep their order behind a new actor, and `check` warns', async () => {
+    const both = [to('buyer'), to('admin')];
+    const { says, state } = await changed(of(...both), of({ src: 'quick' }, ...both));
+    expect(says).toEqual(['ambiguous mail: a', 'not_started quick: a']);
+    expect((await state()).context).toEqual(RIGHT);
+  });
+});
+
+test('the way down tells which ended work it forgets', async () => {
+  const newer = inState({ invoke: { src: 'quick' }, after: { 10: {} } });
+  const { says, told } = await changed(newer, inState({}), [], { 2: {} });
+  expect(says).toEqual(['dropped 10: a', 'dropped quick: a']);
+  expect(told.join()).toContain('so a later start would repeat it');
+});
+
+describe('a final state', () => {
+  const region = (type: string, key = 'x') => ({ initial: key, states: { [key]: { type } } });
+  const nested = (type: string, onDone: unknown, key = 'x') =>
+    inState({ ...region(type, key), onDone });
+  const regions = (s: string, t: string) => ({
+    type: 'parallel',
+    states: { s: region(s), t: region(t) },
+  });
+  const open = regions('atomic', 'atomic');
+
+  test.each([
+    ['inside a state', nested('atomic', 'z'), nested('final', 'z'), ['not_finished s.x: a']],
+    ['in all regions', open, regions('final', 'final'), ['not_finished s.x: a']],
+    ['in one region', open, regions('final', 'atomic'), []],
+    ['in which the machine has rested', nested('final', {}), nested('final', {}), []],
+  ])('%s', async (_, before, after, says) => {
+    expect((await changed(before, after)).says).toEqual(says);
+  });
+
+  test('into which a migration leads', async () => {
+    const migrate = { 1: { states: { 's.x': 's.y' } } };
+    const { says } = await changed(nested('atomic', 'z'), nested('final', 'z', 'y'), [], migrate);
+    expect(says).toEqual(['not_finished s.y: a']);
+  });
+});

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -63,6 +63,19 @@ describeSqlite('with a file of SQLite', () => {
     expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
     const other = await callProgram(['check', MODULE, '--cluster-name', 'other'], env);
     expect(other.code).toBe(0);
+  });
+
+  test.each([
+    'export default { kinds: [rooms] }',
+    'const app = { kinds: new Map([[1, { rooms }]]) }; app.app = app; export { app }',
+  ])('`check` finds a kind in `%s`', async (exported) => {
+    const file = await storedRooms();
+    const from = JSON.stringify(MODULE);
+    const source = `import { rooms } from ${from}; export { tables } from ${from}; ${exported}`;
+    writeFileSync(`${file}.mjs`, source);
+    const { code, stdout } = await callProgram(['check', `${file}.mjs`, '--store', file]);
+    expect(stdout).toContain('rooms, version 2: 3 read');
+    expect(code).toBe(1);
   });
 });
 

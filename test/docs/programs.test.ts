@@ -9,15 +9,21 @@ import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
 import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
+import { describeSqlite } from '../support/sqlite.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
 
-async function output(source: string): Promise<string> {
-  // Inside the checkout, so that 'chartmesh' is this package.
+/** Inside the checkout, so that 'chartmesh' is this package. */
+function newFolder(): string {
   mkdirSync(`${root}.tmp`, { recursive: true });
   const folder = mkdtempSync(`${root}.tmp/docs-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+async function output(source: string): Promise<string> {
+  const folder = newFolder();
   const port = await freePort();
   const program = source.replace("host: '127.0.0.1'", `$&, port: ${port}`);
   writeFileSync(`${folder}/program.mjs`, program);
@@ -45,6 +51,63 @@ describe('docs/versions.md', () => {
 
   test('has a program that migrates an entity, and prints its result', async () => {
     expect(await output(versions)).toBe("{ cents: 420, currency: 'EUR' }\n");
+  });
+
+  test('has a kind that takes a deploy back', async () => {
+    const back = `
+      await orders.stop();
+      {
+        const machine = old;
+        const kind = ${blockOf('docs/versions.md', 'version: 1')}
+        console.log((await entities(Cluster, kind).get('o-17').snapshot()).value);
+      }
+      await Cluster.stop();`;
+    expect(await output(versions.replace('await Cluster.stop();', back))).toMatch(/\nopen\n$/);
+  });
+
+  describeSqlite('with kinds in TypeScript', () => {
+    const imports = `
+      import { Cluster } from 'chartmesh';
+      import { defineKind, entities, sqliteStore } from 'chartmesh/durable';
+      import { createMachine, fromPromise } from 'xstate';`;
+
+    test('has commands that print its report', async () => {
+      const folder = newFolder();
+      const store = `${folder}/orders.db`;
+      await output(`${imports}
+        const states = { open: { on: { pay: 'charging' } }, charging: { invoke: { src: 'charge' } } };
+        const actors = { charge: fromPromise(() => new Promise(() => {})) };
+        const machine = createMachine({ initial: 'open', states }, { actors });
+        await Cluster.start({ store: sqliteStore(${JSON.stringify(store)}) });
+        const orders = entities(Cluster, defineKind({ name: 'orders', machine, handOverMs: 1 }));
+        for (let n = 0; n < 24; n += 1) await orders.create('o-' + n);
+        for (let n = 0; n < 12; n += 1) await orders.get('o-' + n).ask({ type: 'pay' });
+        await Cluster.stop();`);
+      mkdirSync(`${folder}/src`);
+      // No Node.js runs an enum by itself.
+      const kinds = `${imports}
+        enum Version { Second = 2 }
+        const states = { open: { after: { closeIn: {} } }, charging: {} };
+        const machine = createMachine({ initial: 'open', states }, { delays: { closeIn: 1e6 } });
+        const version: number = Version.Second;
+        export const orders = defineKind({ name: 'orders', machine, version, migrate: { 1: {} } });`;
+      writeFileSync(`${folder}/src/kinds.ts`, kinds);
+
+      const printed: string[] = [];
+      for (const line of blockOf('docs/versions.md', 'npx chartmesh').trim().split('\n')) {
+        const [, , command = '', module, flag = ''] = line.split(' ');
+        const args = [command, `${folder}/${module}`, flag, store];
+        const child = new Program([`${root}dist/cli/main.js`, ...args]);
+        onTestFinished(() => child.dispose());
+        expect(await child.exit(), child.log).toBe(1);
+        printed.push(child.stdout);
+      }
+      const withoutCounts = (text = '') =>
+        text.replace(/("o-\d+", )+…/g, 'KEYS').replace(/(?<=[:,] |o-)\d(,?\d)*/g, 'N');
+      const report = blockOf('docs/versions.md', '9,316 read');
+      expect(withoutCounts(printed[0])).toBe(withoutCounts(report));
+      expect(printed[1]).toContain('12 migrated');
+    });
   });
 });
 

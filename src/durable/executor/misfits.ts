@@ -224,7 +224,7 @@ export function twinsByOrder(src: string, id: string, state: string): Misfit {
     reason: 'ambiguous',
     name: src,
     ofOne: `only their order tells its invocations of '${src}' apart`,
-    ofMany: `have invocations of \`${src}\` that only their order tells apart`,
+    ofMany: `have invocations of \`${src}\` that differ only in order`,
     advice: `if that order has changed, ${BY_ID} '${id}'`,
     state,
   };

@@ -94,7 +94,9 @@ export function fitDelays(
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
-    const { delay, stateId } = afterIn(type, known);
+    // Names and ids may both have dots, so an `after` with this very event knows best.
+    const same = [...places, ...hidden].find((place) => place.type === type);
+    const { delay, stateId } = afterIn(type, same ? [same.name] : known);
     const name = renamed('delays', delay, stages);
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };

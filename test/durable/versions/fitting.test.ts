@@ -97,6 +97,12 @@ test.each([
   expect((await state()).value).toEqual(value);
 });
 
+test('a delay keeps its state when another name of a delay looks like its event', async () => {
+  const s = { id: '5.s', after: { 900000: {} } };
+  const config = { type: 'parallel', states: { s, t: { after: { 900000.5: {} } } } };
+  expect((await changed(config, config)).says).toEqual([]);
+});
+
 test('a spawned child of format 1 does not become a new invocation of its actor', () => {
   const machine = prepareMachine(machineOf(inState({ invoke: { id: 'audit', src: 'deaf' } })), 'k');
   const children = { w1: { src: 'deaf', snapshot: { status: 'active', value: {} } } };

@@ -8,6 +8,7 @@ import {
   logicIn,
   namesInvoke,
   type StateNode,
+  statesOf,
 } from '../../xstate/machines.ts';
 import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import { chartOf, pathText, type Traced } from './fit-states.ts';
@@ -258,13 +259,24 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
-  pairs.pairSingle(movable, hasActor);
+  pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
   // The state invokes another actor now. Work under way goes on with the old one, which `setup`
   // must still have. When that is gone, ended work may be the same under a new name.
   const keepsPlace = (child: Child) =>
     isRunning(child) ? child.byId === null || !scene.isStrict : !logicOf(scene, child.src);
   pairs.pairSingle(all.filter(keepsPlace), hasId);
   return pairs;
+}
+
+/**
+ * Whether an `invoke` of a state that is not present suits the child as well, as when its state was
+ * split into several that use the same actor. The result must not go to the other one.
+ */
+function hasRival({ machine }: Scene, { id, src, byId }: Child, place: Invocation): boolean {
+  const around = byId === null ? machine && coreOf(machine).root : byId.node;
+  if (!around) return false;
+  const others = statesOf(around).flatMap(([, node]) => (node === place.node ? [] : node.invoke));
+  return others.some((other) => other.src === src && (byId !== null || other.id === id));
 }
 
 /** Invocations of one actor in one state, which have no ids, are known only by their order. */

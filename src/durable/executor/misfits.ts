@@ -199,7 +199,7 @@ export function unknownInvocation(src: string, id: string, state: string | null)
     name: src,
     ofOne: `no single invoke takes the result of '${src}' with the id '${id}' any more`,
     ofMany: `wait for an invocation of \`${src}\` that is gone`,
-    advice: 'give its invoke the stored id, or',
+    advice: 'give its invoke the stored id, lead `states` to the state of that invoke, or',
     part: renamed('actors', src),
     state,
   };

@@ -448,7 +448,7 @@ test('a sentence has the number, the state and the part, and the remedy has the 
       keys: ['charging'],
       text: '1 in `charging` waits for an invocation of `charge` that is gone',
       remedy:
-        "give its invoke the stored id, or raise version to 2, with migrate: { 1: { actors: { 'charge': 'NEW_NAME' } } }, or null for NEW_NAME to drop it",
+        "give its invoke the stored id, lead `states` to the state of that invoke, or raise version to 2, with migrate: { 1: { actors: { 'charge': 'NEW_NAME' } } }, or null for NEW_NAME to drop it",
     },
   ]);
   expect(about('a new delay')).toMatchObject([

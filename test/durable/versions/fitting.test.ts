@@ -216,3 +216,30 @@ describe('a final state', () => {
     expect(says).toEqual(['not_finished s.y: a']);
   });
 });
+
+describe.each([
+  ['with ids', (id: string) => id],
+  ['without ids', () => undefined],
+])('a state that is split into two with one actor, %s,', (_, idOf) => {
+  const mail = (to: string, target: string) => ({
+    invoke: {
+      id: idOf(to),
+      src: 'mail',
+      input: to,
+      onDone: { target, actions: assign({ log: ({ event }) => [to, event.output] }) },
+    },
+  });
+  const before = inState(mail('rent', '#m.z'));
+  const states = { deposit: mail('deposit', 'rent'), rent: mail('rent', '#m.z') };
+  const after = inState({ initial: 'deposit', states });
+
+  test('halts the work under way, which would end as the wrong one', async () => {
+    expect((await changed(before, after)).halts).toBe(true);
+  });
+
+  test('gives the result to the state that the migration names', async () => {
+    const { says, state } = await changed(before, after, [], { 1: { states: { s: 's.rent' } } });
+    expect(says).toEqual([]);
+    expect(await state()).toMatchObject({ value: 'z', context: { log: ['rent', 'rent'] } });
+  });
+});

@@ -141,7 +141,9 @@ export class InboxPoll {
     const sentAt = clock.now();
     const result = await statement;
     const now = clock.now();
-    this.#restsUntil = Math.max(now, this.#restsUntil) + (now - sentAt) / LOOKING_SHARE;
+    const until = Math.max(now, this.#restsUntil) + (now - sentAt) / LOOKING_SHARE;
+    // The time may also have passed in a frozen or overloaded process.
+    this.#restsUntil = Math.min(until, now + LAST_PAUSE_MS);
     return result;
   }
 }

@@ -54,7 +54,7 @@ export class Probation {
 interface Doing {
   readonly hasInheritedWork: boolean;
   readonly postponedCode: readonly string[];
-  readonly mayStartCode: boolean;
+  readonly isFinished: boolean;
 }
 
 /** Stands for code whose name was lost in a sleep. */
@@ -151,7 +151,7 @@ export class Suspect {
    * close to the message that is to blame.
    */
   progressed(): void {
-    if (this.attempts === 0 || this.#awaited.length > 0) return;
+    if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
     this.attempts = this.isAlone ? MAX_ATTEMPTS - 1 : 1;
   }
 
@@ -160,7 +160,7 @@ export class Suspect {
     if (this.deaths === 0) return 0;
     if (doing) this.#await(doing);
     if (this.attempts > 0 && (hasRows || doing?.hasInheritedWork)) return this.attempts;
-    return this.#awaited.length > 0 && doing?.mayStartCode ? -this.deaths : 0;
+    return this.#awaited.length > 0 && doing?.isFinished === false ? -this.deaths : 0;
   }
 
   /** The store has this count now. */

@@ -192,11 +192,6 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#starting.map(({ src }) => String(src));
   }
 
-  /** Code may start without an event from outside. */
-  get mayStartCode(): boolean {
-    return this.#actors.delays.all.length > 0 || this.#queued.length > 0;
-  }
-
   get #queued(): readonly AnyActorRef[] {
     return this.#inheritedAs('active').filter(
       (each) => each.getSnapshot().step?.status === 'queued',

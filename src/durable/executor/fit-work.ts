@@ -101,7 +101,8 @@ export function fitDelays(
     const name = renamed('delays', delay, stages);
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };
-  const [running, fired] = [waiting.flatMap(read), (spent ?? []).flatMap(read)];
+  // XState starts a delay again when it enters its state without leaving it, so types may repeat.
+  const [running, fired] = [[...new Set(waiting)].flatMap(read), [...new Set(spent)].flatMap(read)];
   const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
   pairs.pairSingle(
     [...running, ...fired],
@@ -251,7 +252,7 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     const isTaken = scene.nodes.some(({ invoke }) =>
       invoke.some((i) => i.id === place.definition.id),
     );
-    const child = all.find((each) => each.isInvoked && !isTaken && isSame(each, place));
+    const child = all.find((each) => !isTaken && isSame(each, place));
     if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
   }
   // Work under way chooses first.

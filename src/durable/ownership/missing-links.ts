@@ -53,8 +53,8 @@ export function missingLinkWarning(self: string, other: string, store: string): 
   const who = other === self ? 'another process with the same id' : other;
   const message =
     `this node (${self}) has no link to ${who}, which lives on the same ${store} store: events for ` +
-    'the entities of each time out on the other. Give the store to Cluster.start({ store }) on all ' +
-    'nodes, or give them common `seeds` and addresses at which they reach each other. Applications ' +
+    'the entities of each time out on the other. The nodes need Cluster.start({ store }) or common ' +
+    '`seeds`, and addresses at which they reach each other; a frozen node also has no link. Applications ' +
     'that only share the store need different values of clusterName';
   return { code: 'CHARTMESH_NO_LINK', message };
 }

@@ -2,8 +2,8 @@
 import { firstValueFrom, skip } from 'rxjs';
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
-import { step } from '../../../src/machine.ts';
-import { adds, type Life, Site, sender, upTo } from './site.ts';
+import { askEntity, step } from '../../../src/machine.ts';
+import { adds, type Life, list, Site, sender, upTo } from './site.ts';
 
 /** Keys that begin with `bad` ask the test to kill their process. */
 async function startJobs() {
@@ -130,6 +130,37 @@ test.each([
   const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.beside);
   let deaths = 0;
   while (deaths < 10 && (await killAtNextStart())) deaths += 1;
+  expect(deaths).toBeOneOf([6, 7]);
+  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
+});
+
+test('work whose retry begins with the answer of another entity is found', async () => {
+  let hasRun = false;
+  const work = fromCallback(() => {
+    hasRun = true;
+  });
+  const machine = setup({ actors: { work, look: askEntity('lists', 'look') } }).createMachine({
+    initial: 'asking',
+    states: {
+      asking: { invoke: { src: 'look', input: { key: 'a', payload: {} }, onDone: 'working' } },
+      working: { invoke: { src: 'work' }, after: { 2000: 'asking' } },
+    },
+  });
+  const site = await Site.start(() => [
+    { name: 'jobs', machine },
+    { name: 'lists', machine: list },
+  ]);
+  site.get('jobs', 'a').send({ type: 'begin' });
+  let deaths = 0;
+  for (; deaths < 10; deaths += 1) {
+    await site.sim.until(() => hasRun, { withinMs: 20_000 }).catch(() => {});
+    if (!hasRun) break;
+    await site.sim.advance(200);
+    site.sim.kill('n1');
+    hasRun = false;
+    await site.sim.advance(5_000);
+    site.sim.start('n1');
+  }
   expect(deaths).toBeOneOf([6, 7]);
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });

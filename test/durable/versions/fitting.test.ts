@@ -243,3 +243,8 @@ describe.each([
     expect(await state()).toMatchObject({ value: 'z', context: { log: ['rent', 'rent'] } });
   });
 });
+
+test('a delay that XState has started twice fits the unchanged machine', async () => {
+  const config = { ...inState({ on: { again: '#m' } }), after: { 60000: '.z' } };
+  expect(await changed(config, config, ['again'])).toMatchObject({ says: [], halts: false });
+});

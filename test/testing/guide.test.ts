@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { setup } from 'xstate';
-import { entities } from '../../src/durable/index.ts';
+import { defineKind, entities } from '../../src/durable/index.ts';
 import { createSimulation, type Timer } from '../../src/testing/index.ts';
 import { everyBlockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
@@ -94,16 +94,17 @@ const trial = setup({ delays: { trial: 30 * DAY_MS } }).createMachine({
     expired: {},
   },
 });
+const trialKind = defineKind({ name: 'trials', machine: trial });
 
 it('ends a trial after thirty days, although nodes die', async () => {
   const sim = createSimulation({
     onLife: ({ cluster }) => {
-      entities(cluster, { name: 'trials', machine: trial, store: sim.store });
+      entities(cluster, trialKind);
     },
   });
   onTestFinished(() => sim.dispose());
   sim.start();
-  const ann = entities(sim.node('n2').cluster, { name: 'trials' }).get('ann');
+  const ann = await sim.settle(entities(sim.node('n2').cluster, trialKind).create('ann'));
   await sim.settle(ann.ask({ type: 'start' }));
 
   await sim.skip(29 * DAY_MS);

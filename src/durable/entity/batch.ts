@@ -57,12 +57,12 @@ export class Batch implements Parts {
   hasFailedAnswer = false;
   /** Null while the entity has not begun. */
   execution: Execution | null;
+  /** A new execution would repeat or lose work. See `Execution.take`. */
+  readonly mustGoOn: boolean;
   readonly #place: EntityPlace;
   readonly #host: EntityHost;
   readonly #record: StoredEntity;
   readonly #begin: Begin;
-  /** See `Execution.take`. */
-  readonly #mustGoOn: boolean;
   readonly #storesRefusals: boolean;
 
   constructor(
@@ -79,7 +79,7 @@ export class Batch implements Parts {
     this.#storesRefusals = host.refusals.needWrite(record.id);
     this.execution = execution;
     this.hasOwnWork = execution?.isDirty ?? false;
-    this.#mustGoOn =
+    this.mustGoOn =
       execution !== null && (this.hasOwnWork || execution.isUnsettled || execution.hasRunningCode);
   }
 
@@ -440,7 +440,7 @@ export class Batch implements Parts {
       throw cause;
     }
     if (isStrict) event = markedAsWhole(event);
-    const refusal = execution.isFinished ? null : execution.take(event, work, this.#mustGoOn);
+    const refusal = execution.isFinished ? null : execution.take(event, work, this.mustGoOn);
     if (execution.spoiled) entry.refusal = execution.spoiled;
     const isBeginning = refusal?.reason === 'no_transition' && isFirst && !isQuestion;
     if (refusal !== null && !isBeginning) return refusal;

@@ -438,7 +438,7 @@ export class Entity {
       // An answer to an `askEntity` cannot be refused: what follows from it is own work.
       if (spoiled) return batch.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#again();
     }
-    if (this.#execution && this.#retries(this.#execution)) {
+    if (!batch.mustGoOn && this.#execution && this.#retries(this.#execution)) {
       // The events run again when the store has counted the attempt.
       this.#again();
       return 'inherited';

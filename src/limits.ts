@@ -26,7 +26,10 @@ export const LIMITS = {
   maxPendingHandshakes: 128,
   /** Handshakes under way from an address or a /64 of IPv6. Nodes on loopback share an address. */
   maxPendingPerAddress: 64,
-  /** Links accepted per second after a burst. The node resets more links at once. */
+  /**
+   * Links accepted per second after a burst. The node resets more links at once. A failed handshake
+   * from an address without members counts twice, so a flood takes less of the processor.
+   */
   acceptsPerSecond: 200,
   /** Links accepted at once after a quiet time. A quarter is reserved for members' addresses. */
   acceptBurst: 400,

@@ -30,6 +30,8 @@ export class AcceptLimiter {
   readonly #known = new Set<string>();
   #tokens: number;
   #filledAt: number;
+  /** A failed handshake of a stranger costs a second token, which the next refills pay. */
+  #owed = 0;
 
   constructor(clock: Clock, limits: Limits) {
     this.#clock = clock;
@@ -103,7 +105,12 @@ export class AcceptLimiter {
   #refill(): void {
     const now = this.#clock.now();
     const gained = ((now - this.#filledAt) / 1_000) * this.#limits.acceptsPerSecond;
-    this.#tokens = Math.min(this.#limits.acceptBurst, this.#tokens + gained);
+    const { acceptBurst } = this.#limits;
+    // The quarter for members never pays, and half of the refill is left for new addresses.
+    const spare = Math.max(0, this.#tokens + gained - acceptBurst / 4);
+    const paid = Math.min(this.#owed, gained / 2, spare);
+    this.#owed -= paid;
+    this.#tokens = Math.min(acceptBurst, this.#tokens + gained - paid);
     this.#filledAt = now;
   }
 
@@ -115,6 +122,7 @@ export class AcceptLimiter {
   }
 
   #failed(network: string): void {
+    if (!this.#known.has(network)) this.#owed += 1;
     const failures = Math.min(this.#limits.maxFailuresPerAddress, this.#failures(network) + 1);
     this.#failing.delete(network);
     this.#failing.set(network, { failures, at: this.#clock.now() });

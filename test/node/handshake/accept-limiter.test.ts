@@ -46,6 +46,30 @@ function gate(limits: Partial<typeof ROOMY>) {
 }
 
 describe('the gate', () => {
+  it.each([
+    ['fail', 50],
+    ['succeed', 100],
+  ])('lets in, of handshakes from new addresses that %s, %i in ten seconds', (outcome, count) => {
+    const { clock, all, admitted, leave } = gate({ acceptsPerSecond: 10 });
+    let address = 0;
+    const knock = () => {
+      address += 1;
+      const places = admitted(`host${address}`, 1);
+      for (const place of places) {
+        if (outcome === 'succeed') all.proven(place);
+        leave(place);
+      }
+      return places.length;
+    };
+    for (let burst = 0; burst < 100; burst += 1) knock();
+    let total = 0;
+    for (let step = 0; step < 400; step += 1) {
+      clock.advance(25);
+      total += knock();
+    }
+    expect(total).toBe(count);
+  });
+
   it('bounds handshakes under way from everywhere', () => {
     const { all, admitted, leave } = gate({ maxPendingHandshakes: 3 });
     const places = ['x', 'y', 'z', 'w'].flatMap((host) => admitted(host, 1));

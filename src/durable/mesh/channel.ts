@@ -16,11 +16,19 @@ const MAX_RETRY_MS = 80;
  * After so many processes were lost with an event, it may be the cause. Such events of a node leave
  * one at a time, and the one that meets a further loss is given up.
  */
-const LOSSES_OF_SUSPECT = 2;
+const DEATHS_OF_SUSPECT = 2;
 /** A node fails with these before it can see whether the record holds the event. */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
-const NO_LOSSES: readonly string[] = [];
+/** A process that has got a request. */
+interface Target {
+  readonly node: string;
+  readonly uid: string | undefined;
+  /** Of the shard at that time; 0 if the node was only a guess. */
+  readonly epoch: number;
+}
+
+const NO_LOSSES: readonly Target[] = [];
 
 export interface Exchange {
   readonly request: EntityRequest;
@@ -46,10 +54,10 @@ interface Pending {
   /** What the nodes that have had the request know of its event. */
   delivered: Delivered;
   cause: unknown;
-  /** Of the process for which the request has last left. */
-  uid: string;
-  /** The uids of the processes that were lost while they had the request. */
-  losses: readonly string[];
+  /** For which the request has last left. */
+  target: Target | null;
+  /** Those that were lost while they had the request. */
+  losses: readonly Target[];
 }
 
 export interface ChannelHost {
@@ -104,7 +112,7 @@ export class Channel {
       hasCopy: false,
       delivered: 'no',
       cause: undefined,
-      uid: '',
+      target: null,
       losses: NO_LOSSES,
     };
     this.#open.set(pending, pending);
@@ -197,7 +205,7 @@ export class Channel {
   /** False when the request cannot leave now. */
   #depart(node: string, pending: Pending): boolean {
     const { clock, mesh } = this.#host;
-    const isSuspect = pending.losses.length >= LOSSES_OF_SUSPECT && pending.delivered !== 'yes';
+    const isSuspect = deathsIn(pending.losses) >= DEATHS_OF_SUSPECT && pending.delivered !== 'yes';
     if (mesh === null || (isSuspect && this.#host.suspect !== null)) return false;
     const { kind, key, shard, number } = this.#end;
     const { exchange } = pending;
@@ -212,13 +220,13 @@ export class Channel {
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
-    const uid = mesh.routes.endpointOf(node)?.association.uid ?? node;
+    const uid = mesh.routes.endpointOf(node)?.association.uid;
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
           // A process that answers has only handed the entity over, or has renewed its link.
-          if (answer && pending.losses.includes(uid)) {
-            pending.losses = pending.losses.filter((each) => each !== uid);
+          if (answer && pending.losses.length > 0) {
+            pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
           this.#answered(node, pending, answer, departure);
         },
@@ -235,7 +243,7 @@ export class Channel {
       return true;
     }
     if (isSuspect) this.#host.suspect = pending;
-    pending.uid = uid;
+    pending.target = { node, uid, epoch: this.#owner() === node ? frame.epoch : 0 };
     pending.departures = departure;
     pending.isUnderWay = true;
     this.#underWay += 1;
@@ -269,12 +277,12 @@ export class Channel {
 
   /** An event that ends the process of its entity must not go on to each further node. */
   #lost(pending: Pending): void {
-    const { exchange, delivered, uid, losses } = pending;
+    const { exchange, delivered, target, losses } = pending;
     // The attempts of a stored event are counted in the store.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
-    if (losses.includes(uid)) return;
-    pending.losses = [...losses, uid];
-    if (losses.length < LOSSES_OF_SUSPECT) return;
+    if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
+    pending.losses = [...losses, target];
+    if (deathsIn(pending.losses) <= DEATHS_OF_SUSPECT) return;
     const failure = { reason: 'crashed', delivered: this.#remove(pending), error: undefined };
     exchange.answered({ type: 'failed', ...failure }, true);
   }
@@ -319,6 +327,19 @@ export class Channel {
     }
     return delivered;
   }
+}
+
+/**
+ * A node that is cut off loses all others, too. So a loss counts only where the cluster has moved
+ * on since the losses before: the shard had a newer owner, or the node a new process.
+ */
+function deathsIn(losses: readonly Target[]): number {
+  if (losses.length === 0) return 0;
+  return losses.filter(({ node, epoch }, place) => {
+    const before = losses.slice(0, place);
+    const isNewOwner = epoch > 0 && before.every((each) => each.epoch < epoch);
+    return place === 0 || isNewOwner || before.some((each) => each.node === node);
+  }).length;
 }
 
 function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {

@@ -21,6 +21,8 @@ export interface Scene {
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
+  /** The innermost of those that the record has. The machine may have new ones inside them. */
+  readonly leaves: readonly { readonly path: Path }[];
   /** See `Chart.hiddenBeside`. Their stored work goes on, and they get no new work. */
   readonly hidden: readonly StateNode[];
   readonly stages: readonly Stage[];
@@ -273,11 +275,19 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
  * Whether an `invoke` of a state that is not present suits the child as well, as when its state was
  * split into several that use the same actor. The result must not go to the other one.
  */
-function hasRival({ machine }: Scene, { id, src, byId }: Child, place: Invocation): boolean {
-  const around = byId === null ? machine && coreOf(machine).root : byId.node;
-  if (!around) return false;
-  const others = statesOf(around).flatMap(([, node]) => (node === place.node ? [] : node.invoke));
-  return others.some((other) => other.src === src && (byId !== null || other.id === id));
+function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): boolean {
+  const has = (around: StateNode | null | undefined, isRival: (id: string) => boolean) =>
+    (around ? statesOf(around) : []).some(
+      ([, node]) =>
+        node !== place.node && node.invoke.some(({ id, src }) => src === child.src && isRival(id)),
+    );
+  if (child.byId !== null) return has(child.byId.node, () => true);
+  const isStored = ({ path }: StateNode) =>
+    leaves.some((leaf) => path.every((key, at) => key === leaf.path[at]));
+  let split = place.node;
+  while (split.parent && !isStored(split)) split = split.parent;
+  if (split !== place.node && has(split, () => true)) return true;
+  return has(machine && coreOf(machine).root, (id) => id === child.id);
 }
 
 /** Invocations of one actor in one state, which have no ids, are known only by their order. */

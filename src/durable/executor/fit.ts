@@ -166,7 +166,7 @@ class Fitting {
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { isStrict, version } = this.#kind;
     const isWayDown = this.#version > version;
-    const scene = { machine, nodes, hidden, stages, isActive, isStrict, isWayDown, tell };
+    const scene = { machine, nodes, leaves, hidden, stages, isActive, isStrict, isWayDown, tell };
     const children = this.#fitWork(stored, scene, spot);
     if (!chart || !states) return migrated;
     const final = isActive && unfinishedIn(nodes);

@@ -1,9 +1,10 @@
 /** What entities leave behind in their records. */
 import { expect, test } from 'vitest';
-import { setup } from 'xstate';
+import { createMachine, setup, spawnChild, stopChild } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { Service } from './service.ts';
+import { Site } from './site.ts';
 
 test('a large answer is in the record until its entity sleeps', async () => {
   const machine = setup({
@@ -26,4 +27,21 @@ test('a large answer is in the record until its entity sleeps', async () => {
   expect(await bytes()).toBeGreaterThan(5_000);
   await simulation.advance(60_000);
   expect(await bytes()).toBeLessThan(1_000);
+});
+
+test('a child whose id another one takes is told, and one that was stopped first is not', async () => {
+  const spawn = spawnChild('mail', { id: 'mail' });
+  const machine = createMachine(
+    { on: { add: { actions: spawn }, replace: { actions: [stopChild('mail'), spawn] } } },
+    { actors: { mail: createMachine({}) } },
+  );
+  const site = await Site.start(() => [{ name: 'desks', machine }]);
+  const ask = (type: string) => site.sim.settle(site.get('desks', 'a').ask({ type }));
+  await ask('add');
+  await ask('replace');
+  expect(site.told).toEqual([]);
+  await ask('add');
+  expect(site.told).toEqual([
+    expect.stringContaining('takes the id "mail" of one that still runs'),
+  ]);
 });

@@ -248,3 +248,9 @@ test('a delay that XState has started twice fits the unchanged machine', async (
   const config = { ...inState({ on: { again: '#m' } }), after: { 60000: '.z' } };
   expect(await changed(config, config, ['again'])).toMatchObject({ says: [], halts: false });
 });
+
+test('a state that is split into two with one actor and new ids halts the work under way', async () => {
+  const mail = (id: string) => ({ invoke: { id, src: 'mail' } });
+  const after = inState({ initial: 'deposit', states: { deposit: mail('a'), rent: mail('b') } });
+  expect((await changed(inState(mail('pay')), after)).halts).toBe(true);
+});

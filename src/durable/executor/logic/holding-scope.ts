@@ -40,6 +40,8 @@ export class HoldingScope {
   #step = 0;
   /** Children of `spawnChild` without an id, in this transition. */
   #unnamed: AnyActorRef[] = [];
+  /** The children that this transition stops. */
+  #stopped: AnyActorRef[] = [];
   /** What a transition that may be refused has asked for so far. Null in all others. */
   #waiting: (() => void)[] | null = null;
 
@@ -85,6 +87,20 @@ export class HoldingScope {
     return Object.assign({}, snapshot, { children });
   }
 
+  /** XState lets a child run on when another one takes its id, but no record has a place for it. */
+  warnOfDisplaced(before: AnyMachineSnapshot | null, { children }: AnyMachineSnapshot): void {
+    const stopped = this.#stopped;
+    if (stopped.length > 0) this.#stopped = [];
+    if (!before?.children || before.children === children) return;
+    for (const [id, old] of Object.entries<AnyActorRef | undefined>(before.children)) {
+      const isDisplaced = old && children[id] && children[id] !== old && !stopped.includes(old);
+      if (!isDisplaced || old.getSnapshot().status !== 'active') continue;
+      const what = `A new child of '${this.#name}' takes the id ${preview(id)} of one that still runs, whose work may be lost`;
+      const remedy = 'Give each child an id of its own, or none, or stop the old one first.';
+      this.hosted.host.warn(new NotDurableError(what, remedy));
+    }
+  }
+
   #inOrder(run: () => void): void {
     if (this.#waiting) this.#waiting.push(run);
     else run();
@@ -105,6 +121,7 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
+    if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
       // The rest of the transition may look for the `systemId`, or give it to another actor.
       this.hosted.noteEffect();

@@ -84,6 +84,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       const inside = held.begin(mayBeRefused);
       snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside)));
       checkFields?.(snapshot);
+      if (machine) held.warnOfDisplaced(before, snapshot);
       if (host.dropsKeptReplyTo) {
         const context = withoutKeptReplyTo(snapshot.context, before?.context);
         if (!Object.is(context, snapshot.context)) snapshot = { ...snapshot, context };

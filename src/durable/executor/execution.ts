@@ -172,30 +172,27 @@ export class Execution implements ActorsOwner, AnswerHost {
   get hasInheritedWork(): boolean {
     // Until a record says that the actions have run, a death makes them run again.
     if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays) return true;
-    return this.hasRunningCode && this.#inheritedAs('done').length === 0;
+    const running = this.#actors.tree.running(isInvokedCode);
+    return !running.every(isQueued) && this.#inheritedAs('done').length === 0;
   }
 
   /** Actions of the record have yet to run, or its code is running. */
   get hasInheritedEffects(): boolean {
-    return this.#hasInheritedActions || this.#inheritedAs('active').length > 0;
+    return this.#hasInheritedActions || !this.#inheritedAs('active').every(isQueued);
   }
 
   /**
    * The names of the code of the record that a time limit has stopped, or that waits for a turn.
    */
   get postponedCode(): readonly string[] {
-    return [...this.#inheritedAs('stopped'), ...this.#queued].map(({ src }) => String(src));
+    return [...this.#inheritedAs('stopped'), ...this.#inheritedAs('active').filter(isQueued)].map(
+      ({ src }) => String(src),
+    );
   }
 
   /** The names of the code that starts after the next write. */
   get startingCode(): readonly string[] {
     return this.#starting.map(({ src }) => String(src));
-  }
-
-  get #queued(): readonly AnyActorRef[] {
-    return this.#inheritedAs('active').filter(
-      (each) => each.getSnapshot().step?.status === 'queued',
-    );
   }
 
   /** The code that starts after the next write counts as work of the record. */
@@ -450,6 +447,11 @@ export class Execution implements ActorsOwner, AnswerHost {
       throw error;
     }
   }
+}
+
+/** A step that waits for its turn ends no process. */
+function isQueued(actor: AnyActorRef): boolean {
+  return actor.getSnapshot().step?.status === 'queued';
 }
 
 /** The id of a passed question in other entities. It must not look like a lasting one. */

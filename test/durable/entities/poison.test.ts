@@ -258,6 +258,21 @@ test('a step that waits for its turn beyond the probation is found', async () =>
   ]);
 });
 
+test('steps that only wait for a turn gather no attempts from kills', async () => {
+  const work = step(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 600_000 });
+  const machine = setup({ actors: { work } }).createMachine({ invoke: { src: 'work' } });
+  const site = await Site.start(() => [{ name: 'jobs', machine }]);
+  for (const key of upTo(40)) site.get('jobs', `${key}`).send({ type: 'begin' });
+  await site.sim.advance(100);
+  for (let kills = 0; kills < 4; kills += 1) await site.crash();
+  // No entity waits for a place on probation.
+  const asks = upTo(40).map((key) =>
+    site.get('jobs', `${key}`).ask({ type: 'x' }, { timeoutMs: 500 }),
+  );
+  const reasons = asks.map((ask) => ask.catch(({ reason }) => reason));
+  expect(new Set(await site.sim.settle(Promise.all(reasons)))).toEqual(new Set(['no_transition']));
+});
+
 test('kills from outside fail no message while the entity gets on with its inbox', async () => {
   const machine = createMachine({
     context: { count: 0 },

@@ -1,4 +1,4 @@
-/** The incident of docs/runbook.md, with the commands and the output of that page. */
+/** The incidents of docs/runbook.md, with the commands and the output of that page. */
 import { metrics } from '@opentelemetry/api';
 import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
@@ -11,6 +11,33 @@ import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const [ORDERS, HALTED] = [20_000, 522];
+
+/** The commands of a block of the page, each with the output that the page shows. */
+const callsOf = (block: string) => block.split(/^\$ /m).slice(1);
+
+async function expectAsShown(node: LocalNode, shown: string) {
+  const asOnThePage = (text: string) =>
+    text
+      .replace(node.id, 'shop@10.0.0.1:4369')
+      .replace(/\d{4}-\S+Z/g, 'TIME')
+      .replace(/\/\S{8}#/, '/LIFE#')
+      .replace(/ +/g, ' ');
+  const [line = ''] = shown.split('\n');
+  const [, , ...args] = (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
+  const call = async () => {
+    const { code, stdout, stderr } = await callProgram([...args, '--timeout', '60'], {
+      CHARTMESH_SEEDS: node.id,
+      USER: 'ada',
+    });
+    // A terminal replaces each line of progress.
+    const told = stderr.replace(/^\d+ of 521 entities done\n/gm, '');
+    return [code, asOnThePage(`${line}\n${told}${stdout}`)];
+  };
+  const expected = [0, asOnThePage(shown)];
+  // A person is slower than the charges, which go on after a retry or a repair has ended.
+  if (args[0] === 'retry' || args[0] === 'repair') expect(await call()).toEqual(expected);
+  else await expect.poll(call).toEqual(expected);
+}
 
 test('five commands lead from the alert to all orders paid', { timeout: 400_000 }, async () => {
   let isDown = true;
@@ -55,29 +82,10 @@ test('five commands lead from the alert to all orders paid', { timeout: 400_000 
   }
   await expect.poll(scrape).toMatch(/^chartmesh_entity_halted\{entity="orders".*\} 522$/m);
 
-  const asOnThePage = (text: string) =>
-    text
-      .replace(node.id, 'shop@10.0.0.1:4369')
-      .replace(/\d{4}-\S+Z/g, 'TIME')
-      .replace(/ +/g, ' ');
-  const [, ...calls] = blockOf('docs/runbook.md', '$ npx chartmesh doctor').split(/^\$ /m);
+  const calls = callsOf(blockOf('docs/runbook.md', '$ npx chartmesh doctor'));
   expect(calls).toHaveLength(5);
   for (const shown of calls) {
-    const [line = ''] = shown.split('\n');
-    const [, , ...args] = (line.match(/'[^']*'|\S+/g) ?? []).map((word) =>
-      word.replaceAll("'", ''),
-    );
-    const call = async () => {
-      const { code, stdout, stderr } = await callProgram([...args, '--timeout', '60'], {
-        CHARTMESH_SEEDS: node.id,
-      });
-      // A terminal replaces each line of progress.
-      const told = stderr.replace(/^\d+ of 521 entities done\n/gm, '');
-      return [code, asOnThePage(`${line}\n${told}${stdout}`)];
-    };
-    // A person is slower than the charges, which go on after a retry has ended.
-    if (args[0] === 'retry') expect(await call()).toEqual([0, asOnThePage(shown)]);
-    else await expect.poll(call).toEqual([0, asOnThePage(shown)]);
+    await expectAsShown(node, shown);
     isDown = false;
   }
 
@@ -85,4 +93,42 @@ test('five commands lead from the alert to all orders paid', { timeout: 400_000 
   expect(new Set(charged.slice(-HALTED))).toEqual(refused);
   expect(await orders.count({ in: 'paid' }, { timeoutMs: 60_000 })).toBe(ORDERS);
   await expect.poll(scrape).toMatch(/^chartmesh_entity_halted\{entity="orders".*\} 0$/m);
+});
+
+test('a repair lets an order with bad data be paid', async () => {
+  const charged: unknown[] = [];
+  const charge = fromPromise(async ({ input }: { input: { currency: string } }) => {
+    if (input.currency !== 'EUR') throw new Error(`422 unknown currency ${input.currency}`);
+    charged.push(input);
+  });
+  const machine = setup({ actors: { charge } }).createMachine({
+    id: 'order',
+    context: { cents: 1_900, currency: 'EURO' },
+    initial: 'open',
+    states: {
+      open: { on: { pay: 'charging' } },
+      charging: {
+        invoke: { id: 'charge', src: 'charge', input: ({ context }) => context, onDone: 'paid' },
+      },
+      paid: {},
+    },
+  });
+  const node = await LocalNode.start({
+    nodeName: 'shop',
+    store: memoryStore(),
+    guestsMayManage: true,
+  });
+  const history = { keepMs: 86_400_000 };
+  const orders = entities(
+    node.cluster,
+    defineKind({ name: 'orders', machine, history, input: () => undefined }),
+  );
+  await orders.get('o-17').ask({ type: 'pay' });
+  await expect.poll(() => orders.count({ status: 'halted' })).toBe(1);
+
+  const calls = callsOf(blockOf('docs/runbook.md', '$ npx chartmesh repair'));
+  expect(calls).toHaveLength(2);
+  for (const shown of calls) await expectAsShown(node, shown);
+
+  expect(charged).toEqual([{ cents: 1_900, currency: 'EUR' }]);
 });

@@ -6,6 +6,7 @@ import { cell, type Readable } from './cell.ts';
 import type { Connection, Watcher } from './connection.ts';
 import { deadline } from './deadline.ts';
 import { deliver } from './delivery.ts';
+import { unchanged } from './json.ts';
 import { aborted } from './platform.ts';
 import type { State } from './protocol.ts';
 import type { Server } from './server.ts';
@@ -217,7 +218,7 @@ function unquoted(failure: AskError | undefined): AskError | undefined {
 /** Each repetition must send the same, whatever the page does with its object. @throws AskError */
 function copyOf(body: object): { readonly event?: object } {
   try {
-    return JSON.parse(JSON.stringify(body));
+    return JSON.parse(JSON.stringify(body, unchanged));
   } catch (cause) {
     throw new AskError({ reason: 'bad_request', delivered: 'no' }, { cause });
   }

@@ -260,7 +260,9 @@ export function entities(
   const { machine } = given;
   const version = machine && (given.version ?? 1);
   const beginsWithEvent = !isKind(given) || definitionOf(given).input !== null;
-  liveKinds.set(handle, new LiveKind({ name, machine, version, beginsWithEvent }, service.router));
+  const schema = isKind(given) ? definitionOf(given).schema : null;
+  const definition = { name, machine, version, beginsWithEvent, schema };
+  liveKinds.set(handle, new LiveKind(definition, service.router));
   return handle;
 }
 

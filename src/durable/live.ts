@@ -1,6 +1,8 @@
 /** What `chartmesh/web` needs of a kind beyond the calls that programs have. */
 import type { AnyActorLogic, EventObject } from 'xstate';
+import { check, type StandardSchema } from '../actors/running/standard-schema.ts';
 import { EntityError } from '../errors/durable.ts';
+import { fieldsOf } from '../fields.ts';
 import type { Clock, Random } from '../ports.ts';
 import { checkKey } from './entity/checked-texts.ts';
 import type { Expectation } from './entity/expectation.ts';
@@ -45,6 +47,7 @@ interface Definition {
   readonly version: number | undefined;
   /** A first event creates an entity. */
   readonly beginsWithEvent: boolean;
+  readonly schema: StandardSchema | null;
 }
 
 export class LiveKind implements Definition {
@@ -52,18 +55,26 @@ export class LiveKind implements Definition {
   readonly machine: AnyActorLogic | undefined;
   readonly version: number | undefined;
   readonly beginsWithEvent: boolean;
+  readonly schema: StandardSchema | null;
   readonly clock: Clock;
   readonly random: Random;
   readonly #router: Router;
 
-  constructor({ name, machine, version, beginsWithEvent }: Definition, router: Router) {
+  constructor({ name, machine, version, beginsWithEvent, schema }: Definition, router: Router) {
     this.name = name;
     this.machine = machine;
     this.version = version;
     this.beginsWithEvent = beginsWithEvent;
+    this.schema = schema;
     this.clock = router.clock;
     this.random = router.random;
     this.#router = router;
+  }
+
+  /** An event without data as the machine gets it, after the schema of the kind. */
+  withDefaults(type: string): EventObject {
+    const checked = this.schema && check(this.schema, { type });
+    return { type, ...fieldsOf(checked?.ok && checked.value) };
   }
 
   /** Read from the store after the call. Null without an entity. Rejects with EntityError. */

@@ -1,5 +1,6 @@
 /** Turns stored states into what one caller may see of them. */
 import type { AnyMachineSnapshot, EventObject, StateValue } from 'xstate';
+import { emptiedByJson } from '../client/json.ts';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
@@ -92,7 +93,7 @@ export class Views {
   }
 
   #visible(caller: Caller, key: string, seen: Seen): Omit<Visible, 'revision'> | undefined {
-    const { mayRead, maySend, view, events, delays } = this.exposure;
+    const { mayRead, maySend, view, events, delays, live } = this.exposure;
     const { status, context, halted } = seen.state;
     const value = seen.state.value as StateValue;
     if (!mayRead({ caller, key, value, context: quickContext(context) })) return undefined;
@@ -102,10 +103,11 @@ export class Views {
     const isPossible = (type: string) => {
       const known = { type, by: caller.id };
       const hasData = events.get(type) !== null;
+      const forGuards = hasData ? known : { ...live.withDefaults(type), by: caller.id };
       try {
         return (
           mayHold(known, hasData, isAllowed) &&
-          mayHold(known, hasData, (event) => this.#snapshotOf(seen, value, type).can(event))
+          mayHold(forGuards, hasData, (event) => this.#snapshotOf(seen, value, type).can(event))
         );
       } catch (error) {
         // Nobody clicks a disabled button, so no request would report this error.
@@ -139,29 +141,29 @@ export class Views {
   }
 }
 
-/** For views and answers. It throws for a Set, a Map and an Error, which JSON turns into `{}`. */
+/** For views and answers. It throws for an object that JSON turns into `{}`. */
 function jsonOf(shown: object): string {
   return JSON.stringify(shown, (name, value: unknown) => {
-    if (value instanceof Error) {
-      const fault = `${preview(name)} is an Error, whose text JSON leaves out`;
-      throw new InvalidWebOptionError(`${fault}: give a text in the view or the answer`);
-    }
-    if (!(value instanceof Set || value instanceof Map)) return value;
-    const fault = `${preview(name)} is a Set or a Map, which JSON cannot hold`;
-    throw new InvalidWebOptionError(`${fault}: give an array in the view or the answer`);
+    const emptied = emptiedByJson(value);
+    if (emptied === undefined) return value;
+    const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
+    const remedy = 'give an array, a text or a plain object in the view or the answer';
+    throw new InvalidWebOptionError(`${fault}: ${remedy}`);
   });
 }
 
-/** The data of a future event is unknown, so a test that looks at it may hold. */
+/** The data and the `replyTo` of a future event are unknown, so a test that reads them may hold. */
 function mayHold(known: EventObject, hasData: boolean, test: (event: EventObject) => boolean) {
   let needsData = false;
   const note = (name?: string | symbol) => {
+    needsData ||= name === 'replyTo';
     needsData ||= hasData && (name === undefined || (typeof name === 'string' && !(name in known)));
     return known;
   };
   const event = new Proxy(known, {
     get: (_, name) => Reflect.get(note(name), name),
     has: (_, name) => name in note(name),
+    getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(note(name), name),
     ownKeys: () => Reflect.ownKeys(note()),
   });
   try {

@@ -30,6 +30,9 @@ const room = setup({
       | { type: 'greet' }
       | { type: 'sort' }
       | { type: 'lead' }
+      | { type: 'dim'; level?: number }
+      | { type: 'invite'; count: number }
+      | { type: 'call'; replyTo?: unknown }
       | { type: 'seat'; members: string[] },
   },
 }).createMachine({
@@ -50,15 +53,18 @@ const room = setup({
     greet: { guard: ({ context }) => context.members.sort()[0] === 'ann', actions: () => {} },
     sort: { actions: assign({ members: ({ context }) => [...context.members].sort() }) },
     lead: { guard: ({ context }) => context.members[0] === 'zoe', actions: () => {} },
+    dim: { guard: ({ event }) => Object.hasOwn(event, 'level'), actions: () => {} },
+    invite: { guard: ({ event }) => event.count < 3, actions: () => {} },
+    call: { guard: ({ event }) => event.replyTo !== undefined, actions: () => {} },
     seat: { actions: assign({ members: ({ event }) => event.members }) },
   },
 });
 const roomKind = defineKind({ name: 'rooms', machine: room });
 
-async function open(rules: object = {}) {
+async function open(rules: object = {}, kind = roomKind) {
   const sim = createSimulation({ seed: 1, nodes: 1 });
   sim.start();
-  const rooms = entities(sim.node('n1').cluster, roomKind);
+  const rooms = entities(sim.node('n1').cluster, kind);
   const errors: string[] = [];
   const exposed = expose(rooms, {
     read: () => true,
@@ -184,6 +190,29 @@ test('a guard that sorts an array of the context disables no other button', asyn
   expect(['greet', 'lead'].map((type) => can({ type } as never))).toEqual([true, true]);
 });
 
+test.each([
+  ['asks whether its event has a field', 'dim', v.object({ level: v.number() }), { level: 1 }],
+  ['asks whether somebody waits for a reply', 'call', null, {}],
+])('a guard that %s leaves the button enabled', async (_, type, schema, data) => {
+  const { watched, settle } = await open({ events: { [type]: schema } });
+  const page = await watched('ann');
+  expect(page.getSnapshot().can({ type } as never)).toBe(true);
+  await expect(settle(page.ask({ type, ...data } as never))).resolves.toBeUndefined();
+});
+
+test.each([
+  [1, true, 'runs'],
+  [3, false, 'refused'],
+])('`can` knows the default %i of the schema of the kind', async (count, can, outcome) => {
+  const schema = v.object({ type: v.literal('invite'), count: v.optional(v.number(), count) });
+  const kind = defineKind({ name: 'rooms', machine: room, schema });
+  const { watched, settle } = await open({ events: { invite: null } }, kind as never);
+  const page = await watched('ann');
+  expect(page.getSnapshot().can({ type: 'invite' } as never)).toBe(can);
+  await settle(page.ask({ type: 'invite' } as never).catch(() => {}));
+  expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
+});
+
 const seats = v.object({ members: v.array(v.string()) });
 type Seats = v.InferOutput<typeof seats>;
 const isComplete = ({ members }: Seats) => members.sort().join() === 'ann,bob';
@@ -226,7 +255,7 @@ test('a Set in a view is reported, and not shown as an empty object', async () =
   const view = ({ context }: Facts) => ({ guests: context.guests });
   const { watched, errors } = await open({ view });
   expect((await watched('ann')).getSnapshot().status).toBe('unavailable');
-  expect(errors).toEqual([expect.stringContaining('"guests" is a Set or a Map')]);
+  expect(errors).toEqual([expect.stringContaining('"guests" is a Set, which JSON cannot hold')]);
 });
 
 test('an Error in a view is reported, and not shown as an empty object', async () => {
@@ -234,6 +263,47 @@ test('an Error in a view is reported, and not shown as an empty object', async (
   const { watched, errors } = await open({ view });
   expect((await watched('ann')).getSnapshot().status).toBe('unavailable');
   expect(errors).toEqual([expect.stringContaining('"fault" is an Error')]);
+});
+
+test.each([
+  ['a Set Iterator', ({ context }: Facts) => ({ guests: context.guests.values() })],
+  ['a Promise', ({ context }: Facts) => ({ guests: Promise.resolve(context.members) })],
+])('%s in a view is reported, and not shown as an empty object', async (what, view) => {
+  const { watched, errors } = await open({ view });
+  expect((await watched('ann')).getSnapshot().status).toBe('unavailable');
+  expect(errors).toEqual([expect.stringContaining(`"guests" is ${what}`)]);
+});
+
+test.each([
+  ['NaN', Number('12,50')],
+  ['Infinity', 1 / 0],
+  ['an invalid Date', new Date('31.31.2026')],
+  ['a Map', new Map([['ann', 1]])],
+  ['a FormData', new FormData()],
+  ['a Promise', Promise.resolve(['ann'])],
+])('an event with %s is refused, and does not run with other data', async (what, members) => {
+  const events = { seat: v.object({ members: v.any() }) };
+  const { entityOf, settle, requests } = await open({ events });
+  const asked = settle(entityOf(() => 'ann').ask({ type: 'seat', members } as never));
+  await expect(asked).rejects.toMatchObject({
+    reason: 'bad_request',
+    delivered: 'no',
+    cause: { message: `"members" is ${what}, which JSON cannot hold` },
+  });
+  expect(requests).toEqual([]);
+});
+
+test('an event takes null, dates, bytes and the fields of an instance along', async () => {
+  const events = { seat: v.object({ members: v.any() }) };
+  const { watched, settle } = await open({ events, view: viewOfMembers });
+  const page = await watched('ann');
+  const seat = new (class Seat {
+    row = 4;
+  })();
+  const members = [null, new Date(0), Uint8Array.of(7), seat, Object.create(null)];
+  await settle(page.ask({ type: 'seat', members } as never));
+  const sent = [null, '1970-01-01T00:00:00.000Z', { 0: 7 }, { row: 4 }, {}];
+  expect(page.getSnapshot().context).toEqual(sent);
 });
 
 test('a right on a field that never rests is reported with the name of the field', async () => {

@@ -108,7 +108,12 @@ test('a repair lets an order with bad data be paid', async () => {
     states: {
       open: { on: { pay: 'charging' } },
       charging: {
-        invoke: { id: 'charge', src: 'charge', input: ({ context }) => context, onDone: 'paid' },
+        invoke: {
+          id: 'charge',
+          src: 'charge',
+          input: ({ context }) => ({ cents: context.cents, currency: context.currency }),
+          onDone: 'paid',
+        },
       },
       paid: {},
     },

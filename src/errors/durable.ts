@@ -163,7 +163,8 @@ const ENTITY_ADVICE = {
     store: 'See `cause`.',
     not_allowed: 'Call it on a node, or start the nodes with `guestsMayManage`.',
     forgotten: 'Ask again to start it anew.',
-    not_served: 'Start a node that gives entities() the machine and a store.',
+    not_served:
+      'Start a node that gives entities() the machine and a store. If one runs, its store may be away.',
     not_used: 'Call entities(cluster, { name }) of chartmesh/durable.',
     timeout: 'See `cause` and `delivered`. Only an event with `once` is safe to repeat.',
     crashed: 'Look for a guard or an assign that exits or runs out of memory on this event.',

@@ -48,7 +48,8 @@ export async function historyRows(
   const { key, page } = fieldsOf(args);
   if (kind.keepHistoryMs === null) {
     const remedy = 'give defineKind the option history: { keepMs }, and later steps are kept';
-    throw new InvalidEntityOptionError(`${preview(kind.name)} has no history: ${remedy}`);
+    const limit = 'A kind with a `store` of its own cannot have one';
+    throw new InvalidEntityOptionError(`${preview(kind.name)} has no history: ${remedy}. ${limit}`);
   }
   const rows = await store.history({
     kind: kind.name,

@@ -10,7 +10,7 @@ import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import type { Work } from '../../ports.ts';
-import { type Answered, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
+import { type Answered, type Ask, isLasting, type Receipt, type Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal, type Written } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
@@ -200,11 +200,10 @@ export class Batch implements Parts {
     const isAsked = !isSent && !(Reflect.get(event, 'replyTo') instanceof ActorRefBase);
     const refusal =
       this.#unexpected(expect) ??
-      this.#run(entry, !isSent, entry.caller?.work, by, (execution) => {
+      this.#run(entry, isSent ? null : id, entry.caller?.work, by, (execution) => {
         const passed = this.#checked(event);
         const checked = expect === undefined ? passed : Object.assign({}, passed, { by });
-        const ask = execution.asks.begin({ id, print, until, back: null });
-        if (execution.isFinished && !isSent) execution.close(ask, execution.output());
+        execution.asks.begin({ id, print, until, back: null });
         const replyTo = isAsked && execution.replyTo({ id, from, timeoutMs, back: null });
         // After a spread with a further field, V8 makes a new shape for each object.
         return replyTo ? Object.assign({}, checked, { replyTo }) : checked;
@@ -368,7 +367,7 @@ export class Batch implements Parts {
       : null;
     const refusal = this.#run(
       entry,
-      back !== null,
+      back && idOf(back),
       work ?? undefined,
       message?.from,
       (execution) => {
@@ -377,10 +376,7 @@ export class Batch implements Parts {
         );
         const until = clock.wallNow() + kind.onceForMs;
         const isOpen = back !== null && execution.asks.get(idOf(back))?.answer === null;
-        if (back && !isOpen) {
-          const ask = execution.asks.begin({ id: idOf(back), print: null, until, back });
-          if (execution.isFinished) execution.close(ask, execution.output());
-        }
+        if (back && !isOpen) execution.asks.begin({ id: idOf(back), print: null, until, back });
         return checked;
       },
     );
@@ -486,11 +482,11 @@ export class Batch implements Parts {
   /**
    * Gives the machine an event; null when it is taken. Unless the kind is strict or somebody waits
    * for an answer, the first event begins the entity also without a transition, and is refused all
-   * the same if the machine takes its type elsewhere.
+   * the same if the machine takes its type elsewhere. `question` is the id of the open question.
    */
   #run(
     entry: Entry,
-    isQuestion: boolean,
+    question: string | null,
     work: Work | undefined,
     by: string | null | undefined,
     eventFor: (execution: Execution) => EventObject,
@@ -516,23 +512,25 @@ export class Batch implements Parts {
     const wasFinished = execution.isFinished;
     const refusal = wasFinished ? null : execution.take(event, work, this.mustGoOn);
     if (execution.spoiled) entry.refusal = execution.spoiled;
-    const isBeginning = refusal?.reason === 'no_transition' && isFirst && !isQuestion;
+    const isBeginning = refusal?.reason === 'no_transition' && isFirst && question === null;
     if (refusal !== null && !isBeginning) return refusal;
     const isCreator =
       !this.#record.exists && this.taken.length === 0 && !keepAwake.has(this.#place.key);
     if (isCreator) execution.steps?.begunBy(by ?? null);
     this.taken.push(entry);
     execution.touch();
-    if (!isMachine(machine.source)) return null;
-    // A machine that has finished as it began takes no event. A question gets its output.
-    const unused: Refusal | null =
-      wasFinished && !isQuestion ? { reason: 'finished', cause: undefined } : refusal;
+    // A machine that has finished as it began takes no event.
+    const unused: Refusal | null = wasFinished ? { reason: 'finished', cause: undefined } : refusal;
     if (unused === null) return null;
-    const hasFields = Object.keys(event).length > 1;
-    if (hasFields || machine.source.events.includes(event.type)) return unused;
-    // Any other event only serves to begin the entity, and nothing is lost with it.
-    const slip = misspeltFirst(event.type, machine.source.events);
-    if (slip) this.#host.troubled(this.#record.id, slip);
+    const ask = question === null ? undefined : execution.asks.get(question);
+    if (isMachine(machine.source)) {
+      const { events } = machine.source;
+      if (events.includes(event.type) || wantsToRun(event, ask)) return unused;
+      // Any other event only serves to begin the entity, and nothing is lost with it.
+      const slip = misspeltFirst(event.type, events);
+      if (slip) this.#host.troubled(this.#record.id, slip);
+    }
+    if (ask) execution.close(ask, execution.output());
     return null;
   }
 
@@ -550,6 +548,13 @@ export class Batch implements Parts {
     const refused = `${this.#record.id} refuses the event: ${textOf(cause ?? reason)}`;
     return this.#host.form.reply({ refused: refused.toWellFormed(), reason, ...(by && { by }) });
   }
+}
+
+/** The event has fields of its own, or an `askEntity` would take an output for its answer. */
+function wantsToRun(event: EventObject, ask: Ask | undefined): boolean {
+  if (ask === undefined) return Object.keys(event).length > 1;
+  const hasFields = Object.keys(event).some((field) => field !== 'type' && field !== 'replyTo');
+  return hasFields || (ask.back !== null && isOfInvocation(ask.back.id));
 }
 
 function tell(queue: Queue, answers: readonly Answered[]): void {

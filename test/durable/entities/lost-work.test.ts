@@ -126,7 +126,9 @@ describe('a first event for a machine that finishes as it begins', () => {
     ['send', { type: 'payout', cents: 500 }, ['desks/a payout finished']],
     ['send', { type: 'pay' }, ['desks/a pay finished']],
     ['post', { type: 'pay', cents: 500 }, ['desks/a pay finished']],
+    ['ask', { type: 'pay', cents: 500 }, ['desks/a pay finished']],
     ['send', { type: 'begin' }, []],
+    ['ask', { type: 'look' }, []],
   ] as const)('by %s of %j has the dead letters %j', async (call, event, letters) => {
     const site = await Site.start(() => [{ name: 'desks', machine }]);
     void site.get('desks', 'a')[call](event);
@@ -136,6 +138,29 @@ describe('a first event for a machine that finishes as it begins', () => {
     });
     expect(site.letters).toEqual(letters);
     expect(await site.deadRows('desks')).toHaveLength(call === 'post' ? 1 : 0);
+  });
+
+  test.each(['pay', 'look'])('by an askEntity of %s leads to onError', async (type) => {
+    const src = askEntity('desks', type);
+    const asker = machineOf({
+      initial: 'new',
+      states: {
+        new: { on: { go: 'asking' } },
+        asking: { invoke: { src, input: { key: 'a' }, onDone: 'paid', onError: 'failed' } },
+        paid: {},
+        failed: {},
+      },
+    });
+    const site = await Site.start(() => [
+      { name: 'desks', machine },
+      { name: 'orders', machine: asker },
+    ]);
+    await site.outcome(site.get('orders', 'o').ask({ type: 'go' }));
+    await site.sim.advance(1_000);
+    expect(await site.outcome(site.get('orders', 'o').snapshot())).toMatchObject({
+      value: 'failed',
+    });
+    expect(site.letters).toEqual([`desks/a ${type} finished`]);
   });
 });
 

@@ -1,10 +1,12 @@
 /**
  * Tells when a store fails for long, whichever of its statements is hit, and when it works again.
+ * Where only the statements of some entities keep failing, it names those.
  */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
 import type { StoreReach } from '../ownership/shard-host.ts';
 import { Alarm } from '../ownership/waits.ts';
+import type { EntityName } from '../store/entity-store.ts';
 import type { CallWatch } from '../store/measured.ts';
 
 /** A statement that fails for this time without a success is told. Shorter failures only delay. */
@@ -14,6 +16,10 @@ const LASTING_MS = 3_000;
  * get no more asks, and would never learn that its writes work again.
  */
 const REMEMBERED_MS = 30_000;
+/** An entity whose statements fail for this time, in a store that works otherwise, is told. */
+const STUCK_MS = 10_000;
+/** So many entities are watched at once. More names would only flood the log. */
+const MAX_STUCK = 100;
 /** Ownership watches these itself, and the errors of the others reach the people who call them. */
 const UNWATCHED = new Set([
   'feedLag',
@@ -42,6 +48,7 @@ interface Reporter {
   storeFailed(store: string, error: unknown): void;
   storeRecovered(store: string): void;
   storeRewound(store: string): void;
+  entityTroubled(entity: string, error: unknown): void;
 }
 
 interface Failing {
@@ -56,6 +63,8 @@ export class StoreHealth implements CallWatch {
   readonly #reporter: Reporter;
   /** By operation. */
   readonly #failing = new Map<string, Failing>();
+  /** By operation and entity. `since` is infinite once that was told. */
+  readonly #stuck = new Map<string, Failing>();
   readonly #forgetting: Alarm;
   /** Why renewals fail, once other nodes may take over. */
   #away: unknown = null;
@@ -97,11 +106,12 @@ export class StoreHealth implements CallWatch {
     this.#rewoundAt = now;
   }
 
-  succeeded(operation: string): void {
+  succeeded(operation: string, entity?: EntityName): void {
+    if (entity && this.#stuck.size > 0) this.#stuck.delete(`${operation} ${idOf(entity)}`);
     if (this.#failing.size > 0 && this.#failing.delete(operation)) this.#tell();
   }
 
-  failed(operation: string, error: unknown): void {
+  failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || UNWATCHED.has(operation) || this.#isStopped) return;
     // A refusal is the trouble of one entity, and is told there.
     if (error.reason === 'refused' || error.reason === 'closed') return;
@@ -110,6 +120,8 @@ export class StoreHealth implements CallWatch {
     this.#failing.set(operation, { since, at, error });
     this.#forgetting.setWithin(REMEMBERED_MS);
     this.#tell();
+    if (this.#isTold) this.#stuck.clear();
+    else if (entity) this.#watch(operation, idOf(entity), error, at);
   }
 
   stop(): void {
@@ -117,11 +129,28 @@ export class StoreHealth implements CallWatch {
     this.#forgetting.stop();
   }
 
+  /** Each success of another entity ends the failure of the operation, and would hide this one. */
+  #watch(operation: string, entity: string, error: StoreError, at: number): void {
+    const name = `${operation} ${entity}`;
+    if (this.#stuck.size >= MAX_STUCK && !this.#stuck.has(name)) return;
+    const since = this.#stuck.get(name)?.since ?? at;
+    const isStuck = at - since >= STUCK_MS;
+    this.#stuck.set(name, { since: isStuck ? Number.POSITIVE_INFINITY : since, at, error });
+    if (!isStuck) return;
+    const what = `each ${operation} of this entity has failed for ${STUCK_MS / 1_000} s, while others succeed`;
+    const advice = operation === 'write' ? '. An open transaction may hold one of its rows' : '';
+    const cause = new Error(what + advice, { cause: error.cause });
+    const told = new StoreError(this.#store, error.reason, error.outcome, { cause });
+    this.#reporter.entityTroubled(entity, told);
+  }
+
   #forget(): void {
     const now = this.#clock.now();
-    for (const [operation, { at }] of this.#failing) {
-      if (at + REMEMBERED_MS <= now) this.#failing.delete(operation);
-      else this.#forgetting.setWithin(at + REMEMBERED_MS - now);
+    for (const failures of [this.#failing, this.#stuck]) {
+      for (const [name, { at }] of failures) {
+        if (at + REMEMBERED_MS <= now) failures.delete(name);
+        else this.#forgetting.setWithin(at + REMEMBERED_MS - now);
+      }
     }
     this.#tell();
   }
@@ -133,4 +162,8 @@ export class StoreHealth implements CallWatch {
     if (failure === null) this.#reporter.storeRecovered(this.#store);
     else this.#reporter.storeFailed(this.#store, failure);
   }
+}
+
+function idOf({ kind, key }: EntityName): string {
+  return `${kind}/${key}`;
 }

@@ -1,11 +1,11 @@
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock, Counters } from '../../ports.ts';
-import type { StoreSession } from './entity-store.ts';
+import type { EntityName, StoreSession } from './entity-store.ts';
 
-/** Hears how each call of a session ends. */
+/** Hears how each call of a session ends. Reads and writes name their entity. */
 export interface CallWatch {
-  succeeded(operation: string): void;
-  failed(operation: string, error: unknown): void;
+  succeeded(operation: string, entity?: EntityName): void;
+  failed(operation: string, error: unknown, entity?: EntityName): void;
 }
 
 /** The same session, with its calls watched. While somebody measures, they are timed, too. */
@@ -14,17 +14,17 @@ export function measured(
   { clock, counters }: { readonly clock: Clock; readonly counters: Counters },
   watch: CallWatch,
 ): StoreSession {
-  const timed = <T>(operation: string, call: () => Promise<T>): Promise<T> => {
+  const timed = <T>(operation: string, call: () => Promise<T>, entity?: EntityName): Promise<T> => {
     const { probe } = counters;
     const sentAt = probe ? clock.now() : 0;
     const answered = call();
     answered.then(
       () => {
-        watch.succeeded(operation);
+        watch.succeeded(operation, entity);
         probe?.store(operation, 'ok', clock.now() - sentAt);
       },
       (error: unknown) => {
-        watch.failed(operation, error);
+        watch.failed(operation, error, entity);
         probe?.store(
           operation,
           StoreError.is(error) ? error.reason : 'failed',
@@ -43,8 +43,8 @@ export function measured(
     claim: (life, shards) => timed('claim', () => session.claim(life, shards)),
     give: (to, shards) => timed('give', () => session.give(to, shards)),
     mark: (life) => timed('mark', () => session.mark(life)),
-    read: (request) => timed('read', () => session.read(request)),
-    write: (request) => timed('write', () => session.write(request)),
+    read: (request) => timed('read', () => session.read(request), request),
+    write: (request) => timed('write', () => session.write(request), request),
     due: (...args) => timed('due', () => session.due(...args)),
     waitingKinds: () => timed('waitingKinds', () => session.waitingKinds()),
     waiting: (query) => timed('waiting', () => session.waiting(query)),

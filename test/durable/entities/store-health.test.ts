@@ -40,6 +40,40 @@ test('a write that fails for a moment is not told', async () => {
   expect(site.told).toEqual([]);
 });
 
+test('an entity whose writes keep failing among those that work is told once', async () => {
+  const site = await Site.start(lists);
+  const { write } = MemorySession.prototype;
+  const locked = vi.spyOn(MemorySession.prototype, 'write').mockImplementation(async function (
+    this: MemorySession,
+    request,
+  ) {
+    if (request.key === 'a') throw new StoreError('memory', 'timeout', 'undone');
+    return write.call(this, request);
+  });
+  await site.outcome(site.get('lists', 'a').post({ type: 'add', n: 1 }));
+  for (let n = 0; n < 60; n += 1) {
+    await site.outcome(site.get('lists', 'b').ask({ type: 'add', n }));
+    await site.sim.advance(1_000);
+    if (n === 7) expect(site.told).toEqual([]);
+  }
+  expect(site.told).toEqual([
+    'entity.troubled lists/a: StoreError: The memory store has not answered in time (undone): each write of this entity has failed for 10 s, while others succeed. An open transaction may hold one of its rows',
+  ]);
+  expect(await site.sim.node('n1').cluster.ready()).toMatchObject({ isReady: true });
+  locked.mockRestore();
+  await site.sim.advance(1_000);
+  expect(await site.context('lists', 'a')).toEqual({ seen: [1] });
+});
+
+test('a long failure of all writes is not told for each entity', async () => {
+  const site = await Site.start(lists);
+  const timeout = new StoreError('memory', 'timeout', 'undone');
+  vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(timeout);
+  await site.outcome(site.get('lists', 'a').post({ type: 'add', n: 1 }));
+  await site.sim.advance(60_000);
+  expect(site.told).toEqual(['store.failed']);
+});
+
 test('a store that has an earlier beat of the node is told once as rewound', async () => {
   const site = await Site.start(lists);
   const { renew } = MemorySession.prototype;

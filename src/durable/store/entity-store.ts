@@ -430,6 +430,9 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
    * present batch is empty or has the number `arrived`, the next rows of the inbox move into a new
    * one first: at most `DURABLE.maxBatch`, within `DURABLE.maxInboxBytes` but for the first. Its
    * number is at least `now`, so that numbers also grow after a restore. Any node may repeat this.
+   *
+   * Batches take their rows by key, as no index has a kind by age. So that no key waits for ever,
+   * they go in rounds: a round takes the rows that were there at its start, and no later ones.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**

@@ -1222,6 +1222,24 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(lengths).toEqual([500, 2, 1, 1, undefined]);
     });
 
+    test.each([
+      ['early keys', () => 'a'],
+      ['ever later keys', (round: number) => `z${round}`],
+    ])('a stream of messages to %s holds up no other key', async (_, keyOf) => {
+      const { on, send } = await post();
+      const large = (key: string) => newMessage(key, '', { body: new Uint8Array(MIB) });
+      const keys: string[] = [];
+      let arrived: number | null = null;
+      for (let round = 0; round < 6; round += 1) {
+        await send([...(round === 1 ? [large('m')] : []), large(keyOf(round))]);
+        const batch: RelayBatch | null = await on.pack(KIND, arrived, 1);
+        keys.push(...(batch?.rows.map(({ key }) => key) ?? []));
+        arrived = batch?.number ?? null;
+      }
+      expect(keys).toHaveLength(6);
+      expect(keys.slice(0, 3)).toContain('m');
+    });
+
     test('two nodes that pack and unpack at once double nothing', async () => {
       const { on, send, bodies } = await post();
       const other = await opened(cluster);

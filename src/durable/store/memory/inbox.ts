@@ -41,6 +41,8 @@ export class Inbox {
   readonly #leaving = new Map<string, RelayBatch>();
   /** The number of the latest batch from each other store. */
   readonly #arrived = new ByKind<string, number>();
+  /** The last id of the present round of batches, by kind. */
+  readonly #rounds = new Map<string, number>();
   #lastId = 0;
 
   add(kind: string, row: Cargo, at: number): void {
@@ -95,8 +97,7 @@ export class Inbox {
     limit: number,
   ): { readonly rows: readonly InboxRow[]; readonly hasMore: boolean } {
     if (limit === 0) return NOTHING;
-    const place = (each: Message) => compareTexts(each.kind, kind) || compareTexts(each.key, key);
-    const { rows, hasMore } = this.#first(place, limit);
+    const { rows, hasMore } = firstMessages(this.rowsOf(kind, key, limit + 1), limit);
     const copies = rows.map(({ id, at, once, body, event }) => {
       return { id, at, once, body: body?.slice() ?? null, event };
     });
@@ -140,7 +141,8 @@ export class Inbox {
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
     let batch = this.#leaving.get(kind) ?? { number: 0, rows: [] };
     if (batch.rows.length === 0 || batch.number === arrived) {
-      const { rows } = this.#first((each) => compareTexts(each.kind, kind), DURABLE.maxBatch);
+      if (this.#restOfRound(kind).next().done) this.#rounds.set(kind, this.#lastId);
+      const { rows } = firstMessages(this.#restOfRound(kind), DURABLE.maxBatch);
       for (const { key, id } of rows) this.take(kind, key, id);
       batch = { number: rows.length === 0 ? batch.number : Math.max(batch.number + 1, now), rows };
       this.#leaving.set(kind, batch);
@@ -154,10 +156,11 @@ export class Inbox {
     for (const row of rows) this.add(kind, row, at);
   }
 
-  /** `place` is 0 for the wanted messages, and less for those before them. */
-  #first(place: (message: Message) => number, limit: number) {
-    const isReached = (each: Message) => place(each) >= 0;
-    const candidates = this.#byKey.range(isReached, (each) => place(each) === 0, limit + 1);
-    return firstMessages(candidates, limit);
+  *#restOfRound(kind: string): Generator<Message> {
+    const lastId = this.#rounds.get(kind) ?? 0;
+    for (const message of this.#byKey.from((each) => compareTexts(each.kind, kind) >= 0)) {
+      if (message.kind !== kind) return;
+      if (message.id <= lastId) yield message;
+    }
   }
 }

@@ -190,18 +190,25 @@ const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.
 
 /**
  * $3 is the batch that has arrived, $4 the least number for the next one, and $5 the id of the
- * store.
+ * store. The cargo keeps the last id of its round.
  */
 export const PACK = `
 with relay as (
-  select from chartmesh_relay
+  select (cargo -> 0 ->> 6)::bigint last_id from chartmesh_relay
   where cluster = $1 and kind = $2 and source = '' and (cargo is null or batch = $3::bigint)
   for no key update
+), round as (
+  select coalesce((
+    select last_id from chartmesh_inbox
+    where last_id is not null and key <> '' and cluster = $1 and kind = $2 and id <= last_id
+    order by key, id limit 1
+  ), (select max(id) from chartmesh_inbox)) last_id from relay
 ), packed as (
   delete from chartmesh_inbox where exists (select from relay) and id = any (array(
     select id from (
       select id, row_number() over running place, sum(bytes) over running through
-      from chartmesh_inbox where key <> '' and cluster = $1 and kind = $2
+      from chartmesh_inbox
+      where key <> '' and cluster = $1 and kind = $2 and id <= (select last_id from round)
       window running as (order by key, id rows unbounded preceding)
       order by key, id limit ${maxBatch}
     ) i where place = 1 or through <= ${maxInboxBytes}
@@ -211,9 +218,9 @@ update chartmesh_relay set
   batch = case when exists (select from packed) then greatest(batch + 1, $4::bigint) else batch end,
   cargo = (
     select jsonb_agg(
-      jsonb_build_array(shard, key, once, encode(body, 'base64'), event::text, ${ORIGIN})
+      jsonb_build_array(shard, key, once, encode(body, 'base64'), event::text, ${ORIGIN}, last_id)
       order by key, id)
-    from packed)
+    from packed, round)
 where cluster = $1 and kind = $2 and source = '' and exists (select from relay)`;
 
 export const CARGO = `

@@ -124,8 +124,12 @@ from chartmesh_inbox`;
 
 export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
 
+/** Here and below, `+` keeps the planner from an index that would need a sort. */
 export const SIZES_OF_KIND = `
-${SIZES} where cluster = :cluster and kind = :kind order by key, id limit :limit`;
+${SIZES} where cluster = :cluster and kind = :kind and +id <= :lastId order by key, id limit :limit`;
+
+export const LAST_MESSAGE = `
+select id from chartmesh_inbox where +cluster = :cluster order by id desc limit 1`;
 
 export const READ_INBOX = `
 select id, at, once, body, event from chartmesh_inbox where ${OF_KEY} order by id limit :limit`;

@@ -14,7 +14,12 @@ import * as sql from './sql.ts';
 import type { Statements } from './statements.ts';
 
 type Cargo = RelayBatch['rows'][number];
-type Packed = Omit<Cargo, 'body'> & { readonly body: string | null; readonly origin?: string };
+type Packed = Omit<Cargo, 'body'> & {
+  readonly body: string | null;
+  readonly origin?: string;
+  /** Of the round of the batch. */
+  readonly lastId?: number;
+};
 type Sized = { readonly id: number; readonly bytes: number };
 type KindColumns = { readonly kind: string; readonly parked: number };
 type WaitingKey = WaitingPage['keys'][number];
@@ -95,13 +100,14 @@ export class SqliteInbox {
     const { batch, cargo } = this.#relay(kind, '') ?? { batch: 0, cargo: null };
     if (cargo !== null && batch !== arrived) return { number: batch, ...batchIn(cargo) };
     const limit = DURABLE.maxBatch;
-    const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KIND, { kind, limit });
+    const [before]: readonly Packed[] = JSON.parse(cargo ?? '[]');
+    const { sizes, lastId } = this.#round(kind, before?.lastId);
     const rows = firstMessages(sizes, limit).rows.flatMap(({ id }) =>
       this.#statements.all<Cargo>(sql.TAKE, { id }),
     );
     const isEmpty = rows.length === 0;
     const number = isEmpty ? batch : Math.max(batch + 1, now);
-    const packed = isEmpty ? null : cargoOf(rows, this.#origin);
+    const packed = isEmpty ? null : cargoOf(rows, this.#origin, lastId);
     this.#statements.run(sql.SET_RELAY, { kind, source: '', batch: number, cargo: packed });
     return isEmpty ? null : { number, rows, origin: this.#origin };
   }
@@ -110,6 +116,17 @@ export class SqliteInbox {
     if (number <= (this.#relay(kind, source)?.batch ?? -1)) return;
     this.#statements.run(sql.SET_RELAY, { kind, source, batch: number, cargo: null });
     for (const row of rows) this.add(kind, row, row.event);
+  }
+
+  /** The next rows of the round that ends with this id, or else those of a new round. */
+  #round(kind: string, lastId: number | undefined) {
+    const upTo = (id: number) => {
+      const values = { kind, lastId: id, limit: DURABLE.maxBatch };
+      return { lastId: id, sizes: this.#statements.all<Sized>(sql.SIZES_OF_KIND, values) };
+    };
+    const rest = lastId === undefined ? null : upTo(lastId);
+    if (rest?.sizes.length) return rest;
+    return upTo(this.#statements.all<{ id: number }>(sql.LAST_MESSAGE)[0]?.id ?? 0);
   }
 
   #relay(kind: string, source: string) {
@@ -121,9 +138,9 @@ export class SqliteInbox {
 }
 
 /** JSON, with each body in base64. */
-function cargoOf(rows: readonly Cargo[], origin: string): string {
+function cargoOf(rows: readonly Cargo[], origin: string, lastId: number): string {
   const textOf = (body: Uint8Array | null) => body && Buffer.from(body).toString('base64');
-  return JSON.stringify(rows.map((row) => ({ ...row, body: textOf(row.body), origin })));
+  return JSON.stringify(rows.map((row) => ({ ...row, body: textOf(row.body), origin, lastId })));
 }
 
 export function batchIn(cargo: string): Omit<RelayBatch, 'number'> {

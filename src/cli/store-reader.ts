@@ -9,7 +9,9 @@ import type { MachineTotal } from '../api/inventory/totals.ts';
 import { checkKey } from '../durable/entity/checked-texts.ts';
 import { shardOf } from '../durable/entity/shard-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
+import { isCut } from '../durable/lists/stored-states.ts';
 import { TroubleCount } from '../durable/mesh/kind-trouble.ts';
+import { rowsByState } from '../durable/mesh/rows-by-state.ts';
 import { delayIn, invocationsIn, valueIn } from '../durable/mesh/stored-kind.ts';
 import { EnvelopeCodec } from '../durable/record/envelope.ts';
 import type { StoreSession } from '../durable/store/entity-store.ts';
@@ -19,6 +21,7 @@ import { positionText } from '../inventory/machine-record.ts';
 import { redactedRow, redactedTrouble, redactedView } from '../inventory/redacted-errors.ts';
 import { isSecretName, shown } from '../inventory/redaction.ts';
 import { isIn, pathsOf } from '../inventory/state-values.ts';
+import { LONG_STATE } from '../inventory/stored.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Reader } from './reader.ts';
 
@@ -55,15 +58,23 @@ export class StoreReader implements Reader {
       // Only a machine knows its present version. With version 1, none counts as old.
       const kind = { name, version: 1, feeds: [] };
       const trouble = await new TroubleCount(kind, this.#store, systemClock).get();
-      const states = rows.map(({ state, count, since: oldest }) => {
-        return [`${name}.${textOf(state)}`, { count, oldest, usualMs: null, stuck: 0 }] as const;
-      });
+      const states: Record<string, MachineTotal['states'][string]> = {};
+      for (const { state, count, since } of rows) {
+        const id = isCut(state) ? LONG_STATE : `${name}.${textOf(state)}`;
+        const { count: others = 0, oldest: at = since } = states[id] ?? {};
+        states[id] = {
+          count: others + count,
+          oldest: Math.min(at, since),
+          usualMs: null,
+          stuck: 0,
+        };
+      }
       machines.push({
         ...NO_NODES,
         machine: PREFIX + name,
         total: rows.reduce((sum, { count }) => sum + count, 0),
         halted,
-        states: Object.fromEntries(states),
+        states,
         trouble: redactedTrouble(trouble, isSecretName),
       });
     }
@@ -76,15 +87,15 @@ export class StoreReader implements Reader {
 
   async list({ machine, state, olderThanMs = 0, isHalted = false, after }: InstanceQuery) {
     const kind = machine.slice(PREFIX.length);
-    const stored = await this.#store.states(kind);
-    const found = await this.#store.list({
+    const query = {
       kind,
       isHalted,
-      states: state === undefined ? stored : statesMeant(stored, state),
       limit: MAX_ROWS,
       ...(olderThanMs > 0 && { before: systemClock.wallNow() - olderThanMs }),
       ...(after !== undefined && { after: JSON.parse(after) }),
-    });
+    };
+    const meant = state === undefined ? null : (all: readonly string[]) => testFor(all, state);
+    const { rows: found, last } = await rowsByState(this.#store, query, meant);
     const rows = found.map(({ key, since, due, halted, state: text }) => {
       const row = {
         machine,
@@ -97,7 +108,6 @@ export class StoreReader implements Reader {
       };
       return redactedRow(row, isSecretName);
     });
-    const last = found.length === MAX_ROWS ? found.at(-1) : undefined;
     return { rows, next: last ? JSON.stringify({ since: last.since, key: last.key }) : null };
   }
 
@@ -132,12 +142,15 @@ export class StoreReader implements Reader {
 }
 
 /** The first name may be the id of the machine, which is not stored, unless a state has it. */
-function statesMeant(stored: readonly string[], wanted: string): readonly string[] {
+function testFor(stored: readonly string[], wanted: string): (state: string) => boolean {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((each) => isIn(valueIn(each), first));
-  return stored.filter((each) =>
-    isPath ? isIn(valueIn(each), wanted) : pathsOf(valueIn(each)).includes(rest.join('.')),
-  );
+  return (state) => {
+    const value = valueIn(state);
+    // `stored` has only the beginning of a very long state.
+    if (isPath || isIn(value, first)) return isIn(value, wanted);
+    return pathsOf(value).includes(rest.join('.'));
+  };
 }
 
 function recordIn(body: Uint8Array) {

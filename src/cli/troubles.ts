@@ -1,7 +1,8 @@
 /** What is wrong with the entities of each kind, for `ls` and `doctor`. */
 import { type MachineTotal, unservedOf } from '../api/inventory/totals.ts';
 import { ClusterError } from '../errors.ts';
-import { LAGGING_MS, type Unserved } from '../inventory/stored.ts';
+import { LAGGING_MS, LONG_STATE, type Unserved } from '../inventory/stored.ts';
+import { DURABLE } from '../limits.ts';
 import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 import { kindOfMachine } from './kind-names.ts';
@@ -15,6 +16,7 @@ export interface KindTrouble {
     | 'late'
     | 'stuck'
     | 'feed'
+    | 'long_states'
     | 'old_versions';
   readonly kind: string;
   readonly count: number;
@@ -55,9 +57,9 @@ function unservedTrouble({ kind, count }: Unserved): KindTrouble {
   return { trouble: 'unserved', kind, count, says, causes: [], remedy };
 }
 
-/** Entities that are migrated when they wake are no fault, so they do not fail `--strict`. */
+/** Entities with an old version or a long state work as they should, and fail no `--strict`. */
 export function isFault({ trouble }: KindTrouble): boolean {
-  return trouble !== 'old_versions';
+  return trouble !== 'old_versions' && trouble !== 'long_states';
 }
 
 function troublesOf(kind: string, total: MachineTotal, now: number): readonly KindTrouble[] {
@@ -116,6 +118,12 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
     ),
     ...stuck,
     ...lagging,
+    one(
+      'long_states',
+      total.states[LONG_STATE]?.count ?? 0,
+      `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
+      'Find those that wait by `ls entities --state S --older TIME`, or shorten the names of states.',
+    ),
     one(
       'old_versions',
       oldVersions ?? 0,

@@ -19,6 +19,9 @@ export interface StoredTotals {
   readonly fields?: readonly string[] | undefined;
 }
 
+/** In `states`, for all entities of whose state the store counts only the beginning. */
+export const LONG_STATE = '(too long)';
+
 /** A statement about trouble looks at so many entities, which stops SQLite for up to 0.3 s. */
 export const MAX_COUNTED = 100_000;
 

@@ -10,6 +10,7 @@ import { patienceOf, stuckAfterMs, withInner } from '../../inventory/patience.ts
 import { shown } from '../../inventory/redaction.ts';
 import { isIn } from '../../inventory/state-values.ts';
 import {
+  LONG_STATE,
   MAX_COUNTED,
   type StoredInstances,
   type StoredState,
@@ -38,12 +39,14 @@ import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/misfits.ts';
 import { openWorkOf } from '../executor/shown-work.ts';
 import { type ListHost, listEntities } from '../lists/listing.ts';
+import { isCut } from '../lists/stored-states.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
 import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
 import type { Stays } from '../store/survey.ts';
 import { LATE_MS, TroubleCount } from './kind-trouble.ts';
+import { rowsByState } from './rows-by-state.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   readonly table: Pick<EntityTable, 'look'>;
@@ -95,16 +98,16 @@ export class StoredKind implements StoredInstances {
     ]);
     const states: Record<string, StoredState> = {};
     for (const { state, count, since } of rows) {
-      for (const id of this.#idsIn(state)) {
+      for (const id of isCut(state) ? [LONG_STATE] : this.#idsIn(state)) {
         const { count: others = 0, oldest = since } = states[id] ?? {};
         states[id] = { count: others + count, oldest: Math.min(oldest, since), stuck: 0 };
       }
     }
     for (const [id, state] of Object.entries(states)) {
       const isAnyOld = state.oldest < this.#stuckBefore(id);
-      const { count = 0, isCut = false } = isAnyOld ? await this.#stuckIn(id) : {};
+      const { count = 0, isCut: isStuckCut = false } = isAnyOld ? await this.#stuckIn(id) : {};
       const declaredMs = this.#machine?.states.get(id)?.patience.declaredMs ?? undefined;
-      states[id] = { ...state, stuck: count, isStuckCut: isCut, declaredMs };
+      states[id] = { ...state, stuck: count, isStuckCut, declaredMs };
     }
     const total = rows.reduce((sum, { count }) => sum + count, 0);
     const fields = [...this.#kind.index.keys()];
@@ -164,25 +167,24 @@ export class StoredKind implements StoredInstances {
     const { clock, store, ownerOf } = this.#host;
     const { olderThanMs, text, isHalted, after, limit } = filter;
     const kind = this.#kind.name;
-    const states = isHalted && filter.state === null ? undefined : await store.states(kind);
-    const wanted = states?.filter((each) => this.#isIn(each, filter.state));
-    const rows = await store.list({
+    const { state: wanted } = filter;
+    const query = {
       kind,
       isHalted,
       limit,
-      ...(wanted && { states: wanted }),
       ...(text !== null && { text }),
       ...(olderThanMs > 0 && { before: clock.wallNow() - olderThanMs }),
       ...(after !== null && { after: readCursor(after) }),
-    });
+    };
+    const testFor = wanted === null ? null : () => (each: string) => this.#isIn(each, wanted);
+    const { rows, last } = await rowsByState(store, query, testFor);
     const listed = rows.map(({ key, since, due, halted, state: stored }) => {
       const node = ownerOf(kind, key);
       const state = positionText(valueIn(stored));
       const row = { key, since, due: delayIn(due), halted, node, state };
-      return [row, JSON.stringify([since, key])] as const;
+      return [row, cursorOf(row)] as const;
     });
-    const [, next = null] = (rows.length === limit && listed.at(-1)) || [];
-    return { rows: listed, next };
+    return { rows: listed, next: last && cursorOf(last) };
   }
 
   async where(field: string, typed: string): Promise<InstanceRows> {
@@ -304,8 +306,8 @@ export class StoredKind implements StoredInstances {
     return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
   }
 
-  #isIn(stored: string, wanted: string | null): boolean {
-    if (wanted === null || isIn(valueIn(stored), wanted)) return true;
+  #isIn(stored: string, wanted: string): boolean {
+    if (isIn(valueIn(stored), wanted)) return true;
     return this.#idsIn(stored).some((id) => isMeant(id, wanted));
   }
 }
@@ -335,6 +337,10 @@ export function valueIn(stored: string): StateValue {
   } catch {
     return stored;
   }
+}
+
+function cursorOf({ since, key }: { readonly since: number; readonly key: string }): string {
+  return JSON.stringify([since, key]);
 }
 
 function readCursor(text: string): { readonly since: number; readonly key: string } {

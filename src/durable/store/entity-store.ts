@@ -294,6 +294,8 @@ export interface EntityQuery {
   readonly kind: string;
   /** Only entities in these states. With `states` an index leads to each row. */
   readonly states?: readonly string[];
+  /** In place of `states`: all but these, of the states that the store has at that very moment. */
+  readonly except?: readonly string[];
   /** Wall time in ms: only entities with an earlier start of their state. */
   readonly before?: number;
   /** Only keys with this text. */

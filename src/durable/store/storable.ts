@@ -82,9 +82,10 @@ export function checkRead(request: ReadRequest): void {
 }
 
 /** @throws UnstorableTextError */
-export function checkQuery({ kind, states = [], text = '', after }: EntityQuery): void {
+export function checkQuery(query: EntityQuery): void {
+  const { kind, states = [], except = [], text = '', after } = query;
   checkText('kind', kind);
-  for (const state of states) checkText('state', state);
+  for (const state of [...states, ...except]) checkText('state', state);
   checkText('key', text);
   checkText('key', after?.key ?? '');
 }

@@ -1485,12 +1485,14 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(keysIn(await on.list({ ...all, ...(last && { after: last }) }))).toBe('ce');
       expect(await on.list({ ...all, kind: 'others' })).toEqual([]);
       expect(await on.list({ ...all, states: [] })).toEqual([]);
+      expect(keysIn(await on.list({ ...all, except: [] }))).toBe('bdace');
+      expect(keysIn(await on.list({ ...all, except: ['open', 'other'] }))).toBe('be');
     });
 
     test('lists are for an age, a part of the key, or those that have halted', async () => {
       const on = await session();
       await fill(on);
-      for (const states of [{}, { states: ['open', 'paid', 'sent'] }]) {
+      for (const states of [{}, { states: ['open', 'paid', 'sent'] }, { except: [] }]) {
         const query = { kind: KIND, limit: 9, ...states };
         expect(keysIn(await on.list({ ...query, before: 4.5 }))).toBe('bd');
         expect(keysIn(await on.list({ ...query, before: 3 }))).toBe('');

@@ -332,13 +332,14 @@ export class MemoryTables implements Tables {
     return { keys: letters.map(({ key }) => key), lastId };
   }
 
-  list({ kind, limit, ...only }: EntityQuery): readonly EntityRow[] {
+  list({ kind, limit, except = [], ...only }: EntityQuery): readonly EntityRow[] {
     const { states, before = Number.POSITIVE_INFINITY, text = '', isHalted, after } = only;
     return this.#present(kind)
       .map(({ key, due, columns: { state, since, version, halted } }) => {
         return { key, due, state, since, version, halted };
       })
       .filter(({ state, since }) => states?.includes(state) !== false && since < before)
+      .filter(({ state }) => !except.includes(state))
       .filter(({ key, halted }) => key.includes(text) && (!isHalted || halted !== null))
       .filter((row) => after === undefined || byAge(row, after) > 0)
       .sort(byAge)

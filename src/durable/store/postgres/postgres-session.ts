@@ -353,7 +353,8 @@ export class PostgresSession implements StoreSession {
 
   async list(query: EntityQuery): Promise<readonly EntityRow[]> {
     checkQuery(query);
-    const { kind, states, before, text = null, isHalted, after, limit } = query;
+    const { kind, except, before, text = null, isHalted, after, limit } = query;
+    const states = except ?? query.states;
     const until = before === undefined ? null : `${Math.ceil(before)}`;
     const from = after ? [`${after.since}`, after.key] : [null, null];
     const only = [...from, until, text, isHalted ? 'yes' : null];
@@ -364,8 +365,8 @@ export class PostgresSession implements StoreSession {
       `${limit}`,
       ...(states ? [textArray(states)] : []),
     ];
-    const statement = states ? sql.LIST_STATES : sql.LIST;
-    const rows = await this.#runSlow(statement, values);
+    const byState = except ? sql.LIST_EXCEPT : sql.LIST_STATES;
+    const rows = await this.#runSlow(states ? byState : sql.LIST, values);
     return rows.map(([key, state, since = null, version = null, halted = null, due = null]) => ({
       key: key ?? '',
       state: state ?? '',

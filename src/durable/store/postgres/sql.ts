@@ -252,10 +252,12 @@ order by since, key limit $8::integer`;
 export const LIST = list('');
 
 /** State by state along the index: most entities may be in another one. */
-export const LIST_STATES = `
-select r.* from unnest($9::text[]) s (state)
+const byState = (states: string) => `
+select r.* from (${states}) s (state)
 cross join lateral (${list('and state = s.state')}) r
 order by r.since, r.key limit $8::integer`;
+
+export const LIST_STATES = byState('select unnest($9::text[])');
 
 /** From each state to the next one along the index. */
 export const STATES = `
@@ -268,6 +270,8 @@ with recursive found (state) as (
   ) from found where found.state is not null
 )
 select state from found where state is not null`;
+
+export const LIST_EXCEPT = byState(`(${STATES}) except select unnest($9::text[])`);
 
 /** Only the rows of forgotten entities have to be read, beside the index. */
 export const COUNT = `

@@ -312,7 +312,9 @@ export class SqliteTables implements Tables {
     return letters.takeDead(this.#statements, taking);
   }
 
-  list({ kind, states, isHalted, limit, ...only }: EntityQuery): readonly EntityRow[] {
+  list({ kind, except, isHalted, limit, ...only }: EntityQuery): readonly EntityRow[] {
+    const unwanted = new Set(except);
+    const states = except ? this.states(kind).filter((each) => !unwanted.has(each)) : only.states;
     const { before = Number.MAX_SAFE_INTEGER, text = '', after } = only;
     const { since = Number.MIN_SAFE_INTEGER, key = '' } = after ?? {};
     const values = { kind, before, text, since, after: key, limit };

@@ -89,6 +89,7 @@ describePostgres('the frequent statements read few rows', () => {
     expect(await session.deadLetters('orders', 10)).toHaveLength(10);
     expect(await session.states('orders')).toEqual(['open']);
     expect(await session.list({ kind: 'orders', states: ['open'], limit: 10 })).toHaveLength(10);
+    expect(await session.list({ kind: 'orders', except: ['paid'], limit: 10 })).toHaveLength(10);
     const page = { kind: 'orders', key: 'o3001', after: 0, since: 0, limit: 10, maxBytes: 999 };
     expect(await session.history(page)).toHaveLength(1);
     await session.keepHistory('orders', 1);

@@ -33,6 +33,13 @@ import { type VisitConfig, visit } from './visit.ts';
 
 type Examined = Diagnosis & Compared;
 
+/** No node was dialled, so no port is to blame. A kind may have another store than its nodes. */
+const NONE_LISTED = {
+  says: 'none is listed there',
+  remedy:
+    'If nodes run, name one by --seed, or name the store that they give to Cluster.start. Otherwise start one.',
+};
+
 export const doctor: Examination = {
   takes: [],
   examine: async ({ config, entityStore, options, printer, flags, warn }) => {
@@ -116,7 +123,8 @@ async function tryVisit(config: VisitConfig, found: Finding[]): Promise<LocalClu
     return await visit(config);
   } catch (error) {
     if (!(error instanceof ConnectError)) throw error;
-    found.push(connectFinding(error.target, error));
+    const each = connectFinding(error.target, error);
+    found.push(error.target.endsWith(' store') ? { ...each, ...NONE_LISTED } : each);
     return null;
   }
 }

@@ -91,6 +91,9 @@ function hintOf(error: unknown): string | undefined {
   if (error instanceof EntityError && error.reason === 'halted') {
     return `Remove the cause, then run: chartmesh retry ${quoted(error.entity)}`;
   }
+  if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
+    return 'Run `chartmesh doctor`, or give more time by --timeout. Only an event with --once is safe to repeat.';
+  }
   if (isFromOlderNode(error)) return 'Update the nodes of this kind, and run the command again.';
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
   if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;

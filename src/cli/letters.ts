@@ -2,6 +2,7 @@
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { deadLetterCalls } from '../durable/dead-letters.ts';
 import type { EntityDeadLetter } from '../durable/mesh/letter-queries.ts';
+import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
@@ -77,11 +78,12 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
       const { calls, pages } = await lettersOf(call, target);
       // By their ids, so that letters which come during the question stay.
       const ids: string[] = [];
-      let finished = 0;
+      let [finished, questions] = [0, 0];
       for await (const page of pages()) {
         const named = page.filter(({ id }) => only === '' || id === only);
         ids.push(...named.map(({ id }) => id));
         finished += named.filter(({ reason }) => reason === 'finished').length;
+        questions += named.filter(({ event }) => fieldsOf(event).replyTo !== undefined).length;
         if (ids.length > MAX_SELECTED) {
           throw new UsageError(
             `${target} has too many letters`,
@@ -96,7 +98,9 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         );
       }
       const all = counted(ids.length, 'dead letter');
-      await confirm(call, [`${all} of ${target} will be ${participle}`]);
+      const heard = `${counted(questions, 'letter')} had a replyTo: an entity that has asked has heard of the refusal, and may have asked again or undone its part`;
+      const plan = [`${all} of ${target} will be ${participle}`];
+      await confirm(call, name === 'resend' && questions > 0 ? [heard, ...plan] : plan);
       const line = new ProgressLine(call.around.stderr, flags.json);
       let done = 0;
       const text = () => `${done.toLocaleString('en')} of ${all} ${participle}`;

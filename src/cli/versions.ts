@@ -5,7 +5,7 @@ import type { Finding, Progress, Report, Warning } from '../durable/versions/rep
 import { preview } from '../errors.ts';
 import { systemClock } from '../system/clock.ts';
 import type { StoreCommand } from './call.ts';
-import { UsageError } from './failures.ts';
+import { NoEffectError, UsageError } from './failures.ts';
 import { kindsIn } from './kind-module.ts';
 import { openStore } from './open-store.ts';
 import { ProgressLine } from './progress.ts';
@@ -16,10 +16,10 @@ export const migrate = commandOf(migrateAll);
 function commandOf(scan: typeof checkKind): StoreCommand {
   return {
     takes: ['MODULE'],
-    onStore: async ({ target, store: given, flags, printer, around }) => {
+    onStore: async ({ target, store: given, flags, printer, around, note }) => {
       const clusterName = flags['cluster-name'];
       if (!given) throw new UsageError('name the store by --store, or in CHARTMESH_STORE');
-      const { store, close } = await openStore(given);
+      const { store, close, label } = await openStore(given);
       let code = 0;
       try {
         for (const kind of await kindsIn(target)) {
@@ -38,6 +38,10 @@ function commandOf(scan: typeof checkKind): StoreCommand {
           };
           printer.say(linesOf(facts, clusterName), facts);
           if (!facts.ok) code = 1;
+          if (report.total === 0 && facts.ok) {
+            const hint = 'Unless the kind is new, this may be the wrong database: see --store.';
+            note(new NoEffectError(`${label} has no entity of the kind ${kind.name}`, hint));
+          }
         }
       } finally {
         await close();

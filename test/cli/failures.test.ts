@@ -7,6 +7,12 @@ test('the command for a halted entity has its key as one word of a shell', () =>
   expect(failureText(error, false)).toContain("chartmesh retry 'orders/it'\\''s; echo'\n");
 });
 
+test('a timeout without a cause does not point to one', () => {
+  expect(failureText(new EntityError('orders/o-1', 'timeout', 'maybe'), false)).toContain(
+    '\nRun `chartmesh doctor`, or give more time by --timeout.',
+  );
+});
+
 test.each([
   [
     'the node does not know this request: its release may be older',

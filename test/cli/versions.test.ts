@@ -64,6 +64,23 @@ describeSqlite('with a file of SQLite', () => {
     expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
   });
 
+  test('`check` says that a store without the kind may be the wrong one', async () => {
+    const file = await storedRooms();
+    const { stderr } = await callProgram(['check', MODULE, '--store', file]);
+    expect(stderr.split('\n').slice(-3)).toEqual([
+      `chartmesh: ${file} has no entity of the kind tables`,
+      'Unless the kind is new, this may be the wrong database: see --store.',
+      '',
+    ]);
+  });
+
+  test('`doctor` blames no port for a store that lists no node', async () => {
+    const { code, stdout } = await callProgram(['doctor', '--store', await storedRooms()]);
+    expect(code).toBe(3);
+    expect(stdout).toContain('the nodes of the sqlite store: none is listed there\n');
+    expect(stdout).toContain('name the store that they give to Cluster.start');
+  });
+
   test.each(['check', 'migrate'])('`%s` shows its progress on standard error', async (command) => {
     const env = { CHARTMESH_STORE: await storedRooms() };
     // A log gets a line each five seconds.

@@ -169,7 +169,8 @@ export class EntityTable implements ShardHost, EntityOwner {
       return found ? shownState(found.record, found.place.kind, this.#host) : MOVED;
     } catch (error) {
       if (!(error instanceof StoreError)) return failed('unreadable', 'no', error);
-      return error.retryable || error.reason === 'closed' ? MOVED : failed('store', 'no', error);
+      if (error.reason === 'closed') return MOVED;
+      return error.retryable ? { type: 'moved', cause: error } : failed('store', 'no', error);
     }
   }
 

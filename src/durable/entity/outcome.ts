@@ -5,8 +5,11 @@ import type { Answer } from '../record/entity-record.ts';
 /** The result of a request, at the node of the entity. */
 export type Outcome =
   | { readonly type: 'answer'; readonly value: unknown }
-  /** Another node serves the entity. `mayHaveRun`: the store may have a record with the event. */
-  | { readonly type: 'moved'; readonly mayHaveRun?: boolean }
+  /**
+   * Another node serves the entity, or the asker should try again because of `cause`. `mayHaveRun`:
+   * the store may have a record with the event.
+   */
+  | { readonly type: 'moved'; readonly mayHaveRun?: boolean; readonly cause?: unknown }
   | Failure;
 
 interface Failure {

@@ -4,6 +4,7 @@ import type { Life } from '../../actors/actors.ts';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { StoresDifferError } from '../../errors/durable.ts';
+import { thrownText } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
@@ -210,6 +211,7 @@ export class EntityServer {
     if (turn === null) return response.answer(this.#elsewhere(kind, key));
     const respond: Respond = (outcome) => {
       const isMoved = outcome.type === 'moved';
+      if (request.type === 'read') tellCause(outcome, response);
       const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
       if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
       this.#arrivals.ended(turn);
@@ -322,7 +324,9 @@ export class EntityServer {
   async #query(name: string, request: QueryRequest, response: Response): Promise<void> {
     const kind = this.table.kindOf(name);
     const answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
-    response.answer(answer.type === 'moved' ? { ...answer, node: null, epoch: 0 } : answer);
+    if (answer.type !== 'moved') return response.answer(answer);
+    tellCause(answer, response);
+    response.answer({ type: 'moved', node: null, epoch: 0, mayHaveRun: answer.mayHaveRun });
   }
 
   async #relay(kind: string, request: RelayRequest, response: Response): Promise<void> {
@@ -462,4 +466,11 @@ export class EntityServer {
     this.#host.mesh.routes.learn(kind, shard, node, epoch);
     this.#host.routed();
   }
+}
+
+/** The asker tries again, and names this cause if its time runs out. */
+function tellCause(outcome: Outcome | EntityAnswer, response: Response): void {
+  if (!('cause' in outcome) || outcome.cause === undefined) return;
+  // Each try brings a notice, and a text costs less than an error with its stack.
+  response.notify('no', thrownText(outcome.cause));
 }

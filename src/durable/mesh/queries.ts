@@ -6,7 +6,7 @@ import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock, Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
+import { failed, type Outcome } from '../entity/outcome.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { dropPortion } from '../feed/drop-feed.ts';
 import { countEntities, listEntities } from '../lists/listing.ts';
@@ -90,6 +90,6 @@ export async function answerQuery(
       query.effect === 'reads' || (error instanceof StoreError && error.outcome === 'undone');
     if (!(error instanceof StoreError)) return failed('threw', isUndone ? 'no' : 'maybe', error);
     if (!error.retryable && error.reason !== 'closed') return failed('store', 'no', error);
-    return isUndone ? MOVED : { type: 'moved', mayHaveRun: true };
+    return { type: 'moved', mayHaveRun: !isUndone, cause: error.retryable ? error : undefined };
   }
 }

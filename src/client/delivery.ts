@@ -6,7 +6,7 @@ import type { Login, Server } from './server.ts';
 
 /**
  * Repeats one request until it has an outcome, or the signal aborts. Its `once` makes that safe.
- * `login` is that of the click.
+ * `login` is that of the click, and `endsAt` is the date at which its time is over.
  *
  * @throws AskError
  */
@@ -15,14 +15,18 @@ export async function deliver(
   login: Login,
   [action, body]: readonly ['ask' | 'create', object],
   signal: AbortSignal,
+  endsAt: number,
 ): Promise<Outcome> {
   let delivered: Failure['delivered'] = 'no';
   let cause: unknown;
+  const timeout = () => new AskError({ reason: 'timeout', delivered }, { cause });
   const checkedBody = () => {
     // Without an id the handler could not tell that somebody else has logged in since the click.
     if (!login.id && login !== server.login) {
       throw new AskError({ reason: 'other_caller', delivered });
     }
+    // Timers stand still while a computer sleeps. The entity may have forgotten the `once` since.
+    if (server.clock.wallNow() > endsAt) throw timeout();
     return { ...body, as: login.id };
   };
   for (let failures = 0; !signal.aborted; failures += 1) {
@@ -50,5 +54,5 @@ export async function deliver(
     }
     await pause(server.clock, server.pauseAfter(failures, CLIENT.maxEventPauseMs), signal);
   }
-  throw new AskError({ reason: 'timeout', delivered }, { cause });
+  throw timeout();
 }

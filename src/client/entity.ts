@@ -59,6 +59,8 @@ export function entityOf(
   /** Resolves a call that waits for a state from a request that began after the call's answer. */
   let heard: (() => void) | undefined;
   let hasBegun = false;
+  /** A failure of this moment. A page renders only after all events of one click are sent. */
+  let unseen: AskError | undefined;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
     connection.want(entity, subscribers > 0),
@@ -139,6 +141,7 @@ export function entityOf(
     const { once, timeoutMs = server.timeoutMs } = options ?? {};
     const { login } = server;
     const { signal, end } = deadline(server.clock, timeoutMs);
+    const endsAt = server.clock.wallNow() + timeoutMs;
     const before = turn;
     let event: object | undefined;
     const others = () => parts.pending.filter((each) => each !== event);
@@ -149,13 +152,14 @@ export function entityOf(
       }
       event = body.event;
       turn = before.then(() => aborted(signal));
-      update({ pending: event ? [...parts.pending, event] : parts.pending, failure: undefined });
+      update({ pending: event ? [...parts.pending, event] : parts.pending, failure: unseen });
       const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal).signal;
       await Promise.race([before, aborted(late)]);
       // The events of a burst end together. Each would leave in its last moment, and be `maybe`.
       if (late.aborted) await aborted(signal);
       const framesBefore = frames;
-      const { caller, answer, state } = await deliver(server, login, [action, body], signal);
+      const outcome = await deliver(server, login, [action, body], signal, endsAt);
+      const { caller, answer, state } = outcome;
       // A server may call for many users with one client.
       if (server.page && login === server.login) {
         server.calledAs(caller);
@@ -173,6 +177,9 @@ export function entityOf(
         connection.restart();
       }
       update({ pending: others(), failure: login === server.login ? failure : unquoted(failure) });
+      unseen = parts.failure;
+      await Promise.resolve();
+      unseen = undefined;
       throw failure;
     } finally {
       end();

@@ -11,7 +11,7 @@ export type EntitySnapshot<TShape extends Shape> = {
   readonly stale: boolean;
   /** The events of this page without an outcome yet. */
   readonly pending: readonly TShape['event'][];
-  /** Of the last event. The next event clears it. */
+  /** Of the last event that has failed. The event of a later click clears it. */
   readonly failure: AskError | undefined;
   /** When they end, by `client.now()`. */
   readonly delays: { readonly [TName in TShape['delay']]?: number };

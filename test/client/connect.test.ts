@@ -3,6 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type Readable } from '../../src/client/index.ts';
+import { createSimulation } from '../../src/testing/index.ts';
 import { SECRET } from '../web/orders.ts';
 import { type Api, Shop } from '../web/shop.ts';
 
@@ -166,6 +167,17 @@ describe('an entity', () => {
     order.send({ type: 'add', cents: 1n as never });
     expect(order.getSnapshot().failure).toMatchObject({ reason: 'bad_request', delivered: 'no' });
     expect(shop.requests).toEqual(['ask', 'ask']);
+  });
+
+  test('keeps a refusal of the client through the other events of the same click', async () => {
+    const shop = await Shop.open();
+    const order = shop.client('ann').entity('orders', 'o-1');
+    order.send({ type: 'add', cents: Number('12,50') });
+    order.send(ADD);
+    await shop.sim.advance(1_000);
+    expect(order.getSnapshot()).toMatchObject({ pending: [], failure: { reason: 'bad_request' } });
+    await shop.settle(order.ask({ type: 'add', cents: Number.NaN }).catch(() => order.ask(ADD)));
+    expect(order.getSnapshot()).toMatchObject({ context: { cents: 2 }, failure: undefined });
   });
 
   test('works without a subscriber, as in a serverless function, and leaves no timer', async () => {
@@ -633,6 +645,40 @@ test('the events of a burst that wait until their time is over are not sent', as
   }
   await shop.sim.advance(10_000);
   expect([delivered, requests]).toEqual([['maybe', 'no', 'no'], 1]);
+});
+
+test('a computer that wakes up sends no event whose time ended while it slept', async () => {
+  const shop = await Shop.open();
+  const { clock } = shop.sim;
+  /** The timers of a browser stand still during the sleep, and its date goes on. */
+  const own = createSimulation({ seed: 1, nodes: 1 });
+  onTestFinished(() => own.dispose());
+  const sleepy = {
+    wallNow: () => clock.wallNow(),
+    setTimeout: own.clock.setTimeout.bind(own.clock),
+    clearTimeout: own.clock.clearTimeout.bind(own.clock),
+  };
+  let losses = 1;
+  const fetch = async (url: string, init: RequestInit) => {
+    const response = await shop.fetch(url, init);
+    return losses-- > 0 ? Promise.reject(new TypeError('fetch failed')) : response;
+  };
+  const order = shop.client('ann', { clock: sleepy, fetch }).entity('orders', 'o-1');
+  const outcomes: unknown[] = [];
+  for (const cents of [1, 10]) {
+    const asked = order.ask({ type: 'add', cents });
+    void asked.catch((error) => [error.reason, error.delivered]).then((end) => outcomes.push(end));
+  }
+  await shop.sim.advance(120_000);
+  await own.advance(1_000);
+  await shop.sim.advance(1_000);
+  expect([await shop.stored(), outcomes]).toMatchObject([
+    { cents: 1 },
+    [
+      ['timeout', 'maybe'],
+      ['timeout', 'no'],
+    ],
+  ]);
 });
 
 describe('a first state', () => {

@@ -1,8 +1,9 @@
 /** The one request by which a client watches all its entities: a stream, or else polls. */
-import { CLIENT } from '../limits.ts';
+
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import { deadline, pause } from './deadline.ts';
+import { CLIENT } from './limits.ts';
 import type { Frame, Reason, State } from './protocol.ts';
 import type { Server } from './server.ts';
 

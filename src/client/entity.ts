@@ -1,12 +1,12 @@
 /** An entity of the server as an actor. It orders the states of the stream and of answers. */
 import { fieldsOf } from '../fields.ts';
-import { CLIENT } from '../limits.ts';
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import type { Connection, Watcher } from './connection.ts';
 import { deadline } from './deadline.ts';
 import { deliver } from './delivery.ts';
 import { unchanged } from './json.ts';
+import { CLIENT } from './limits.ts';
 import { aborted } from './platform.ts';
 import type { State } from './protocol.ts';
 import type { Server } from './server.ts';

@@ -1,6 +1,7 @@
 /** All that the client takes from its runtime: time, randomness, and the page if there is one. */
-import { CLIENT } from '../limits.ts';
+
 import type { Clock, Random } from '../ports.ts';
+import { CLIENT } from './limits.ts';
 
 export type ClientClock = Pick<Clock, 'wallNow' | 'setTimeout' | 'clearTimeout'>;
 

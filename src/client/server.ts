@@ -1,8 +1,8 @@
 /** The handler, as a client reaches it: single requests, and the login that they are made for. */
 import { fieldsOf } from '../fields.ts';
-import { CLIENT } from '../limits.ts';
 import type { Random } from '../ports.ts';
 import { AskError } from './ask-error.ts';
+import { CLIENT } from './limits.ts';
 import { aborted, type ClientClock, type Page, pageOf, realClock, realRandom } from './platform.ts';
 import type { Failure } from './protocol.ts';
 

@@ -212,12 +212,19 @@ export class Batch implements Parts {
       this.#noteRun(id);
       return id;
     }
-    this.execution?.asks.drop(id);
-    this.refusedCalls.push(...refusedCalls([entry], refusal, true));
-    if (refusal.reason === 'finished' && givesOutput && !isSent && this.execution) {
-      this.letters.push({ event, refusal });
-      return answered(this.execution.output().answer);
+    const { execution } = this;
+    const output =
+      refusal.reason === 'finished' && givesOutput && !isSent ? execution?.output() : undefined;
+    if (output) this.letters.push({ event, refusal });
+    const ask = execution?.asks.get(id);
+    // This ask has begun the entity. With a receipt, its repetition does not begin another one.
+    if (output && ask?.answer === null) {
+      execution?.close(ask, output);
+      return id;
     }
+    execution?.asks.drop(id);
+    this.refusedCalls.push(...refusedCalls([entry], refusal, true));
+    if (output) return answered(output.answer);
     // A node of format 1 repeats its message until it has stored the end of it.
     if (print === null && isLasting(id)) this.#receipt(id, null, this.#replyOf(refusal));
     return failed(refusal.reason, 'no', refusal.cause);

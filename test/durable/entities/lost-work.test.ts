@@ -140,6 +140,31 @@ describe('a first event for a machine that finishes as it begins', () => {
     expect(await site.deadRows('desks')).toHaveLength(call === 'post' ? 1 : 0);
   });
 
+  test.each([{ type: 'pay' }, { type: 'look', cents: 500 }, { type: 'look' }])(
+    'by an ask of %j with a once begins the entity once, also after its removal',
+    async (event) => {
+      let begun = 0;
+      const counting = machineOf({
+        ...machine.config,
+        entry: () => {
+          begun += 1;
+        },
+        output: 'closed',
+      });
+      const site = await Site.start(() => [
+        { name: 'desks', machine: counting, forgetAfterMs: 1_000 },
+      ]);
+      const desk = site.get('desks', 'a');
+      expect(await site.outcome(desk.ask(event, { once: 'p-1' }))).toBe('closed');
+      await site.sim.advance(60_000);
+      expect(await site.outcome(desk.ask(event, { once: 'p-1' }))).toBe('closed');
+      expect(begun).toBe(1);
+      await expect(site.sim.settle(desk.ask({ type: 'other' }, { once: 'p-1' }))).rejects.toThrow(
+        expect.objectContaining({ reason: 'once_conflict' }),
+      );
+    },
+  );
+
   test.each(['pay', 'look'])('by an askEntity of %s leads to onError', async (type) => {
     const src = askEntity('desks', type);
     const asker = machineOf({

@@ -34,8 +34,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '{{ $value | printf "%.0f" }} {{ $labels.entity }} have a late delay'
-          description: "The nodes do not keep up. Look at their load, the store and `maxAwake`."
+          summary: '{{ $value | printf "%.0f" }} {{ $labels.entity }} have a late delay or message'
+          description: "The nodes do not keep up, or a post names a wrong cluster: see `chartmesh doctor`."
 
       - alert: ChartmeshEntitiesStuck
         expr: max by (job, entity, state) (chartmesh_entity_stuck) > 0

@@ -113,8 +113,8 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
     one(
       'late',
       late,
-      `with a delay that is overdue, by up to ${durationText(now - (lateSince ?? now))}`,
-      'Look at the load of the nodes and of the store, and at `maxAwake`.',
+      `with a delay or message that is overdue, by up to ${durationText(now - (lateSince ?? now))}`,
+      'Look at the load of the nodes and of the store, at `maxAwake`, at open transactions, and at the `cluster` of posts from plain SQL.',
     ),
     ...stuck,
     ...lagging,

@@ -24,6 +24,8 @@ export const LONG_STATE = '(too long)';
 
 /** A statement about trouble looks at so many entities, which stops SQLite for up to 0.3 s. */
 export const MAX_COUNTED = 100_000;
+/** It also looks at so many waiting messages and their entities, which takes up to 0.1 s. */
+export const MAX_MESSAGES = 10_000;
 
 /** What is wrong with a kind, as its store has it. */
 export interface StoredTrouble {
@@ -34,9 +36,12 @@ export interface StoredTrouble {
   /** Of both, the largest first. With very many entities or texts, their counts add up to less. */
   readonly causes: readonly Cause[];
   readonly deadLetters: number;
-  /** Entities with a delay that is overdue by more than 10 s, up to `MAX_COUNTED`. */
+  /**
+   * Entities with a delay that is overdue by more than 10 s, or with a message that has waited for
+   * more than a minute, up to `MAX_COUNTED` and among `MAX_MESSAGES`.
+   */
   readonly late: number;
-  /** When the earliest of these delays was due, in milliseconds since 1970. */
+  /** When the earliest of these was due or sent, in milliseconds since 1970. */
   readonly lateSince: number | null;
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;

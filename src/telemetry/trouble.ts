@@ -57,7 +57,7 @@ export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[
   ['chartmesh.entity.halted', '{entity}', 'Entities that wait for retry', byKind('halted')],
   ['chartmesh.entity.unreadable', '{entity}', 'Records that do not fit', byKind('unreadable')],
   ['chartmesh.entity.dead_letters', '{message}', 'Refused messages', byKind('deadLetters')],
-  ['chartmesh.entity.late', '{entity}', 'Entities with an overdue delay', byKind('late')],
+  ['chartmesh.entity.late', '{entity}', 'Entities with a late delay or message', byKind('late')],
   ['chartmesh.entity.outdated', '{entity}', 'Records of older versions', byKind('oldVersions')],
   ['chartmesh.entity.stuck', '{entity}', 'Beyond the time that the state declares', stuckByState],
   ['chartmesh.feed.waiting', '{step}', 'Steps that a feed has yet to take', waitingByFeed],

@@ -88,7 +88,7 @@ test('each trouble of a kind has its line, and a feed that keeps up has none', (
   expect(troublesIn([{ ...total, trouble }], 600_000).map(({ says }) => says)).toEqual([
     'orders: 2 unreadable',
     'orders: 3 in the dead letters',
-    'orders: 4 with a delay that is overdue, by up to 5 min',
+    'orders: 4 with a delay or message that is overdue, by up to 5 min',
     'orders: 7 in order.packing for more than 30 s',
     'orders: 9 steps wait for the feed mail, the oldest for 10 min',
     'orders: 1,200 of old versions',

@@ -67,8 +67,8 @@ tests:
         exp_alerts:
           - exp_labels: { job: shop, entity: orders, severity: warning }
             exp_annotations:
-              summary: 40 orders have a late delay
-              description: "The nodes do not keep up. Look at their load, the store and `maxAwake`."
+              summary: 40 orders have a late delay or message
+              description: "The nodes do not keep up, or a post names a wrong cluster: see `chartmesh doctor`."
   - interval: 1m
     input_series:
       - series: 'chartmesh_entity_stuck{job="shop", instance="a", entity="orders", state="packing"}'

@@ -4,7 +4,7 @@ import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import {
   LAGGING_MS,
-  MAX_COUNTED,
+  MAX_MESSAGES,
   type StoredTrouble,
   type Unserved,
 } from '../../inventory/stored.ts';
@@ -86,9 +86,9 @@ function behindOf(machine: string, trouble: StoredTrouble, now: number): readonl
     found.push({ kind: 'dead', title, detail, since: null, place });
   }
   if (late > 0) {
-    const many = `${late >= MAX_COUNTED ? 'At least ' : ''}${instances(late, machine)}`;
-    const title = `${many} ${late === 1 ? 'has' : 'have'} a late delay`;
-    const detail = 'The nodes or the store do not keep up';
+    const many = `${late >= MAX_MESSAGES ? 'At least ' : ''}${instances(late, machine)}`;
+    const title = `${many} ${late === 1 ? 'has' : 'have'} a late delay or message`;
+    const detail = 'The nodes or the store do not keep up, or a post names a wrong cluster';
     found.push({ kind: 'late', title, detail, since: lateSince, place });
   }
   for (const { name, waiting, heldUp, since } of feeds) {

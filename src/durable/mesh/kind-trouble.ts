@@ -1,6 +1,11 @@
 /** The trouble of a kind, counted in its store. */
 import { causesOf } from '../../inventory/causes.ts';
-import { type FeedLag, MAX_COUNTED, type StoredTrouble } from '../../inventory/stored.ts';
+import {
+  type FeedLag,
+  MAX_COUNTED,
+  MAX_MESSAGES,
+  type StoredTrouble,
+} from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
 import { Paced } from '../containers/paced.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -9,6 +14,8 @@ import type { StoreSession } from '../store/entity-store.ts';
 
 /** The delays of a lost node run on another one within this time. */
 export const LATE_MS = 10_000;
+/** An idle node looks into its inbox only every 15 s, and a lost node may add to that. */
+const LATE_MESSAGE_MS = 60_000;
 /** Different texts that are put together by cause, which stops the event loop for some 30 ms. */
 const MAX_TEXTS = 2_000;
 /** More causes would be no summary. */
@@ -55,7 +62,9 @@ export class TroubleCount {
     const { groups, ...counts } = await this.#store.trouble({
       kind: this.#kind.name,
       dueBefore: this.#clock.wallNow() - LATE_MS,
+      sentBefore: this.#clock.wallNow() - LATE_MESSAGE_MS,
       maxRows: MAX_COUNTED,
+      maxMessages: MAX_MESSAGES,
       maxGroups: MAX_TEXTS,
     });
     return { ...counts, causes: causesOf(groups).slice(0, MAX_CAUSES), feeds: await this.#feeds() };

@@ -16,8 +16,12 @@ export interface TroubleQuery {
   readonly kind: string;
   /** Wall time in ms: a delay that was due earlier is late. */
   readonly dueBefore: number;
+  /** Wall time in ms: a message that has waited in the inbox since an earlier time is late. */
+  readonly sentBefore: number;
   /** `groups` covers at most so many entities, and `late` counts no further. */
   readonly maxRows: number;
+  /** At most so many messages are looked at, the parked ones last. */
+  readonly maxMessages: number;
   readonly maxGroups: number;
 }
 
@@ -28,9 +32,13 @@ export interface KindTrouble {
   /** The largest first. They cover the entities that are longest in their state. */
   readonly groups: readonly StoppedGroup[];
   readonly deadLetters: number;
-  /** Entities with a late delay, apart from those that stand still or are done. */
+  /**
+   * Keys with a late delay or message, apart from entities that stand still, and from the delays of
+   * those that are done. Plain SQL may name a cluster that has never had a shard in the store. No
+   * other count has such a message, so it counts for each cluster with its kind.
+   */
   readonly late: number;
-  /** The earliest due time among them; null without any. */
+  /** The earliest time at which one of these was due or sent; null without any. */
   readonly lateSince: number | null;
 }
 
@@ -68,7 +76,7 @@ export interface VersionPage {
 }
 
 export interface Survey {
-  /** Reads only the rows of entities in trouble, and an index of the dead letters. */
+  /** Reads only the rows of entities in trouble, waiting messages, and an index of dead letters. */
   trouble(query: TroubleQuery): Promise<KindTrouble>;
   /** Counts the entities that have been in these states for long. */
   stays(query: StayQuery): Promise<Stays>;

@@ -141,7 +141,7 @@ test('what is broken comes first, by cause, whatever the names of the kinds', ()
     '3 orders stand still with other errors',
     'The store of parcels does not answer in time',
     '1 dead letter of claims',
-    '2 orders have a late delay',
+    '2 orders have a late delay or message',
     'The feed mail of orders is 40 steps behind',
     'The feed bills of orders is 2 steps behind',
     '1 instance of claims is stuck in review',

@@ -120,6 +120,21 @@ test('more than a thousand unreadable entities are told once each, and have one 
   expect(await readerOf(site).total()).toMatchObject({ trouble });
 });
 
+test('posts that wait for a place among the awake entities are late after a minute', async () => {
+  const site = await Site.start(() => [{ name: 'orders', machine: order, maxAwake: 2 }]);
+  for (const key of ['a', 'b']) await tell(site, key, 'hang');
+  for (const key of ['x', 'y', 'y']) {
+    await site.sim.settle(site.get('orders', key).post({ type: 'close' }));
+  }
+  await site.sim.advance(50_000);
+  expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 0 });
+  await site.sim.advance(20_000);
+  expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 2 });
+  await tell(site, 'a', 'close');
+  await site.sim.advance(20_000);
+  expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 0 });
+});
+
 test('a planned wait is not stuck, but a stay without a plan and hanging work are', async () => {
   const site = await shop();
   for (const type of ['wait', 'nap', 'hang']) {

@@ -1525,7 +1525,14 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('the survey of a kind', () => {
-    const asked = { kind: KIND, dueBefore: 100, maxRows: 99, maxGroups: 9 };
+    const asked = {
+      kind: KIND,
+      dueBefore: 100,
+      sentBefore: 0,
+      maxRows: 99,
+      maxMessages: 99,
+      maxGroups: 9,
+    };
     const fill = async () => {
       const { on, write, read } = await post();
       const add = (key: string, due: number | null, changes: Partial<RecordColumns> = {}) =>
@@ -1560,6 +1567,30 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       });
       const none = { halted: 0, unreadable: 0, deadLetters: 0, late: 0, lateSince: null };
       expect(await on.trouble({ ...asked, kind: 'others' })).toEqual({ ...none, groups: [] });
+    });
+
+    test('counts each key with a late message once, unless its entity stands still', async () => {
+      const { on, read, write, send } = await post();
+      await write('halted', { columns: newColumns({ halted: '503', status: 'halted' }) });
+      await write('retried');
+      await write('both', { due: 50 });
+      await send(['halted', 'retried', 'both', 'new', 'new'].map((key) => newMessage(key, 'm')));
+      await send([newMessage('far', 'm', { kind: 'others' })]);
+      await on.park(
+        KIND,
+        ['halted', 'retried'].map((key) => ({ shard: SHARD, key })),
+      );
+      const at = (await read('halted')).inbox[0]?.at ?? 0;
+      const late = async (changes: Partial<typeof asked>) =>
+        (await on.trouble({ ...asked, ...changes })).late;
+      const sentBefore = at + HOUR_MS;
+      expect(await late({ sentBefore: at })).toBe(1);
+      expect(await late({ sentBefore })).toBe(3);
+      expect(await late({ sentBefore, maxRows: 2 })).toBe(2);
+      expect(await late({ sentBefore, dueBefore: 0, maxMessages: 3 })).toBe(2);
+      const { lateSince } = await on.trouble({ ...asked, sentBefore, dueBefore: 0 });
+      expect(lateSince).toBeGreaterThanOrEqual(at);
+      expect(lateSince).toBeLessThan(sentBefore);
     });
 
     test('ends at its limits', async () => {

@@ -21,7 +21,7 @@ export function troubleOfKind() {
   const lagging = feeds.filter(({ waiting }) => waiting > 0);
   const rows = [
     deadLetters > 0 && row('Dead letters', deadLetters),
-    late > 0 && row(`Late delays, by up to ${ago(lateSince)}`, late),
+    late > 0 && row(`Late delays or messages, by up to ${ago(lateSince)}`, late),
     ...lagging.map(({ name, waiting, since }) =>
       row(`Feed ${name}, ${ago(since)} behind`, waiting),
     ),

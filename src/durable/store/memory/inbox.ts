@@ -72,6 +72,15 @@ export class Inbox {
     );
   }
 
+  /** The first rows of a kind, the parked ones last. */
+  firstOf(kind: string, limit: number): readonly Message[] {
+    return this.#byPlace.range(
+      (each) => compareTexts(each.kind, kind) >= 0,
+      (each) => each.kind === kind,
+      limit,
+    );
+  }
+
   /** Parks the step of a feed, with a note of its failures. */
   hold(kind: string, key: string, id: number, note: string): void {
     const message = this.find(kind, key, id);

@@ -364,7 +364,8 @@ export class MemoryTables implements Tables {
 
   trouble(query: TroubleQuery): KindTrouble {
     const deadLetters = this.#dead.count(query.kind);
-    return { ...troubleOf(this.#present(query.kind), query), deadLetters };
+    const messages = this.#inbox.firstOf(query.kind, query.maxMessages);
+    return { ...troubleOf(this.#present(query.kind), messages, query), deadLetters };
   }
 
   stays(query: StayQuery): Stays {

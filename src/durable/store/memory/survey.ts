@@ -10,6 +10,7 @@ import {
   type VersionPage,
   type VersionQuery,
 } from '../survey.ts';
+import type { Message } from './inbox.ts';
 import type { Row } from './row.ts';
 
 const isActive = ({ columns }: Row) => columns.halted === null && columns.status !== 'done';
@@ -18,20 +19,28 @@ const byAge = (a: Row, b: Row) => a.columns.since - b.columns.since;
 
 export function troubleOf(
   rows: readonly Row[],
-  { dueBefore, maxRows, maxGroups }: TroubleQuery,
+  messages: readonly Message[],
+  { dueBefore, sentBefore, maxRows, maxGroups }: TroubleQuery,
 ): Omit<KindTrouble, 'deadLetters'> {
   const stopped = rows.filter(({ columns }) => columns.halted !== null).sort(byAge);
   const unreadable = stopped.filter(isUnreadable).length;
-  const late = rows
+  const delays = rows
     .filter(isActive)
-    .flatMap(({ due }) => (due !== null && due >= FIRST_DELAY && due < dueBefore ? due : []))
+    .flatMap(({ key, due: at }) =>
+      at !== null && at >= FIRST_DELAY && at < dueBefore ? { key, at } : [],
+    )
     .slice(0, maxRows);
+  const stoppedKeys = new Set(stopped.map(({ key }) => key));
+  const late = [
+    ...delays,
+    ...messages.filter(({ key, at }) => at < sentBefore && !stoppedKeys.has(key)),
+  ];
   return {
     halted: stopped.length - unreadable,
     unreadable,
     groups: groupsOf(stopped.slice(0, maxRows)).slice(0, maxGroups),
-    late: late.length,
-    lateSince: late.length === 0 ? null : late.reduce((a, b) => Math.min(a, b)),
+    late: Math.min(new Set(late.map(({ key }) => key)).size, maxRows),
+    lateSince: late.length === 0 ? null : late.reduce((a, b) => (a.at < b.at ? a : b)).at,
   };
 }
 

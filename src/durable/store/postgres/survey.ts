@@ -10,26 +10,52 @@ import {
 } from '../survey.ts';
 import { textArray } from './binary-array.ts';
 import { numberIn } from './columns.ts';
+import { entityOf } from './sql.ts';
 import type { Run } from './statement.ts';
 
 const OF_KIND = 'cluster = $1 and kind = $2';
 const IS_ACTIVE = `halted is null and status is distinct from 'done' and body is not null`;
 const STOPPED = `from chartmesh_entity where ${OF_KIND} and halted is not null`;
 
-/** The late ones come shard by shard, as the index of due times has them. */
+/** Shard by shard, as the index of due times has them. */
+const LATE_DELAYS = `
+select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s cross join lateral (
+  select key, due from chartmesh_entity
+  where ${OF_KIND} and shard = s.shard and due >= ${FIRST_DELAY} and due < $3::bigint
+    and ${IS_ACTIVE}
+  order by due limit $4::integer
+) d limit $4::integer`;
+
+/** Of the clusters in the inbox, the own one and those without any shard. */
+const CLUSTERS = `
+with recursive found (name) as (
+  (select cluster from chartmesh_inbox where shard >= -1 order by cluster, kind, parked limit 1)
+  union all
+  select next.cluster from found cross join lateral (
+    select cluster from chartmesh_inbox where shard >= -1 and cluster > found.name
+    order by cluster, kind, parked limit 1
+  ) next
+)
+select name from found
+where name = $1 or (select true from chartmesh_shard where cluster = name limit 1) is null`;
+
+const LATE_MESSAGES = `
+select key, at from (
+  select key, min(at) at from (
+    select i.* from (${CLUSTERS}) c cross join lateral (
+      select key, at from chartmesh_inbox where shard >= -1 and cluster = c.name and kind = $2
+      order by parked, shard, key limit $6::integer
+    ) i limit $6::integer
+  ) seen where at < $5::bigint group by key
+) m where (${entityOf('halted is not null and body is not null', '$2', 'm.key')}) is not true`;
+
 const COUNTS = `
 select * from (
   select count(*) filter (where status is distinct from 'unreadable') halted,
     count(*) filter (where status = 'unreadable') unreadable ${STOPPED}
 ) stopped, (select count(*) from chartmesh_dead where ${OF_KIND}) dead, (
-  select count(*), min(due) from (
-    select d.due from (select shard from chartmesh_shard where ${OF_KIND}) s cross join lateral (
-      select due from chartmesh_entity
-      where ${OF_KIND} and shard = s.shard and due >= ${FIRST_DELAY} and due < $3::bigint
-        and ${IS_ACTIVE}
-      order by due limit $4::integer
-    ) d limit $4::integer
-  ) found
+  select least(count(distinct key), $4::integer), min(due)
+  from ((${LATE_DELAYS}) union all (${LATE_MESSAGES})) found
 ) late`;
 
 const GROUPS = `
@@ -55,8 +81,9 @@ select count(*), count(*) filter (where older), max(key) from (
 const whole = (ms: number) => `${Math.ceil(ms)}`;
 
 export async function troubleOf(run: Run, query: TroubleQuery): Promise<KindTrouble> {
-  const { kind, dueBefore, maxRows, maxGroups } = query;
-  const [counts = []] = await run(COUNTS, [kind, whole(dueBefore), `${maxRows}`]);
+  const { kind, dueBefore, sentBefore, maxRows, maxMessages, maxGroups } = query;
+  const values = [kind, whole(dueBefore), `${maxRows}`, whole(sentBefore), `${maxMessages}`];
+  const [counts = []] = await run(COUNTS, values);
   const [halted = 0, unreadable = 0, deadLetters = 0, late = 0] = counts.map(Number);
   const hasStopped = halted + unreadable > 0;
   const rows = hasStopped ? await run(GROUPS, [kind, `${maxRows}`, `${maxGroups}`]) : [];

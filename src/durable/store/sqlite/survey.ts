@@ -29,12 +29,34 @@ select halted, isUnreadable, count(*) as count, min(key) as key from (
 ) group by halted, isUnreadable order by count desc, key limit :maxGroups`;
 
 /** Shard by shard, as the index of due times has them. */
-const LATE = `
-select count(*) as late, min(due) as lateSince from (
-  select due from chartmesh_entity indexed by chartmesh_entity_due
-  where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND})
-    and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows
+const LATE_DELAYS = `
+select key, due from chartmesh_entity indexed by chartmesh_entity_due
+where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND})
+  and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows`;
+
+/** Of the clusters in the inbox, the own one and those without any shard. */
+const CLUSTERS = `
+with recursive found (name) as (
+  select min(cluster) from chartmesh_inbox
+  union all
+  select (select min(cluster) from chartmesh_inbox where cluster > name)
+  from found where name is not null
+)
+select name from found
+where name = :cluster or not exists (select 1 from chartmesh_shard where cluster = name)`;
+
+const LATE_MESSAGES = `
+select key, min(at) from (
+  select key, at from chartmesh_inbox indexed by chartmesh_inbox_poll
+  where cluster in (${CLUSTERS}) and kind = :kind order by cluster, parked limit :maxMessages
+) m where at < :sentBefore group by key having not exists (
+  select 1 from chartmesh_entity
+  where ${OF_KIND} and key = m.key and halted is not null and body is not null
 )`;
+
+const LATE = `
+select min(count(distinct key), :maxRows) as late, min(due) as lateSince
+from (select * from (${LATE_DELAYS}) union all ${LATE_MESSAGES})`;
 
 const STAYS = `
 select count(*) as seen, count(*) filter (where isStuck) as count from (
@@ -55,9 +77,9 @@ type Late = Pick<KindTrouble, 'late' | 'lateSince'>;
 type Group = Omit<StoppedGroup, 'isUnreadable'> & { readonly isUnreadable: number };
 
 export function troubleOf(statements: Statements, query: TroubleQuery): KindTrouble {
-  const { kind, dueBefore, maxRows, maxGroups } = query;
+  const { kind, dueBefore, sentBefore, maxRows, maxMessages, maxGroups } = query;
   const [counts] = statements.all<Counts>(COUNTS, { kind });
-  const [due] = statements.all<Late>(LATE, { kind, dueBefore, maxRows });
+  const [due] = statements.all<Late>(LATE, { kind, dueBefore, sentBefore, maxRows, maxMessages });
   const groups = statements
     .all<Group>(GROUPS, { kind, maxRows, maxGroups })
     .map((group) => ({ ...group, isUnreadable: group.isUnreadable === 1 }));

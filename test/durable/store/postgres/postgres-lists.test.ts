@@ -101,7 +101,14 @@ describePostgres('of 100,000 entities', () => {
       read.push((await reads(text, values)).all);
       return [['1', '0', '0', '0']];
     };
-    await troubleOf(run, { kind: 'orders', dueBefore: 9, maxRows: ENTITIES, maxGroups: LIMIT });
+    await troubleOf(run, {
+      kind: 'orders',
+      dueBefore: 9,
+      sentBefore: 9,
+      maxMessages: LIMIT,
+      maxRows: ENTITIES,
+      maxGroups: LIMIT,
+    });
     await versionsOf(run, { kind: 'orders', version: 2, after: 'o-5', maxRows: LIMIT });
     expect(read).toEqual([100, 100, LIMIT]);
   });

@@ -6,6 +6,7 @@ import { postgresStore } from '../../../../src/durable/store/postgres/postgres-s
 import { systemClock } from '../../../../src/system/clock.ts';
 import { describePgBouncer, describePostgres } from '../../../support/postgres-server.ts';
 import { newRecord, storeContract } from '../contract.ts';
+import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
 import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 
 test.each([
@@ -23,6 +24,13 @@ describePostgres('the store in PostgreSQL', () => {
   const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
   storeContract(async () => storeOf({}));
+
+  test('a post to a cluster without any shard is late for those with its kind', async () => {
+    const database = await lab.database();
+    const session = await lab.owned(database);
+    await lab.sql(database, STRAY_POSTS);
+    expect(await session.trouble(LATE_POSTS)).toMatchObject({ late: 2, lateSince: 2 });
+  });
 
   describe('settings of the program', () => {
     test('of values and transactions change nothing', async () => {

@@ -26,6 +26,7 @@ import { systemClock } from '../../../../src/system/clock.ts';
 import { LocalNode } from '../../../support/local-node.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord, storeContract } from '../contract.ts';
+import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
 
 const LIFE = 7;
 const folder = mkdtempSync(join(tmpdir(), 'chartmesh-sqlite-'));
@@ -226,6 +227,14 @@ describeSqlite('the store in a file of SQLite', () => {
       inbox: 9,
     });
     expect(inbox).toMatchObject([{ id: 1, once: null, body: null, event: '{"type":"pay"}' }]);
+  });
+
+  test('a post to a cluster without any shard is late for those with its kind', async () => {
+    const session = await owned('stray.db');
+    const database = await openDatabase(join(folder, 'stray.db'));
+    database.exec(STRAY_POSTS);
+    database.close();
+    expect(await session.trouble(LATE_POSTS)).toMatchObject({ late: 2, lateSince: 2 });
   });
 
   test('erasing removes the history of that entity only', async () => {

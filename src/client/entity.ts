@@ -59,7 +59,7 @@ export function entityOf(
   /** Resolves a call that waits for a state from a request that began after the call's answer. */
   let heard: (() => void) | undefined;
   let hasBegun = false;
-  /** A failure of this moment. A page renders only after all events of one click are sent. */
+  /** A refusal within the present click. A page renders only after all its events are sent. */
   let unseen: AskError | undefined;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
@@ -176,10 +176,14 @@ export function entityOf(
         server.logOut();
         connection.restart();
       }
+      // This runs before the effects that the update starts. An effect that answers the failure
+      // with an event must clear it, or it would send that event again and again.
+      void Promise.resolve().then(() => {
+        unseen = undefined;
+      });
       update({ pending: others(), failure: login === server.login ? failure : unquoted(failure) });
-      unseen = parts.failure;
-      await Promise.resolve();
-      unseen = undefined;
+      // Only an event that has never got its turn fails while its click still runs.
+      if (turn === before) unseen = parts.failure;
       throw failure;
     } finally {
       end();
@@ -222,10 +226,15 @@ function unquoted(failure: AskError | undefined): AskError | undefined {
   return new AskError({ reason: failure.reason, delivered: failure.delivered });
 }
 
-/** Each repetition must send the same, whatever the page does with its object. @throws AskError */
+/**
+ * Each repetition must send the same, whatever the page does with its object. The copy is frozen,
+ * since the page gets it in `pending`.
+ *
+ * @throws AskError
+ */
 function copyOf(body: object): { readonly event?: object } {
   try {
-    return JSON.parse(JSON.stringify(body, unchanged));
+    return reusing(null, JSON.parse(JSON.stringify(body, unchanged)));
   } catch (cause) {
     throw new AskError({ reason: 'bad_request', delivered: 'no' }, { cause });
   }

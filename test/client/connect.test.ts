@@ -180,6 +180,35 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 2 }, failure: undefined });
   });
 
+  test.each([
+    ['the handler', { type: 'pay' }],
+    ['the client', { type: 'add', cents: Number.NaN }],
+  ] as const)('lets a page answer a refusal of %s with one event', async (_, refused) => {
+    const shop = await Shop.open();
+    const order = shop.client('ann').entity('orders', 'o-1');
+    let effects = 0;
+    // React and Vue run effects in a microtask, and again at once if an effect changes the state.
+    order.subscribe(() =>
+      queueMicrotask(() => {
+        while (order.getSnapshot().failure && effects++ < 50) order.send(ADD);
+      }),
+    );
+    await shop.sim.advance(1_000);
+    order.send(refused);
+    await shop.sim.advance(5_000);
+    expect(order.getSnapshot()).toMatchObject({ context: { cents: 1 }, failure: undefined });
+  });
+
+  test('sends a waiting event as it was, whatever a binding writes into `pending`', async () => {
+    const shop = await Shop.open();
+    const order = shop.client('ann').entity('orders', 'o-1');
+    for (const cents of [1, 10, 100]) order.send({ type: 'add', cents });
+    // With `merge`, Solid's `reconcile` writes a snapshot into the unfrozen objects of the last.
+    for (const event of order.getSnapshot().pending) Reflect.set(event, 'cents', 100);
+    await shop.sim.advance(5_000);
+    expect(await shop.stored()).toMatchObject({ cents: 111 });
+  });
+
   test('works without a subscriber, as in a serverless function, and leaves no timer', async () => {
     const shop = await Shop.open();
     const { clock } = shop.sim;

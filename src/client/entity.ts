@@ -59,8 +59,6 @@ export function entityOf(
   /** Resolves a call that waits for a state from a request that began after the call's answer. */
   let heard: (() => void) | undefined;
   let hasBegun = false;
-  /** A refusal within the present click. A page renders only after all its events are sent. */
-  let unseen: AskError | undefined;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
     connection.want(entity, subscribers > 0),
@@ -152,7 +150,7 @@ export function entityOf(
       }
       event = body.event;
       turn = before.then(() => aborted(signal));
-      update({ pending: event ? [...parts.pending, event] : parts.pending, failure: unseen });
+      update({ pending: event ? [...parts.pending, event] : parts.pending, failure: undefined });
       const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal).signal;
       await Promise.race([before, aborted(late)]);
       // The events of a burst end together. Each would leave in its last moment, and be `maybe`.
@@ -170,20 +168,15 @@ export function entityOf(
       update({ pending: others() });
       return answer;
     } catch (error) {
+      // A refusal waits for the end of its click, whose other events would clear it unseen.
+      await Promise.resolve();
       const failure = error as AskError;
       const isLoggedOut = failure.reason === 'other_caller' || failure.reason === 'unauthenticated';
       if (isLoggedOut && login.id && login === server.login) {
         server.logOut();
         connection.restart();
       }
-      // This runs before the effects that the update starts. An effect that answers the failure
-      // with an event must clear it, or it would send that event again and again.
-      void Promise.resolve().then(() => {
-        unseen = undefined;
-      });
       update({ pending: others(), failure: login === server.login ? failure : unquoted(failure) });
-      // Only an event that has never got its turn fails while its click still runs.
-      if (turn === before) unseen = parts.failure;
       throw failure;
     } finally {
       end();

@@ -165,6 +165,7 @@ describe('an entity', () => {
     await shop.sim.advance(5_000);
     expect(order.getSnapshot()).toMatchObject({ pending: [], failure: { reason: 'refused' } });
     order.send({ type: 'add', cents: 1n as never });
+    await Promise.resolve();
     expect(order.getSnapshot().failure).toMatchObject({ reason: 'bad_request', delivered: 'no' });
     expect(shop.requests).toEqual(['ask', 'ask']);
   });

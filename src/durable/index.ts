@@ -7,6 +7,7 @@ export {
   IndexValueError,
   InvalidEntityOptionError,
   MessagesWaitError,
+  NoPlaceError,
   NotStorableError,
   OnceConflictError,
   PoisonError,

@@ -102,6 +102,17 @@ export class StoresDifferError extends ClusterError {
   }
 }
 
+/** All places of `maxAwake` are taken, and entities have waited for one for a minute. */
+export class NoPlaceError extends ClusterError {
+  readonly code = 'NO_PLACE';
+  readonly hint =
+    'End the invocations that hang, add nodes, or raise maxAwake. The work and the delays of the waiting entities then go on.';
+
+  constructor(maxAwake: number) {
+    super(`This entity has waited for a minute, as all ${maxAwake} places of maxAwake are taken`);
+  }
+}
+
 /** After several deaths in a row, entities with unfinished work take turns. */
 export class ProbationError extends ClusterError {
   readonly code = 'PROBATION';

@@ -1,7 +1,12 @@
 /**
  * The option `maxAwake` of one kind: who has a place, who waits for one, and who could give way.
  */
+import type { Clock } from '../../ports.ts';
+import { Alarm } from '../ownership/waits.ts';
 import type { Entity } from './entity.ts';
+
+/** A longer wait for a place is told. A shorter one is what the option is for. */
+const PATIENCE_MS = 60_000;
 
 export class AwakePlaces {
   readonly #max: number;
@@ -9,10 +14,20 @@ export class AwakePlaces {
   /** Those that have come to rest, the longest first. Some may have work again. */
   readonly #resting = new Set<Entity>();
   /** In their order. */
-  readonly #waiting = new Map<Entity, () => void>();
+  readonly #waiting = new Map<Entity, { readonly since: number; readonly admit: () => void }>();
+  readonly #clock: Clock;
+  readonly #tell: (entity: Entity) => void;
+  readonly #alarm: Alarm;
 
-  constructor(max: number) {
+  /**
+   * `tell` gets the first entity that waits for long, and no other until none waits. In the store
+   * its unfinished work looks like work that runs, and hides its delays.
+   */
+  constructor(max: number, clock: Clock, tell: (entity: Entity) => void) {
     this.#max = max;
+    this.#clock = clock;
+    this.#tell = tell;
+    this.#alarm = new Alarm(clock, () => this.#look());
   }
 
   get areWanted(): boolean {
@@ -27,7 +42,9 @@ export class AwakePlaces {
       resting.trySleep();
     }
     if (this.#awake.size >= this.#max) {
-      return new Promise((resolve) => void this.#waiting.set(entity, resolve));
+      if (!this.areWanted) this.#alarm.set(PATIENCE_MS);
+      const since = this.#clock.now();
+      return new Promise((admit) => void this.#waiting.set(entity, { since, admit }));
     }
     this.#awake.add(entity);
     return null;
@@ -39,14 +56,28 @@ export class AwakePlaces {
   }
 
   leave(entity: Entity): void {
-    this.#waiting.get(entity)?.();
+    this.#waiting.get(entity)?.admit();
     this.#waiting.delete(entity);
     this.#resting.delete(entity);
-    if (!this.#awake.delete(entity)) return;
-    for (const [next, admit] of this.#waiting) {
-      this.#waiting.delete(next);
-      this.#awake.add(next);
-      return admit();
-    }
+    if (this.#awake.delete(entity)) this.#admitNext();
+    if (!this.areWanted) this.#alarm.stop();
+  }
+
+  #admitNext(): void {
+    const [first] = this.#waiting;
+    if (first === undefined) return;
+    const [next, { admit }] = first;
+    this.#waiting.delete(next);
+    this.#awake.add(next);
+    admit();
+  }
+
+  #look(): void {
+    const [first] = this.#waiting;
+    if (first === undefined) return;
+    const [entity, { since }] = first;
+    const leftMs = since + PATIENCE_MS - this.#clock.now();
+    if (leftMs > 0) this.#alarm.set(leftMs);
+    else this.#tell(entity);
   }
 }

@@ -1,5 +1,6 @@
 /** The entities of this node's shards: finds the one that a request is for, and lets shards go. */
 import type { AnyActorRef } from 'xstate';
+import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Ownership } from '../ownership/ownership.ts';
@@ -80,7 +81,11 @@ export class EntityTable implements ShardHost, EntityOwner {
       );
       this.#sleepers.set(name, { waking, alarms: new Alarms(store, clock, waking) });
     }
-    if (Number.isFinite(kind.maxAwake)) this.#places.set(kind, new AwakePlaces(kind.maxAwake));
+    if (Number.isFinite(kind.maxAwake)) {
+      const tell = ({ place }: Entity) =>
+        this.#host.troubled(`${name}/${place.key}`, new NoPlaceError(kind.maxAwake));
+      this.#places.set(kind, new AwakePlaces(kind.maxAwake, this.#host.clock, tell));
+    }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
     // No other node has taken these since `withdraw`.
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);

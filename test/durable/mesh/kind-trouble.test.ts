@@ -135,6 +135,37 @@ test('posts that wait for a place among the awake entities are late after a minu
   expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 0 });
 });
 
+test('unfinished work that waits for a place is told once', async () => {
+  const site = await Site.start(({ lives }) => [
+    { name: 'orders', machine: order, maxAwake: lives === 1 ? 4 : 1 },
+  ]);
+  for (const key of ['a', 'b', 'c']) await tell(site, key, 'hang');
+  await site.crash('n1', 50_000);
+  expect(site.told).toEqual([]);
+  await site.sim.advance(150_000);
+  expect(site.told).toEqual([
+    expect.stringMatching(/^entity.troubled orders\/[abc]: NoPlaceError: This entity has waited/),
+  ]);
+});
+
+test('a queue for places that keeps moving is not told', async () => {
+  const slow = setup({ actors: { hang: fromPromise(() => new Promise(() => {})) } }).createMachine({
+    initial: 'open',
+    states: {
+      open: { on: { go: 'busy' } },
+      busy: { invoke: { src: 'hang' }, after: { 20000: 'open' } },
+    },
+  });
+  const site = await Site.start(() => [{ name: 'orders', machine: slow, maxAwake: 1 }]);
+  for (const n of upTo(8)) {
+    await site.sim.settle(site.get('orders', `o-${n}`).post({ type: 'go' }));
+    if (n > 1) await site.sim.advance(20_000);
+  }
+  await site.sim.advance(120_000);
+  expect(site.told).toEqual([]);
+  expect((await readerOf(site).total())?.states).toMatchObject({ '(machine).open': { count: 8 } });
+});
+
 test('a planned wait is not stuck, but a stay without a plan and hanging work are', async () => {
   const site = await shop();
   for (const type of ['wait', 'nap', 'hang']) {

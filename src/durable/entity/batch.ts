@@ -219,7 +219,7 @@ export class Batch implements Parts {
     const ask = execution?.asks.get(id);
     // This ask has begun the entity. With a receipt, its repetition does not begin another one.
     if (output && ask?.answer === null) {
-      execution?.close(ask, output);
+      execution?.close(ask, this.#host.form.reply({ ...output.answer, isUnrun: true }));
       return id;
     }
     execution?.asks.drop(id);
@@ -305,7 +305,7 @@ export class Batch implements Parts {
     const ask = this.execution?.asks.get(id);
     if (ask) ask.until = Math.max(ask.until, until);
     if (known.answer === null) return id;
-    if (isLasting(id)) return this.#outcomeOf(known.answer);
+    if (isLasting(id)) return this.#outcomeOf(request, known.answer);
     return this.#outcomeOfCall(request, known.print, known.answer);
   }
 
@@ -313,15 +313,22 @@ export class Batch implements Parts {
    * Only the node has repeated the call, so its caller would take an erased answer for the reply
    * `undefined`. `reason`: why the call was refused, if it was.
    */
-  #outcomeOfCall({ isSent }: EventRequest, reason: string | null, answer: Uint8Array): Outcome {
-    if (answer.length > 0) return this.#outcomeOf(answer);
+  #outcomeOfCall(request: EventRequest, reason: string | null, answer: Uint8Array): Outcome {
+    if (answer.length > 0) return this.#outcomeOf(request, answer);
     if (reason) return failed(reason as EntityErrorReason, 'no', undefined);
-    return isSent ? this.#outcomeOf(answer) : failed('forgotten', 'yes', undefined);
+    return request.isSent
+      ? this.#outcomeOf(request, answer)
+      : failed('forgotten', 'yes', undefined);
   }
 
-  #outcomeOf(answer: Uint8Array): Outcome {
+  #outcomeOf({ event }: EventRequest, bytes: Uint8Array): Outcome {
     try {
-      return answered(this.#host.form.readReply(answer).answer);
+      const { answer } = this.#host.form.readReply(bytes);
+      // The node that has stored this receipt may have died before it told of the dead letter.
+      if ('value' in answer && answer.isUnrun) {
+        this.letters.push({ event, refusal: { reason: 'finished', cause: undefined } });
+      }
+      return answered(answer);
     } catch (error) {
       return failed('unreadable', 'yes', error);
     }

@@ -242,7 +242,7 @@ export class RecordForm {
 
   /** An answer that cannot be stored fails its own question only. */
   reply(answer: Answer): Reply {
-    if ('value' in answer && answer.value === undefined) return this.nothing;
+    if ('value' in answer && answer.value === undefined && !answer.isUnrun) return this.nothing;
     try {
       return { answer, bytes: this.outside.write(answer, RECORD_LIMITS) };
     } catch (error) {

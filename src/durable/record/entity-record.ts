@@ -122,10 +122,11 @@ export interface StoredQuestion {
 
 /**
  * `refused` says why there is no value. Without a `reason`, the value could not be stored.
- * `isUnrun`: nothing has come of the event. `by`: the entity that has refused an `askEntity`.
+ * `isUnrun`: nothing has come of the event, and a `value` is the output of a finished entity.
+ * `by`: the entity that has refused an `askEntity`.
  */
 export type Answer =
-  | { readonly value: unknown }
+  | { readonly value: unknown; readonly isUnrun?: boolean }
   | {
       readonly refused: string;
       readonly reason?: string;

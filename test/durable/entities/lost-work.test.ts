@@ -165,6 +165,25 @@ describe('a first event for a machine that finishes as it begins', () => {
     },
   );
 
+  test.each([
+    [{}, 'closed'],
+    [{ once: 'p-1' }, 'closed'],
+    [{ once: 'p-1' }, undefined],
+  ])(
+    'by an ask with %j and the output %s is a dead letter, also if its node dies after the write',
+    async (options, output) => {
+      const desks = { name: 'desks', machine: machineOf({ ...machine.config, output }) };
+      const site = await Site.start(({ name }) => (name === 'n2' ? [desks] : []), 2);
+      site.sim.store.loseReply('n2');
+      const asked = site.get('desks', 'a').ask({ type: 'pay' }, { ...options, timeoutMs: 60_000 });
+      await site.sim.advance(300);
+      expect(site.letters).toEqual([]);
+      await site.crash('n2');
+      expect(await site.outcome(asked)).toBe(output);
+      expect(site.letters).toEqual(['desks/a pay finished']);
+    },
+  );
+
   test.each(['pay', 'look'])('by an askEntity of %s leads to onError', async (type) => {
     const src = askEntity('desks', type);
     const asker = machineOf({

@@ -59,6 +59,8 @@ export function entityOf(
   /** Resolves a call that waits for a state from a request that began after the call's answer. */
   let heard: (() => void) | undefined;
   let hasBegun = false;
+  /** Resolves in the task after the last refusal of the client itself. */
+  let rested: unknown;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
     connection.want(entity, subscribers > 0),
@@ -168,8 +170,12 @@ export function entityOf(
       update({ pending: others() });
       return answer;
     } catch (error) {
-      // A refusal waits for the end of its click, whose other events would clear it unseen.
-      await Promise.resolve();
+      // A refusal waits for the end of its click, whose other events would clear it unseen. The
+      // next one waits for a task, or an effect that sends the event again would freeze the page.
+      if (turn === before) {
+        await rested;
+        rested = aborted(deadline(server.clock, 0).signal);
+      }
       const failure = error as AskError;
       const isLoggedOut = failure.reason === 'other_caller' || failure.reason === 'unauthenticated';
       if (isLoggedOut && login.id && login === server.login) {

@@ -200,6 +200,26 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 1 }, failure: undefined });
   });
 
+  test('leaves the page running while an effect repeats what the client refuses', async () => {
+    const shop = await Shop.open();
+    const order = shop.client('ann').entity('orders', 'o-1');
+    let cents = Number('12,50');
+    let effects = 0;
+    const save = () => {
+      const { pending, context } = order.getSnapshot();
+      if (pending.length > 0 || context?.cents || effects++ > 50) return;
+      order.send({ type: 'add', cents });
+    };
+    order.subscribe(() => queueMicrotask(save));
+    save();
+    // The user corrects the field in a task of the page.
+    shop.sim.clock.setTimeout(() => {
+      cents = 1_250;
+    }, 0);
+    await shop.sim.advance(5_000);
+    expect(order.getSnapshot()).toMatchObject({ context: { cents: 1_250 }, failure: undefined });
+  });
+
   test('sends a waiting event as it was, whatever a binding writes into `pending`', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');

@@ -47,6 +47,7 @@ import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
 import type { Stays } from '../store/survey.ts';
 import { LATE_MS, TroubleCount } from './kind-trouble.ts';
 import { rowsByState } from './rows-by-state.ts';
+import { Unbegun } from './unbegun.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   readonly table: Pick<EntityTable, 'look'>;
@@ -77,6 +78,7 @@ export class StoredKind implements StoredInstances {
   readonly #machine: MachineRecord | null;
   readonly #counts: Paced<KindTotals>;
   readonly #trouble: TroubleCount;
+  readonly #unbegun: Unbegun;
   /** By the id of the state. */
   readonly #stuck = new Map<string, Paced<Stays>>();
 
@@ -87,6 +89,7 @@ export class StoredKind implements StoredInstances {
     this.#host = host;
     this.#counts = new Paced(host.clock, () => host.store.count(kind.name));
     this.#trouble = new TroubleCount(kind, host.store, host.clock);
+    this.#unbegun = new Unbegun(kind, host.store, host.clock);
     // So the chart is known while all entities sleep.
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
   }
@@ -116,7 +119,7 @@ export class StoredKind implements StoredInstances {
 
   async trouble(): Promise<StoredTrouble> {
     const [own, unserved] = await Promise.all([this.#trouble.get(), this.#host.unserved.get()]);
-    return { ...own, unserved };
+    return this.#unbegun.addTo({ ...own, unserved });
   }
 
   async overdue(): Promise<Readonly<Record<string, number>>> {

@@ -2,6 +2,8 @@
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, createMachine, fromPromise, raise, setup } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { AwakePlaces } from '../../../src/durable/entity/awake-places.ts';
+import type { Entity } from '../../../src/durable/entity/entity.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { TroubleCount } from '../../../src/durable/mesh/kind-trouble.ts';
@@ -164,6 +166,52 @@ test('a queue for places that keeps moving is not told', async () => {
   await site.sim.advance(120_000);
   expect(site.told).toEqual([]);
   expect((await readerOf(site).total())?.states).toMatchObject({ '(machine).open': { count: 8 } });
+});
+
+test('a singleton that cannot begin counts as halted, also after a forget', async () => {
+  let isBroken = true;
+  const input = (key: string) => {
+    if (isBroken && key === 'clerk') throw new Error('no settings');
+  };
+  const site = await Site.start(() => [
+    { name: 'orders', machine: order, input, keepAwake: ['porter', 'clerk'] },
+  ]);
+  const troubleAfter = async (ms: number) => {
+    await site.sim.advance(ms);
+    return (await readerOf(site).total())?.trouble;
+  };
+  const text = 'not begun, so in no list: retry orders/clerk by its key, which tells why';
+  const halted = { halted: 1, causes: [{ text, count: 1, keys: ['clerk'] }] };
+  expect(await troubleAfter(0)).toMatchObject({ halted: 0 });
+  expect(await troubleAfter(10_000)).toMatchObject(halted);
+  isBroken = false;
+  await site.sim.settle(site.of('orders').retry('clerk'));
+  expect(await troubleAfter(1_000)).toMatchObject({ halted: 0, causes: [] });
+  isBroken = true;
+  await site.sim.settle(site.of('orders').forget('clerk'));
+  expect(await troubleAfter(1_000)).toMatchObject(halted);
+});
+
+test('a long wait for a place is told, though an earlier one ends and later ones begin', () => {
+  const clock = new TestClock();
+  const entity = (key: string) => ({ place: { key } }) as Entity;
+  const [a, b, c, d] = [entity('a'), entity('b'), entity('c'), entity('d')];
+  const told: Entity[] = [];
+  const places = new AwakePlaces(1, clock, (each) => told.push(each));
+  places.enter(a);
+  places.enter(b);
+  clock.advance(30_000);
+  places.enter(c);
+  places.leave(a);
+  clock.advance(59_000);
+  places.enter(d);
+  expect(told).toEqual([]);
+  clock.advance(1_000);
+  expect(told).toEqual([c]);
+  for (const each of [c, d]) places.leave(each);
+  places.enter(a);
+  places.leave(a);
+  expect(clock.pending).toBe(0);
 });
 
 test('a planned wait is not stuck, but a stay without a plan and hanging work are', async () => {

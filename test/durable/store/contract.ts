@@ -1588,6 +1588,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await late({ sentBefore })).toBe(3);
       expect(await late({ sentBefore, maxRows: 2 })).toBe(2);
       expect(await late({ sentBefore, dueBefore: 0, maxMessages: 3 })).toBe(2);
+      expect(await late({ sentBefore, dueBefore: 0, maxMessages: 2 })).toBe(2);
       const { lateSince } = await on.trouble({ ...asked, sentBefore, dueBefore: 0 });
       expect(lateSince).toBeGreaterThanOrEqual(at);
       expect(lateSince).toBeLessThan(sentBefore);

@@ -1,0 +1,56 @@
+/**
+ * The entities of `keepAwake` that have no record. One that cannot begin is halted, and the store
+ * has no row to mark, so no count of rows has it.
+ */
+import type { StoredTrouble } from '../../inventory/stored.ts';
+import type { Clock } from '../../ports.ts';
+import { Paced } from '../containers/paced.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import type { StoreSession, Tag } from '../store/entity-store.ts';
+import { LATE_MS } from './kind-trouble.ts';
+
+/** The reads are for any shard, so it does not matter who asks. */
+const NO_LIFE = 0;
+
+export class Unbegun {
+  readonly #kind: EntityKind;
+  readonly #store: Pick<StoreSession, 'read'>;
+  readonly #keys: Paced<readonly string[]>;
+  /** Of the records that were found, so that only a changed one is loaded again. */
+  readonly #tags = new Map<string, Tag>();
+
+  constructor(kind: EntityKind, store: Pick<StoreSession, 'read'>, clock: Clock) {
+    // A kind that has just started may not have its shards yet.
+    const dueAt = clock.now() + LATE_MS;
+    this.#kind = kind;
+    this.#store = store;
+    this.#keys = new Paced(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
+  }
+
+  /** The trouble with these entities among the halted ones. */
+  async addTo(trouble: StoredTrouble): Promise<StoredTrouble> {
+    const keys = await this.#keys.get();
+    const [first] = keys;
+    if (first === undefined) return trouble;
+    const text = `not begun, so in no list: retry ${this.#kind.name}/${first} by its key, which tells why`;
+    const cause = { text, isUnreadable: false, count: keys.length, keys: [first] };
+    const causes = [...trouble.causes, cause].sort((a, b) => b.count - a.count);
+    return { ...trouble, halted: trouble.halted + keys.length, causes };
+  }
+
+  async #find(): Promise<readonly string[]> {
+    const keys = [...this.#kind.keepAwake];
+    const exists = await Promise.all(keys.map((key) => this.#exists(key)));
+    return keys.filter((_, at) => !exists[at]);
+  }
+
+  async #exists(key: string): Promise<boolean> {
+    const was = this.#tags.get(key) ?? null;
+    const name = { kind: this.#kind.name, shard: shardOf(key), key, life: NO_LIFE };
+    const { tag, body } = await this.#store.read({ ...name, was });
+    if (tag === null || (body === null && tag !== was)) return false;
+    this.#tags.set(key, tag);
+    return true;
+  }
+}

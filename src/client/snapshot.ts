@@ -59,6 +59,8 @@ export function snapshotOf({ state, ...own }: Parts): object {
   return {
     ...shown,
     ...own,
+    // A binding that put copies into this list would keep their events in it for ever.
+    pending: Object.freeze(own.pending),
     delays,
     matches: (wanted: StateValue) => matches(wanted, shown.value),
     hasTag: (tag: string) => tags?.includes(tag) === true,

@@ -220,6 +220,19 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 1_250 }, failure: undefined });
   });
 
+  test('empties `pending` although a binding puts copies in place of its events', async () => {
+    const shop = await Shop.open();
+    const order = shop.client('ann').entity('orders', 'o-1');
+    // A store of Solid does so with the frozen items of each array that is not frozen itself.
+    order.subscribe(({ pending }) => {
+      for (const [at, event] of pending.entries()) Reflect.set(pending, at, { ...event });
+    });
+    order.send(ADD);
+    order.send(ADD);
+    await shop.sim.advance(5_000);
+    expect(order.getSnapshot()).toMatchObject({ context: { cents: 2 }, pending: [] });
+  });
+
   test('sends a waiting event as it was, whatever a binding writes into `pending`', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');

@@ -144,6 +144,21 @@ test('`doctor` tells of messages for a misspelt kind', async () => {
   });
 });
 
+test('steps that wait for a feed count as messages of their kind, served or not', async () => {
+  const { node } = await claimsOn(memoryStore());
+  const kind = defineKind({ name: 'bills', machine: createMachine({}), feeds: ['ledger'] });
+  const bills = entities(node.cluster, kind);
+  await bills.create('b');
+  await bills.forget('b');
+  const doctor = () => callProgram(['doctor', '--strict', '--seed', node.id]);
+  expect(await doctor()).toMatchObject({ code: 0 });
+  await bills.stop();
+  await expect.poll(doctor, { timeout: 30_000 }).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^bills: messages wait for this kind, and no node serves it\n/),
+  });
+});
+
 test.each([
   [['ls', 'entities'], 0],
   [['ls', 'entities', '--strict'], 1],

@@ -3,14 +3,16 @@
  */
 import type { Unserved } from '../../inventory/stored.ts';
 import type { StoreSession } from '../store/entity-store.ts';
+import { feedOfQueue } from '../store/feed-session.ts';
 
 export async function unservedIn(
   store: Pick<StoreSession, 'shards' | 'count' | 'waitingKinds'>,
   isServed: (kind: string) => boolean,
 ): Promise<readonly Unserved[]> {
   const found: Unserved[] = [];
-  // A misspelt kind has messages, and has never had shards.
-  const addressed = new Set((await store.waitingKinds()).map(({ kind }) => kind));
+  // A misspelt kind has messages, and has never had shards. The queue of a feed is no kind.
+  const waiting = await store.waitingKinds();
+  const addressed = new Set(waiting.map(({ kind }) => feedOfQueue(kind)?.kind ?? kind));
   for (const kind of new Set([...(await store.shards()).map(({ kind }) => kind), ...addressed])) {
     if (isServed(kind)) continue;
     const count = (await store.count(kind)).states.reduce((sum, state) => sum + state.count, 0);

@@ -1,6 +1,6 @@
 /** `copy`: all that stopped clusters have stored in a SQLite file, into an empty PostgreSQL. */
 import { POSTGRES_FORMAT } from '../durable/store/postgres/schema.ts';
-import { ClusterError } from '../errors.ts';
+import { ClusterError, preview } from '../errors.ts';
 import { systemClock } from '../system/clock.ts';
 import type { StoreCommand } from './call.ts';
 import { CopyError } from './copy/copy-error.ts';
@@ -29,7 +29,10 @@ export const copy: StoreCommand = {
       const tables = await copyAll(from, to, line).finally(line.clear);
       const rows = Object.entries(tables).filter(([, count]) => count > 0);
       const lines = rows.map(([table, count]) => `${table}: ${counted(count, 'row')}`);
-      const last = `copied and verified; start the nodes on ${to.label}, and none on the file`;
+      // Nodes without the option would find no tables, and begin with empty ones.
+      const schema = to.postgres?.schema;
+      const option = schema ? ` with postgresStore(pool, { schema: ${preview(schema)} })` : '';
+      const last = `copied and verified; start the nodes on ${to.label}${option}, and none on the file`;
       printer.say([...lines, last], { from: from.label, to: to.label, tables });
       return 0;
     } finally {

@@ -179,7 +179,10 @@ test('dead letters are listed, sent again and discarded', async () => {
 
   await orders.get('o-3').ask({ type: 'pay' });
   await expect.poll(() => orders.get('o-3').snapshot()).toHaveProperty('value', 'paid');
-  expect((await cli('resend', 'orders')).code).toBe(2);
+  expect(await cli('resend', 'orders')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('A letter that is refused again comes back'),
+  });
   expect((await cli('resend', 'orders', row?.[1] ?? '', '--yes')).stdout).toBe(
     '1 of 1 dead letter sent again\n',
   );

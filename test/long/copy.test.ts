@@ -68,6 +68,12 @@ describePostgres('copy', () => {
     };
   }
 
+  test('the last line names the schema that the nodes need', async () => {
+    const [file, { url }] = [await stoppedShop(), newTarget()];
+    const { stdout } = await callProgram(['copy', file, url]);
+    expect(stdout).toContain(` with postgresStore(pool, { schema: "Copy${schemas}" }), and none`);
+  });
+
   test('a cluster goes on in PostgreSQL with its entities, answers, messages and letters', async () => {
     const [file, { url, store, rows }] = [await stoppedShop(), newTarget()];
     await runIn(

@@ -76,7 +76,10 @@ export function expose(handle: unknown, rules: unknown): object {
     const remedy = 'give the kind an `input`, or write `create: { schema, allow, input }`';
     throw wrong(`no event creates an entity of ${preview(live.name)}: ${remedy}`);
   }
-  if (!Array.isArray(delays)) throw wrong('`delays` must be an array of names');
+  // Any text may be right, since a machine can make the id of a delayed event while it runs.
+  if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {
+    throw wrong('`delays` must be an array of names, as texts');
+  }
   const exposed = Object.freeze({});
   exposures.set(exposed, {
     live,

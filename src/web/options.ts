@@ -59,8 +59,15 @@ function kindOf([name, exposed]: [string, unknown]): [string, Exposure] {
 
 /** Refuses `*`, and `null`, which is the origin of every sandboxed frame. */
 function originOf(origin: unknown): string {
-  if (typeof origin === 'string' && /^[a-z][\w+.-]*:\/\/[^\s/*]+$/.test(origin)) return origin;
-  throw wrong(`an origin must be like 'https://shop.example', got ${preview(origin)}`);
+  const hasForm = typeof origin === 'string' && /^[a-z][\w+.-]*:\/\/[^\s/*]+$/.test(origin);
+  if (!hasForm || !URL.canParse(origin)) {
+    throw wrong(`an origin must be like 'https://shop.example', got ${preview(origin)}`);
+  }
+  // The `origin` of a URL is 'null' for the scheme of an app, such as `capacitor:`.
+  const { protocol, host } = new URL(origin);
+  const sent = `${protocol}//${host}`;
+  if (origin === sent) return origin;
+  throw wrong(`write the origin ${preview(origin)} as browsers send it: ${preview(sent)}`);
 }
 
 function limitsOf(given: unknown): Limits {

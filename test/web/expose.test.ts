@@ -106,6 +106,7 @@ test.each([
   [{ events: { 'order.*': null } }, 'the event "order.*" cannot be exposed'],
   [{ events: { pay: true } }, '`events.pay` must be a Standard Schema'],
   [{ answers: { add: () => 1 } }, '`answers` has "add", and `events` not'],
+  [{ delays: [900_000] }, '`delays` must be an array of names, as texts'],
   [{ create: () => true }, 'no event creates an entity of "orders"'],
   [{ create: { schema: null, input: () => 1 } }, '`create.allow` must be a function'],
 ])('`expose` refuses %o', async (rules, text) => {
@@ -133,3 +134,32 @@ test('`expose` needs a kind with its machine, and `web` sound options', async ()
     expect(() => Reflect.apply(web, null, [{ caller: callerOf, kinds, ...options }])).toThrow(text);
   }
 });
+
+async function webFor(origin: string) {
+  const shop = await Shop.open();
+  const handle = entities(shop.sim.node('n1').cluster, boardKind);
+  return web({ caller: callerOf, kinds: { boards: expose(handle, open) }, origins: [origin] });
+}
+
+test.each([
+  ['https://Shop.test', 'as browsers send it: "https://shop.test"'],
+  ['https://shop.test:443', 'as browsers send it: "https://shop.test"'],
+  ['http://shop.test:80', 'as browsers send it: "http://shop.test"'],
+  ['https://shop.test?page=1', 'as browsers send it: "https://shop.test"'],
+  ['https://bücher.test', 'as browsers send it: "https://xn--bcher-kva.test"'],
+  ['https://shop.test:port', 'an origin must be like'],
+])('`web` refuses the origin %s, which no page has', async (origin, text) => {
+  await expect(webFor(origin)).rejects.toMatchObject({
+    code: 'INVALID_WEB_OPTION',
+    message: expect.stringContaining(text),
+  });
+});
+
+test.each(['https://shop.test:80', 'http://[::1]:5173', 'capacitor://localhost'])(
+  '`web` lets in the listed origin %s',
+  async (origin) => {
+    const api = await webFor(origin);
+    const preflight = { method: 'OPTIONS', headers: { origin } };
+    expect((await api(new Request('http://shop.test/ask', preflight))).status).toBe(204);
+  },
+);

@@ -219,6 +219,9 @@ const ADVICE = `- The gate runs short forms of the campaigns on each change.
 - Waiting times depend on the machine. In the rolling restart, commit 66eb89d5 took 210 ms on one
   day, and 1,100 ms on a slower day of the same virtual machine. Minutes apart on that day, commit
   6bb8aafe took 1,400 ms. After a kill, 66eb89d5 took 1,300 ms, and 6bb8aafe 1,100 ms.
+- The mesh of 50 and the joins over TLS were recorded on such a slow day, on which a mesh of 50 bare
+  sockets took 15 s. On a fast day the bare sockets took 6 s, and commit 37a2b4bb took 12 s. The
+  figures of 100 nodes are from that commit and day. A process needed 6 MB less in that commit.
 - Nodes that start together need about 0.6 s of a core each in a mesh of 50, and 0.9 s in a mesh of
   100, where live nodes can go down and up again while both cores are busy.
 - Change secrets with the default \`secretGraceMs\`: with 15 s, 50 nodes on two cores answered 1 in
@@ -301,7 +304,8 @@ shows its options. \`--record\` writes all goals and results to \`docs/figures\`
 whether it passes or not. The table has the result and the commit of the last run. "Not counted"
 means that only a passing run was kept, and that others may have missed a goal. A run that misses
 any goal fails, also when the goal in its row is met. \`--busy\` waives the goals for waiting times.
-\`flap\` only runs a test of the gate for longer, and has no record.
+A run that breaks off before its report leaves no record. \`flap\` only runs a test of the gate for
+longer, and has no record either.
 
 Recorded on ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.
 

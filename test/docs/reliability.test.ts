@@ -47,7 +47,10 @@ test('a run that passes does not remove a run that has missed a goal', () => {
   ] as const) {
     const rows = [{ what: 'meshed after the last start()', goal: 'at most 10 s', measured, ok }];
     const others = recorded.find(({ name }) => name === 'scale-50')?.rows ?? [];
-    const kept = others.filter(({ what }) => !what.includes('after the last start()'));
+    // Only the row above decides the run, whatever the real record has missed.
+    const kept = others
+      .filter(({ what }) => !what.includes('after the last start()'))
+      .map((row) => ({ ...row, ok: true }));
     save({ ...races[0], name: 'scale-50', rows: [...rows, ...kept] }, folder);
   }
   expect(reliabilityPage(recordedFigures(folder))).toContain('| 5,400 ms | 1 of 2 |');

@@ -7,7 +7,7 @@ import type {
 } from '../api/inventory/reader.ts';
 import type { MachineTotal } from '../api/inventory/totals.ts';
 import { checkKey } from '../durable/entity/checked-texts.ts';
-import { shardOf } from '../durable/entity/shard-of.ts';
+import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
 import { isCut } from '../durable/lists/stored-states.ts';
 import { TroubleCount } from '../durable/mesh/kind-trouble.ts';
@@ -114,8 +114,7 @@ export class StoreReader implements Reader {
   async find(key: string, { machines = [] }: FindOptions = {}): Promise<readonly FoundView[]> {
     const kind = this.#kinds.find((each) => machines.includes(PREFIX + each));
     if (kind === undefined) return [];
-    const request = { kind, key: checkKey(key), shard: shardOf(key), life: 0, was: null };
-    const { body, columns } = await this.#store.read(request);
+    const { body, columns } = await this.#store.read(readOf(kind, checkKey(key)));
     if (body === null || columns === null) return [];
     const { root, delays, problem } = recordIn(body);
     const machine = PREFIX + kind;

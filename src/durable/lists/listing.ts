@@ -6,7 +6,7 @@ import { fieldsOf } from '../../fields.ts';
 import { LISTS } from '../../limits.ts';
 import type { EntityHost } from '../entity/entity-host.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { shardOf } from '../entity/shard-of.ts';
+import { readOf } from '../entity/read-of.ts';
 import { shownState } from '../entity/shown-state.ts';
 import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
@@ -139,8 +139,7 @@ class Listing {
 
   async #load(key: string): Promise<readonly Loaded[]> {
     const { store, kind } = this.#host;
-    const request = { kind: kind.name, key, shard: shardOf(key), life: 0, was: null };
-    const { body, columns } = await store.read(request);
+    const { body, columns } = await store.read(readOf(kind.name, key));
     return body && columns ? [{ key, body, columns }] : [];
   }
 

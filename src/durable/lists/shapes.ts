@@ -10,7 +10,7 @@ import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
-import { shardOf } from '../entity/shard-of.ts';
+import { readOf } from '../entity/read-of.ts';
 import { pause } from '../ownership/waits.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { type ShapeNote, type ShapeNotes, shapeText } from '../store/search.ts';
@@ -71,8 +71,7 @@ export class Shapes {
   async #askWitnesses(judge: Judge): Promise<void> {
     for (const [shape, key] of [...this.#witnesses]) {
       if (judge(shapeIn(shape)) === null) continue;
-      const request = { kind: this.#kind, key, shard: shardOf(key), life: 0, was: null };
-      const { body, columns } = await this.#store.read(request);
+      const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(shape);
       if (body && columns) this.#check(shapeText(columns), key, judge);
       // `migrateAll` goes by key, so the next such record is likely to follow soon.

@@ -1,5 +1,5 @@
 /** A page of the entities in some states, for `ls` and for the commands that act on many. */
-import { shardOf } from '../entity/shard-of.ts';
+import { readOf } from '../entity/read-of.ts';
 import { isCut } from '../lists/stored-states.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import type { EntityQuery, EntityRow, StoreSession } from '../store/entity-store.ts';
@@ -37,8 +37,7 @@ export async function rowsByState(
 }
 
 async function withWholeState(store: RowStore, kind: string, row: EntityRow): Promise<EntityRow> {
-  const { key } = row;
-  const { body } = await store.read({ kind, key, shard: shardOf(key), life: 0, was: null });
+  const { body } = await store.read(readOf(kind, row.key));
   try {
     return body ? { ...row, state: new EnvelopeCodec().read(body).state } : row;
   } catch {

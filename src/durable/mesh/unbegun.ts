@@ -6,12 +6,9 @@ import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
 import { Paced } from '../containers/paced.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { shardOf } from '../entity/shard-of.ts';
+import { readOf } from '../entity/read-of.ts';
 import type { StoreSession, Tag } from '../store/entity-store.ts';
 import { LATE_MS } from './kind-trouble.ts';
-
-/** The reads are for any shard, so it does not matter who asks. */
-const NO_LIFE = 0;
 
 export class Unbegun {
   readonly #kind: EntityKind;
@@ -47,8 +44,7 @@ export class Unbegun {
 
   async #exists(key: string): Promise<boolean> {
     const was = this.#tags.get(key) ?? null;
-    const name = { kind: this.#kind.name, shard: shardOf(key), key, life: NO_LIFE };
-    const { tag, body } = await this.#store.read({ ...name, was });
+    const { tag, body } = await this.#store.read({ ...readOf(this.#kind.name, key), was });
     if (tag === null || (body === null && tag !== was)) return false;
     this.#tags.set(key, tag);
     return true;

@@ -6,7 +6,7 @@ import type { Login, Server } from './server.ts';
 
 /**
  * Repeats one request until it has an outcome, or the signal aborts. Its `once` makes that safe.
- * `login` is that of the click, and `endsAt` is the date at which its time is over.
+ * `login` is the login at the time of the click, and `endsAt` is the date of the request's timeout.
  *
  * @throws AskError
  */

@@ -11,7 +11,7 @@ export type EntitySnapshot<TShape extends Shape> = {
   readonly stale: boolean;
   /** The events of this page without an outcome yet. */
   readonly pending: readonly TShape['event'][];
-  /** Of the last event that has failed. The event of a later click clears it. */
+  /** The error of the last event that has failed. A later click clears the error. */
   readonly failure: AskError | undefined;
   /** When they end, by `client.now()`. */
   readonly delays: { readonly [TName in TShape['delay']]?: number };
@@ -59,7 +59,7 @@ export function snapshotOf({ state, ...own }: Parts): object {
   return {
     ...shown,
     ...own,
-    // A binding that put copies into this list would keep their events in it for ever.
+    // Solid's store would replace the events with copies, which the client could never remove.
     pending: Object.freeze(own.pending),
     delays,
     matches: (wanted: StateValue) => matches(wanted, shown.value),

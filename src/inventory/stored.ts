@@ -24,7 +24,7 @@ export const LONG_STATE = '(too long)';
 
 /** A statement about trouble looks at so many entities, which stops SQLite for up to 0.3 s. */
 export const MAX_COUNTED = 100_000;
-/** It also looks at so many waiting messages and their entities, which takes up to 0.1 s. */
+/** A statement about trouble looks at so many waiting messages, which takes up to 0.1 s. */
 export const MAX_MESSAGES = 10_000;
 
 /** What is wrong with a kind, as its store has it. */
@@ -41,7 +41,7 @@ export interface StoredTrouble {
    * more than a minute, up to `MAX_COUNTED` and among `MAX_MESSAGES`.
    */
   readonly late: number;
-  /** When the earliest of these was due or sent, in milliseconds since 1970. */
+  /** When the earliest late delay was due, or message was sent, in milliseconds since 1970. */
   readonly lateSince: number | null;
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;

@@ -141,7 +141,7 @@ export class Views {
   }
 }
 
-/** For views and answers. It throws for an object that JSON turns into `{}`. */
+/** Serializes a view or an answer, and throws for an object that JSON turns into `{}`. */
 function jsonOf(shown: object): string {
   return JSON.stringify(shown, (name, value: unknown) => {
     const emptied = emptiedByJson(value);

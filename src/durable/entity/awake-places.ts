@@ -5,7 +5,7 @@ import type { Clock } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
 import type { Entity } from './entity.ts';
 
-/** A longer wait for a place is told. A shorter one is what the option is for. */
+/** A longer wait for a place is reported. Short waits are the purpose of `maxAwake`. */
 const PATIENCE_MS = 60_000;
 
 export class AwakePlaces {
@@ -21,7 +21,7 @@ export class AwakePlaces {
 
   /**
    * `tell` gets the first entity that waits for long, and no other until none waits. In the store
-   * its unfinished work looks like work that runs, and hides its delays.
+   * the unfinished work of a waiting entity looks like running work, and hides the entity's delays.
    */
   constructor(max: number, clock: Clock, tell: (entity: Entity) => void) {
     this.#max = max;

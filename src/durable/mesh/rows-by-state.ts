@@ -7,7 +7,7 @@ import type { EntityQuery, EntityRow, StoreSession } from '../store/entity-store
 type RowStore = Pick<StoreSession, 'list' | 'read' | 'states'>;
 
 export interface RowPage {
-  /** Each has its whole state. There may be few or none, also before the last page. */
+  /** Each row has the whole state. A page may have few rows or none, also before the last page. */
   readonly rows: readonly EntityRow[];
   /** Null on the last page. */
   readonly last: EntityRow | null;

@@ -1,6 +1,6 @@
 /**
  * Tells when a store fails for long, whichever of its statements is hit, and when it works again.
- * Where only the statements of some entities keep failing, it names those.
+ * Where only the statements of some entities keep failing, names those entities.
  */
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
@@ -63,7 +63,7 @@ export class StoreHealth implements CallWatch {
   readonly #reporter: Reporter;
   /** By operation. */
   readonly #failing = new Map<string, Failing>();
-  /** By operation and entity. `since` is infinite once that was told. */
+  /** Failures by operation and entity. `since` is infinite after the report. */
   readonly #stuck = new Map<string, Failing>();
   readonly #forgetting: Alarm;
   /** Why renewals fail, once other nodes may take over. */
@@ -129,7 +129,9 @@ export class StoreHealth implements CallWatch {
     this.#forgetting.stop();
   }
 
-  /** Each success of another entity ends the failure of the operation, and would hide this one. */
+  /**
+   * Each success of another entity ends the failure of the operation, and would hide this entity.
+   */
   #watch(operation: string, entity: string, error: StoreError, at: number): void {
     const name = `${operation} ${entity}`;
     if (this.#stuck.size >= MAX_STUCK && !this.#stuck.has(name)) return;

@@ -1,6 +1,6 @@
 /**
- * The entities of `keepAwake` that have no record. One that cannot begin is halted, and the store
- * has no row to mark, so no count of rows has it.
+ * The entities of `keepAwake` that have no record. An entity that cannot begin is halted, but the
+ * store has no row to mark, so counts of rows miss the entity.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
@@ -14,7 +14,7 @@ export class Unbegun {
   readonly #kind: EntityKind;
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: Paced<readonly string[]>;
-  /** Of the records that were found, so that only a changed one is loaded again. */
+  /** The tags of the records that were found, so that only a changed record is loaded again. */
   readonly #tags = new Map<string, Tag>();
 
   constructor(kind: EntityKind, store: Pick<StoreSession, 'read'>, clock: Clock) {
@@ -25,7 +25,7 @@ export class Unbegun {
     this.#keys = new Paced(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
   }
 
-  /** The trouble with these entities among the halted ones. */
+  /** Adds the entities without a record to the halted entities of `trouble`. */
   async addTo(trouble: StoredTrouble): Promise<StoredTrouble> {
     const keys = await this.#keys.get();
     const [first] = keys;

@@ -294,7 +294,7 @@ export interface EntityQuery {
   readonly kind: string;
   /** Only entities in these states. With `states` an index leads to each row. */
   readonly states?: readonly string[];
-  /** In place of `states`: all but these, of the states that the store has at that very moment. */
+  /** Unwanted states. Replaces `states`, and selects each other state that the store has. */
   readonly except?: readonly string[];
   /** Wall time in ms: only entities with an earlier start of their state. */
   readonly before?: number;

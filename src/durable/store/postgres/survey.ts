@@ -26,7 +26,7 @@ select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s 
   order by due limit $4::integer
 ) d limit $4::integer`;
 
-/** Of the clusters in the inbox, the own one and those without any shard. */
+/** The clusters whose messages count: this cluster, and each cluster without a shard. */
 const CLUSTERS = `
 with recursive found (name) as (
   (select cluster from chartmesh_inbox where shard >= -1 order by cluster, kind, parked limit 1)

@@ -17,7 +17,7 @@ type Cargo = RelayBatch['rows'][number];
 type Packed = Omit<Cargo, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
-  /** Of the round of the batch. */
+  /** The last inbox id of the round to which the batch belongs. */
   readonly lastId?: number;
 };
 type Sized = { readonly id: number; readonly bytes: number };

@@ -34,7 +34,7 @@ select key, due from chartmesh_entity indexed by chartmesh_entity_due
 where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND})
   and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows`;
 
-/** Of the clusters in the inbox, the own one and those without any shard. */
+/** The clusters whose messages count: this cluster, and each cluster without a shard. */
 const CLUSTERS = `
 with recursive found (name) as (
   select min(cluster) from chartmesh_inbox

@@ -57,6 +57,9 @@ const env = { NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '/dev/null' };
 export default defineConfig({
   test: {
     environment: 'node',
+    tags: [
+      { name: 'slow', description: 'Takes over 300 ms, so `npm test` leaves it to the gate.' },
+    ],
     pool: 'forks',
     setupFiles: 'test/support/loopback-setup.ts',
     // One more than the cores that a small machine has: tests between processes often wait.

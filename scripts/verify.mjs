@@ -21,9 +21,10 @@ const steps = [
   { name: 'build', run: () => call(process.execPath, 'scripts/build.mjs') },
   {
     name: 'tests',
-    run: () => tool('vitest', 'run', '--project=!gate*'),
+    run: () => tool('vitest', 'run', '--project=!gate*', '--tagsFilter=!slow'),
     skip: options['no-tests'],
   },
+  { name: 'slow tests', run: () => tool('vitest', 'run', '--project=unit', '--tagsFilter=slow') },
   { name: 'tests that take long', run: () => tests('gate-long') },
   { name: 'tests that need quiet', run: () => tests('gate-quiet') },
   { name: 'real networks, what the tests left out', run: fullNetworks },

@@ -318,7 +318,9 @@ describe('a replaced link over which nothing comes any more', () => {
   });
 });
 
-test('a flood over real sockets, with megabytes on their way, does not notice a change of secrets', async () => {
+test('a flood over real sockets, with megabytes on their way, does not notice a change of secrets', {
+  tags: 'slow',
+}, async () => {
   const config = { clusterSecret: [OLD], limits: { secretGraceMs: 200 } };
   const { here, there } = await startPair(config);
   const letters: unknown[] = [];

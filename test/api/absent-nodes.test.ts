@@ -26,7 +26,9 @@ function watched(count: number, config: SimulatedConfig) {
   return { sim, dialsMs };
 }
 
-it('an address that answers is dialled in time, however many do not', async () => {
+it('an address that answers is dialled in time, however many do not', {
+  tags: 'slow',
+}, async () => {
   // Ten absent nodes for one dial at once are as many as eighty by default.
   const { sim, dialsMs } = watched(12, { reconnectMaxDelayMs: 2_000, limits: { maxDials: 1 } });
   sim.start();

@@ -47,7 +47,9 @@ describe('a crowd', () => {
     return { world, hub, others };
   }
 
-  it('meets whoever joins at once, and tells the whole list only to who is new', async () => {
+  it('meets whoever joins at once, and tells the whole list only to who is new', {
+    tags: 'slow',
+  }, async () => {
     const { world, others } = await crowd();
     await world.advance(50);
     const last = others.at(-1);
@@ -56,7 +58,9 @@ describe('a crowd', () => {
     expect(last?.counters.get('bytes.in')).toBeLessThan(7_000);
   });
 
-  it('need not be told anything by a newcomer who knows no more than they', async () => {
+  it('need not be told anything by a newcomer who knows no more than they', {
+    tags: 'slow',
+  }, async () => {
     const { world } = await crowd();
     await world.advance(2_000);
     // The smallest of all ids: the node would have to open each exchange.
@@ -68,7 +72,9 @@ describe('a crowd', () => {
     expect(counters.get('bytes.out')).toBeLessThan(10_000);
   });
 
-  it('tells somebody who was cut off what has happened meanwhile, within two heartbeats', async () => {
+  it('tells somebody who was cut off what has happened meanwhile, within two heartbeats', {
+    tags: 'slow',
+  }, async () => {
     const { world, hub, others } = await crowd();
     const [first, second, ...rest] = others;
     if (!first || !second) throw new Error('there are fifteen');

@@ -89,7 +89,9 @@ describe('a guest', () => {
     expect(told?.map(({ type }) => type)).toEqual([...opened, 'session.closed', 'guest.left']);
   });
 
-  it('has a link to another node while it uses it, and for a minute more', async () => {
+  it('has a link to another node while it uses it, and for a minute more', {
+    tags: 'slow',
+  }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     const [, b, c] = clusters;
     const named = async (node: LocalCluster | undefined, name: string) => {

@@ -112,7 +112,7 @@ describe('after a session has ended', () => {
 });
 
 describe('after other links have taken the place of a link', () => {
-  it('nothing holds the former ones any more, on either side', async () => {
+  it('nothing holds the former ones any more, on either side', { tags: 'slow' }, async () => {
     const links: WeakRef<Link>[] = [];
     const noted = (link: Link) => void links.push(new WeakRef(link));
     const noting = (network: Network): Network => ({

@@ -5,11 +5,13 @@ import { balanced, isWhole, startsMs } from './balanced-nodes.ts';
 
 describe('nodes behind a load balancer', () => {
   // `test/long` makes a hundred starts.
-  it('become one cluster within half a minute', async () => {
+  it('become one cluster within half a minute', { tags: 'slow' }, async () => {
     expect((await startsMs(2)).filter((ms) => ms >= 30_000)).toEqual([]);
   });
 
-  it('find each other when two halves have long been clusters of their own', async () => {
+  it('find each other when two halves have long been clusters of their own', {
+    tags: 'slow',
+  }, async () => {
     const { sim } = balanced(1, 6);
     const [some, others] = [
       ['n1', 'n2', 'n3'],
@@ -26,7 +28,7 @@ describe('nodes behind a load balancer', () => {
     await sim.dispose();
   });
 
-  it('search at most eight times per longest delay, all together', async () => {
+  it('search at most eight times per longest delay, all together', { tags: 'slow' }, async () => {
     const world = balanced(1, 10);
     const { sim } = world;
     sim.start();

@@ -38,12 +38,16 @@ test('`resend` says before it asks that an asker has heard of the refusal', asyn
 test.each([
   ['takeDead', ['resend', 'accounts', '--yes']],
   ['read', ['snapshot', 'transfers/t']],
-] as const)('a command names the store whose %s keeps failing', async (statement, args) => {
-  const cli = await refusedTransfer();
-  const spy = vi.spyOn(MemorySession.prototype, statement);
-  onTestFinished(() => spy.mockRestore());
-  spy.mockRejectedValue(new StoreError('memory', 'timeout', 'undone'));
-  const { code, stderr } = await cli(...args, '--timeout', '1');
-  expect(code).toBe(1);
-  expect(stderr).toContain('cause: Error: The memory store has not answered in time');
-});
+] as const)(
+  'a command names the store whose %s keeps failing',
+  { tags: 'slow' },
+  async (statement, args) => {
+    const cli = await refusedTransfer();
+    const spy = vi.spyOn(MemorySession.prototype, statement);
+    onTestFinished(() => spy.mockRestore());
+    spy.mockRejectedValue(new StoreError('memory', 'timeout', 'undone'));
+    const { code, stderr } = await cli(...args, '--timeout', '1');
+    expect(code).toBe(1);
+    expect(stderr).toContain('cause: Error: The memory store has not answered in time');
+  },
+);

@@ -71,7 +71,9 @@ async function haltedOrder() {
 
 const REPAIR = ['repair', 'orders/o-1', '{"currency":"USD","token":"new"}'];
 
-test('a repair is shown first, and reaches the input of the invocation that has failed', async () => {
+test('a repair is shown first, and reaches the input of the invocation that has failed', {
+  tags: 'slow',
+}, async () => {
   const { cli, provider, stateOf } = await haltedOrder();
   const unasked = await cli(...REPAIR);
   expect([unasked.code, ...unasked.stderr.split('\n').slice(0, 5)]).toEqual([
@@ -582,7 +584,9 @@ test.each([
   await expect.poll(() => inputs).toEqual([{ cents: 1000 }, { cents }]);
 });
 
-test('an entity stays halted when the time of its repair runs out before the write', async () => {
+test('an entity stays halted when the time of its repair runs out before the write', {
+  tags: 'slow',
+}, async () => {
   const { node, bill, inputs } = await haltedBill(byPrice);
   const request = (stamp: string | null, timeoutMs = 5_000) => {
     const repair = { changes: { price: 10 }, inputs: {}, newKeys: [], stamp, by: 'ann' };

@@ -213,7 +213,7 @@ describeSqlite('with `--store`', () => {
     expect(await listed('--store', file, '--state', 'claim.failed')).toEqual(['fail']);
   });
 
-  test('`doctor` tells of a kind that no node serves any more', async () => {
+  test('`doctor` tells of a kind that no node serves any more', { tags: 'slow' }, async () => {
     const file = newFile();
     const { node } = await claimsOn(sqliteStore(file));
     await LocalNode.start({ nodeName: 'b', store: sqliteStore(file) });

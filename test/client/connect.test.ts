@@ -71,7 +71,9 @@ function gate(shop: Shop, action: string) {
 }
 
 describe('an entity', () => {
-  test('follows the server, with `matches`, `can`, tags and a countdown', async () => {
+  test('follows the server, with `matches`, `can`, tags and a countdown', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open({ nodes: 2 });
     const { clock } = shop.sim;
     const anHourAhead = {
@@ -324,26 +326,30 @@ describe('a state never goes backwards', () => {
     expect(cents).toEqual(['loading', 0, 1, ...last]);
   });
 
-  test.each([1, 2, 3])('and each click runs once, while nodes crash (seed %i)', async (seed) => {
-    const shop = await Shop.open({ nodes: 3, seed });
-    const order = shop.client('ann', { timeoutMs: 120_000 }).entity('orders', 'o-1');
-    const tabs = [order, shop.client('ann').entity('orders', 'o-1')];
-    const seen = tabs.map((tab) => changes(tab, ({ context }) => context?.cents ?? -1));
-    const answers: Promise<number>[] = [];
-    for (let n = 0; n < 30; n += 1) {
-      answers.push(order.ask(ADD));
-      await shop.sim.advance((n + seed) % 7);
-      if (n % 5 === 2) shop.crash(`n${((n + seed) % 3) + 1}`);
-      await shop.sim.advance(1_000);
-    }
-    const all = await shop.settle(Promise.all(answers));
-    expect(all).toEqual(Array.from({ length: 30 }, (_, n) => n + 1));
-    await shop.sim.advance(20_000);
-    for (const cents of seen) {
-      expect(cents).toEqual(cents.toSorted((a, b) => a - b));
-      expect(cents.at(-1)).toBe(30);
-    }
-  });
+  test.each([1, 2, 3])(
+    'and each click runs once, while nodes crash (seed %i)',
+    { tags: 'slow' },
+    async (seed) => {
+      const shop = await Shop.open({ nodes: 3, seed });
+      const order = shop.client('ann', { timeoutMs: 120_000 }).entity('orders', 'o-1');
+      const tabs = [order, shop.client('ann').entity('orders', 'o-1')];
+      const seen = tabs.map((tab) => changes(tab, ({ context }) => context?.cents ?? -1));
+      const answers: Promise<number>[] = [];
+      for (let n = 0; n < 30; n += 1) {
+        answers.push(order.ask(ADD));
+        await shop.sim.advance((n + seed) % 7);
+        if (n % 5 === 2) shop.crash(`n${((n + seed) % 3) + 1}`);
+        await shop.sim.advance(1_000);
+      }
+      const all = await shop.settle(Promise.all(answers));
+      expect(all).toEqual(Array.from({ length: 30 }, (_, n) => n + 1));
+      await shop.sim.advance(20_000);
+      for (const cents of seen) {
+        expect(cents).toEqual(cents.toSorted((a, b) => a - b));
+        expect(cents.at(-1)).toBe(30);
+      }
+    },
+  );
 });
 
 describe('an event', () => {
@@ -676,7 +682,7 @@ describe('a page that adds entities faster than a request is answered', () => {
     expect(row(39).getSnapshot().status).toBe('missing');
   });
 
-  test('resolves its creations meanwhile, each when it is shown', async () => {
+  test('resolves its creations meanwhile, each when it is shown', { tags: 'slow' }, async () => {
     const { shop, client } = await busyPage();
     const rows = Array.from({ length: 40 }, (_, index) =>
       client.entity('orders', `o-row-${index}`),
@@ -762,7 +768,7 @@ describe('a first state', () => {
     expect(client.entity('orders', 'o-2', { initial }).getSnapshot().status).toBe('loading');
   });
 
-  test('does not come back with a component that mounts again', async () => {
+  test('does not come back with a component that mounts again', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     const initial = await firstOf(shop, 'ann');
     browser();

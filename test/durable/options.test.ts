@@ -160,7 +160,9 @@ test('an event fails at once, with the reason, when the store cannot be opened',
   expect(node.journal.events('store.failed')).toMatchObject([{ store: 'sqlite' }]);
 });
 
-test('nodes that share a store without a connection are told of the missing seeds', async () => {
+test('nodes that share a store without a connection are told of the missing seeds', {
+  tags: 'slow',
+}, async () => {
   const shared = { name: 'orders', machine, store: memoryStore() };
   const [first, second] = await Promise.all(
     ['a', 'b'].map(async (nodeName) => {

@@ -135,7 +135,9 @@ class Ledger {
   }
 }
 
-test('late, double and foreign answers, cancels and closing at any point: each request settles once, by its own answer', async () => {
+test('late, double and foreign answers, cancels and closing at any point: each request settles once, by its own answer', {
+  tags: 'slow',
+}, async () => {
   await fc.assert(
     fc.asyncProperty(steps, async (planned) => {
       const clock = new PatientClock();

@@ -169,7 +169,9 @@ test('messages that wait for their turn when their node stops do not begin, whic
   expect([begun, failures]).toEqual([['one'], []]);
 });
 
-test('whatever is cancelled whenever, all slots are free again afterwards', async () => {
+test('whatever is cancelled whenever, all slots are free again afterwards', {
+  tags: 'slow',
+}, async () => {
   const message = fc.record({
     key: fc.constantFrom('a', 'b', 'c', 'd'),
     abortAt: fc.option(fc.nat({ max: 30 })),

@@ -14,7 +14,9 @@ const request = fc.record({
 
 const end = fc.constantFrom('close near', 'close far', 'stop near', 'stop far', 'kill far', 'cut');
 
-test('whatever ends while requests are under way, all settle and nothing is left', async () => {
+test('whatever ends while requests are under way, all settle and nothing is left', {
+  tags: 'slow',
+}, async () => {
   const plan = fc.record({
     seed: fc.nat(),
     requests: fc.array(request, { minLength: 1, maxLength: 30, size: 'max' }),

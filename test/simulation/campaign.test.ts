@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { planOf } from './plan.ts';
 import { simulate } from './run.ts';
 
-it('a small cluster to which everything happens keeps its promises', async () => {
+it('a small cluster to which everything happens keeps its promises', { tags: 'slow' }, async () => {
   const { breach, virtualMs } = await simulate(planOf(107, { nodes: 4 }));
   expect(breach).toBeNull();
   expect(virtualMs).toBeGreaterThanOrEqual(60_000);

@@ -88,7 +88,9 @@ describe('a bridge partition: two nodes lose each other, a third hears both', ()
     expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([idOf('c', C)]);
   });
 
-  it('keeps the other node alive in the view for as long as somebody hears it', async () => {
+  it('keeps the other node alive in the view for as long as somebody hears it', {
+    tags: 'slow',
+  }, async () => {
     const { world, ofA, ofB, ofC } = await three({ limits: { hearsayRetentionMs: 30_000 } });
     world.network.cut(A, B);
     await world.advance(600_000);
@@ -278,7 +280,7 @@ describe('a node that comes and goes', () => {
 });
 
 describe('phi accrual', () => {
-  it('waits for mean, pause and deviations instead of T', async () => {
+  it('waits for mean, pause and deviations instead of T', { tags: 'slow' }, async () => {
     const { world, ofA } = await three({ phiAccrual: true });
     await world.advance(300_000);
     const lostAt = world.clock.now();

@@ -1,7 +1,9 @@
 import { expect, it } from 'vitest';
 import { createSimulation } from '../../src/testing/index.ts';
 
-it('a node that lost its power is back among many within a second round of dials', async () => {
+it('a node that lost its power is back among many within a second round of dials', {
+  tags: 'slow',
+}, async () => {
   const names = Array.from({ length: 12 }, (_, index) => `n${index + 1}`);
   const sim = createSimulation({
     seed: 3,

@@ -195,7 +195,7 @@ describe('a refusal that a child process swallows', () => {
     expect(status).toBe(1);
   });
 
-  test('fails the test, and no other', () => {
+  test('fails the test, and no other', { tags: 'slow' }, () => {
     const vitest = join(ROOT, 'node_modules/vitest/vitest.mjs');
     const { status, stdout } = runAlone(vitest, 'run', '--reporter', 'json');
     expect(JSON.parse(stdout).testResults[0].assertionResults).toMatchObject([
@@ -206,7 +206,9 @@ describe('a refusal that a child process swallows', () => {
   });
 });
 
-test('the children of every test have the guard, whatever their environment', async () => {
+test('the children of every test have the guard, whatever their environment', {
+  tags: 'slow',
+}, async () => {
   const args = ['-p', `${JSON.stringify(GUARD)} in require.cache`];
   for (const options of [{}, { env: {} }, { env: { NODE_OPTIONS: '--no-warnings' } }]) {
     expect(String(spawnSync(process.execPath, args, options).stdout)).toBe('true\n');

@@ -47,20 +47,24 @@ async function run(flags: readonly string[], options: string): Promise<unknown> 
   return { ...JSON.parse(program.stdout), warnings: program.stderr.match(/CHARTMESH_\w+/g) ?? [] };
 }
 
-test('by default a node changes no flag and starts no collection', async () => {
+test('by default a node changes no flag and starts no collection', { tags: 'slow' }, async () => {
   expect(await run([], '{}')).toEqual({ ...UNCHANGED, forced: [], warnings: [] });
 });
 
-test('an exposed `gc` is not used unless the option says so', async () => {
+test('an exposed `gc` is not used unless the option says so', { tags: 'slow' }, async () => {
   expect(await run(['--expose-gc'], '{}')).toEqual({ ...EXPOSED, forced: [], warnings: [] });
 });
 
-test('with `collectGarbage` and an exposed `gc`, large messages cause young collections', async () => {
+test('with `collectGarbage` and an exposed `gc`, large messages cause young collections', {
+  tags: 'slow',
+}, async () => {
   const seen = await run(['--expose-gc'], '{"collectGarbage":true}');
   expect(seen).toEqual({ ...EXPOSED, forced: ['young'], warnings: [] });
 });
 
-test('with `collectGarbage` and no `gc`, each node warns, and changes no flag', async () => {
+test('with `collectGarbage` and no `gc`, each node warns, and changes no flag', {
+  tags: 'slow',
+}, async () => {
   const warnings = ['CHARTMESH_NO_GC', 'CHARTMESH_NO_GC'];
   expect(await run([], '{"collectGarbage":true}')).toEqual({ ...UNCHANGED, forced: [], warnings });
 });

@@ -112,7 +112,9 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
     expect(run('check', 'rules', RULES)).toContain('SUCCESS: 9 rules found');
   });
 
-  test('sees each alert fire once for a kind, whatever the number of nodes', () => {
+  test('sees each alert fire once for a kind, whatever the number of nodes', {
+    tags: 'slow',
+  }, () => {
     expect(run('test', 'rules', pathOf('test/telemetry/alert-cases.yml'))).toContain('SUCCESS');
   });
 });

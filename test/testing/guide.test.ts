@@ -23,7 +23,7 @@ describe('the guide to testing', () => {
     expect(shown.filter((part) => !known.includes(part.trim()))).toEqual([]);
   });
 
-  it('imports what the package exports', async () => {
+  it('imports what the package exports', { tags: 'slow' }, async () => {
     const imports = [...blocks.join('').matchAll(/^import \{ (.*) \} from '(.*)';$/gm)];
     expect(imports.length).toBeGreaterThan(4);
     for (const [, names = '', module = ''] of imports) {

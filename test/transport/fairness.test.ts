@@ -130,7 +130,7 @@ test('of strangers who speak at once one is heard in each turn, and members befo
   expect(await heardTogether(20, 0)).toMatch(/^m\|?a\|b\|c\|$/);
 });
 
-test('where turns are long, strangers need not wait for one each', async () => {
+test('where turns are long, strangers need not wait for one each', { tags: 'slow' }, async () => {
   expect(await heardTogether(0, 200)).toMatch(/^m\|?abc\|$/);
 });
 

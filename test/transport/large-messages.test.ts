@@ -132,7 +132,9 @@ test('timers get a turn after each full read', async () => {
   expect(Math.max(...turns)).toBeLessThan(4 * 65_536);
 });
 
-test('timers get a turn after a slow handler, or after two whose messages came in one read', async () => {
+test('timers get a turn after a slow handler, or after two whose messages came in one read', {
+  tags: 'slow',
+}, async () => {
   const turns = [0];
   const { exchange } = await pair(NO_KEYS, (bytes) => {
     turns.push((turns.pop() ?? 0) + 1);

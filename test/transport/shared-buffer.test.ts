@@ -33,7 +33,9 @@ test('a kept link hands on parts of the shared buffer', async () => {
   expect(chunks.map(({ buffer }) => buffer.byteLength)).toContain(65_536);
 });
 
-test('slow members hear all bytes in order before the end of their links', async () => {
+test('slow members hear all bytes in order before the end of their links', {
+  tags: 'slow',
+}, async () => {
   const sent = Buffer.alloc(1_000_000).map((_, at) => at % 251);
   const hear = async (_: unknown, index: number) => {
     const { near, far } = await sockets(connectSharing);

@@ -81,7 +81,9 @@ test.each([
   expect((await shop.settle(both)).sort()).toEqual([200, 403]);
 });
 
-test('a view that fails makes its entity unavailable, and is reported once a second', async () => {
+test('a view that fails makes its entity unavailable, and is reported once a second', {
+  tags: 'slow',
+}, async () => {
   const view = ({ key }: { key: string }) => ({ n: key === 'b' ? 1n : 1 });
   const { shop, post, watch, errors } = await boards({ view, create: () => true });
   await shop.settle(post('ask', 'fine'));
@@ -89,7 +91,7 @@ test('a view that fails makes its entity unavailable, and is reported once a sec
   expect(errors).toEqual([expect.stringContaining('BigInt')]);
 });
 
-test('an answer that fails is told as delivered', async () => {
+test('an answer that fails is told as delivered', { tags: 'slow' }, async () => {
   const shop = await Shop.open();
   const handle = entities(shop.sim.node('n1').cluster, boardKind);
   const exposed = expose(handle, { ...open, create: () => true, answers: { sign: () => 1n } });

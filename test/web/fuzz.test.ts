@@ -43,7 +43,9 @@ const requests = fc.tuple(
   fc.oneof({ arbitrary: json, weight: 8 }, damaged, fc.uint8Array(), fc.json()),
 );
 
-test('no input fails the handler, shows a secret, or changes the order of another', async () => {
+test('no input fails the handler, shows a secret, or changes the order of another', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open({ limits: { requestBurst: 10_000 } });
   await shop.tell({ type: 'note', text: 'private' });
   await shop.settle(shop.orders().create('o-2', { owner: 'eve', cents: 0 }));

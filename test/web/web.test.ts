@@ -161,7 +161,9 @@ describe('a right', () => {
     return { done: responses.filter(({ ok }) => ok).length, stored: await shop.stored() };
   }
 
-  test('holds in the step of its event, while the order changes hands', async () => {
+  test('holds in the step of its event, while the order changes hands', {
+    tags: 'slow',
+  }, async () => {
     const { done, stored } = await race((n) => ({ type: 'transfer', to: n % 2 ? 'ann' : 'bob' }));
     expect(done).toBeGreaterThan(5);
     expect(stored).toMatchObject({ intrusions: 0, cents: done });

@@ -360,7 +360,7 @@ function* keyedHex(keys: number) {
     yield `a1${(97 + i).toString(16)}${i.toString(16).padStart(2, '0')}`;
 }
 
-test('texts, lists and byte strings of every size arrive', () => {
+test('texts, lists and byte strings of every size arrive', { tags: 'slow' }, () => {
   for (const size of [23, 24, 25, 31, 32, 47, 48, 49, 255, 256, 65_535, 65_536]) {
     expect(carried('x'.repeat(size))).toBe('x'.repeat(size));
     expect(carried('ž'.repeat(size))).toBe('ž'.repeat(size));
@@ -409,7 +409,7 @@ describe('a record that comes in pieces', () => {
     [new Map([['id', 1]]), new Error('m', { cause: 5 }), 'some text behind it'],
   ];
 
-  test('reads the same, wherever it is cut', () => {
+  test('reads the same, wherever it is cut', { tags: 'slow' }, () => {
     for (const value of values) {
       const bytes = written(value);
       for (let at = 0; at <= bytes.length; at += 1) {

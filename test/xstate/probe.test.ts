@@ -76,7 +76,9 @@ describe.each(versions)('the %s version', (_, xstate) => {
   });
 });
 
-test('`entities` refuses such a version before it uses the store, and callers need no probe', () => {
+test('`entities` refuses such a version before it uses the store, and callers need no probe', {
+  tags: 'slow',
+}, () => {
   const program = `
     import { createCluster } from 'chartmesh';
     import { entities, memoryStore, UnsupportedXStateError } from 'chartmesh/durable';

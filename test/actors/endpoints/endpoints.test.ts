@@ -95,7 +95,7 @@ test('a station gets what is sent to its number, and nobody else can end it', as
   expect(far.told).toEqual(['got hello']);
 });
 
-test('of one node 1,000 notices are kept, of 8 MiB together', async () => {
+test('of one node 1,000 notices are kept, of 8 MiB together', { tags: 'slow' }, async () => {
   const { here, there } = await startPair();
   const near = new Log().open(here);
   const way = there.actors.running().association(here.id);

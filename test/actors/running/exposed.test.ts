@@ -170,7 +170,7 @@ describe('the end of an exposed actor', () => {
     expect(await asked).toBe('stopped');
   });
 
-  test('that was never started reaches its monitors', async () => {
+  test('that was never started reaches its monitors', { tags: 'slow' }, async () => {
     const { here, there } = await startPair();
     const [first, second] = [createActor(tally), createActor(tally)];
     const refs = [first, second].map((actor) => here.actors.expose(actor));

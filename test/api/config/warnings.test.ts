@@ -53,7 +53,9 @@ describe('warnings at start', () => {
     expect((await warningsOf({ tls })).warned).toEqual(['CHARTMESH_TLS_CERTIFICATE']);
   });
 
-  it('tell of lists that have expired, and of none that has a current one beside it', async () => {
+  it('tell of lists that have expired, and of none that has a current one beside it', {
+    tags: 'slow',
+  }, async () => {
     const other = new CertificateAuthority('other');
     const issued = authority.issue('a', loopback);
     const [old, current] = [authority.revocationList(-1), authority.revocationList()];

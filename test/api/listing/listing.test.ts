@@ -253,7 +253,9 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(await addAll(a)).toEqual(all(2));
   });
 
-  test('leaves its entities to the larger side of a partition, though it is the oldest', async () => {
+  test('leaves its entities to the larger side of a partition, though it is the oldest', {
+    tags: 'slow',
+  }, async () => {
     const { world, start, pass, addAll } = lab();
     const [a, b, c] = [await start(A), await start(B), await start(C)];
     for (const node of [a, b, c]) await addAll(node);

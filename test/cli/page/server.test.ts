@@ -27,7 +27,7 @@ test.each(['plex-license.txt', 'charts.json', '../serve.ts', '/', 'constructor',
   },
 );
 
-test('a stream has everything first, and then what has changed', async () => {
+test('a stream has everything first, and then what has changed', { tags: 'slow' }, async () => {
   let open = 2;
   const counts = async () => {
     open += 1;

@@ -85,7 +85,9 @@ async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
   return { site, tell, result, state };
 }
 
-test('a question keeps its place among the messages, also in the first state', async () => {
+test('a question keeps its place among the messages, also in the first state', {
+  tags: 'slow',
+}, async () => {
   const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n });
   const invoke = (n: string) => ({ src: 'count', input: { key: 'd', payload: { n } } }) as const;
   const clerk = setup({ actors: { count: ask('desks', 'count') } }).createMachine({
@@ -182,7 +184,7 @@ test('without onError a refusal halts the asker, and waits for a machine that ha
   expect(site.letters).toEqual(['desks/d bad threw']);
 });
 
-test('an answer whose transition kills the process halts the asker', async () => {
+test('an answer whose transition kills the process halts the asker', { tags: 'slow' }, async () => {
   let isDying = false;
   const dies = () => {
     isDying = true;

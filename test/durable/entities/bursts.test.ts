@@ -31,7 +31,9 @@ function spyOnStore<TName extends 'read' | 'write'>(name: TName) {
   return spy;
 }
 
-test('10,000 sends at once are all stored, and their receipts do not fill the record', async () => {
+test('10,000 sends at once are all stored, and their receipts do not fill the record', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(counters);
   const writes = spyOnStore('write');
   for (let left = 10_000; left > 0; left -= 1) site.get('counters', 'c').send({ type: 'add' });
@@ -42,7 +44,9 @@ test('10,000 sends at once are all stored, and their receipts do not fill the re
   expect(site.letters).toEqual([]);
 });
 
-test('the messages of 10,000 senders leave nothing in the record of their receiver', async () => {
+test('the messages of 10,000 senders leave nothing in the record of their receiver', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(({ to }) => {
     const report = sendTo(to('counters', 'c'), { type: 'add' });
     return [
@@ -58,7 +62,9 @@ test('the messages of 10,000 senders leave nothing in the record of their receiv
   expect(Math.max(...own.map(([{ body }]) => body?.length ?? 0))).toBeLessThan(250);
 });
 
-test('large answers that a broken link has lost are given again, and no event runs twice', async () => {
+test('large answers that a broken link has lost are given again, and no event runs twice', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
   site.sim.cut('n1', 'n2', { oneWay: true });
   const asks = Promise.all(
@@ -71,7 +77,7 @@ test('large answers that a broken link has lost are given again, and no event ru
   expect(await site.context('counters', 'c')).toMatchObject({ n: 1_000 });
 });
 
-test('no answer is dropped while a slow link is full', async () => {
+test('no answer is dropped while a slow link is full', { tags: 'slow' }, async () => {
   const machine = createMachine({ on: { get: { actions: reply(() => new Uint8Array(500_000)) } } });
   const site = await Site.start(
     ({ name }) => (name === 'n1' ? [{ name: 'files', machine }] : []),
@@ -180,7 +186,7 @@ async function startReminders(count: number, options = {}) {
   return work;
 }
 
-test('entities that are due at once wake a thousand at a time', async () => {
+test('entities that are due at once wake a thousand at a time', { tags: 'slow' }, async () => {
   expect(await startReminders(3_000)).toEqual({ running: 0, most: 1_000, done: 3_000 });
 });
 
@@ -188,7 +194,7 @@ test('with maxAwake, no more entities run at once, and all get their turn', asyn
   expect(await startReminders(200, { maxAwake: 7 })).toEqual({ running: 0, most: 7, done: 200 });
 });
 
-test('sends beyond the limit of a node are dead letters at once', async () => {
+test('sends beyond the limit of a node are dead letters at once', { tags: 'slow' }, async () => {
   const site = await Site.start(() => []);
   const ref = site.get('counters', 'c');
   for (let left = 100_002; left > 0; left -= 1) ref.send({ type: 'add' });
@@ -202,25 +208,29 @@ const endless = setup({ actors: { never } }).createMachine({ invoke: { src: 'nev
 test.each([
   ['wait for a place', { maxAwake: 2 }],
   ['run long promises', {}],
-])('2,500 entities that %s make no delay of a sleeping entity late', async (_, options) => {
-  const rang: number[] = [];
-  const site: Site = await Site.start((life) => {
-    const tick = { target: 'on', reenter: true, actions: () => rang.push(site.sim.clock.now()) };
-    const clock = createMachine({ initial: 'on', states: { on: { after: { 500: tick } } } });
-    return [
-      { name: 'jobs', machine: endless, ...options },
-      { name: 'clocks', machine: clock, idleMs: 1 },
-      { name: 'senders', machine: sender(life, 'jobs') },
-    ];
-  });
-  for (const to of upTo(2_500)) {
-    site.get('senders', 's').send({ type: 'tell', to: `${to}`, events: [{ type: 'begin' }] });
-  }
-  site.get('clocks', 'c').send({ type: 'begin' });
-  await site.sim.advance(65_000);
-  expect(rang.length).toBeGreaterThan(125);
-  expect(Math.max(...rang.slice(1).map((at, n) => at - (rang[n] ?? 0)))).toBeLessThan(520);
-});
+])(
+  '2,500 entities that %s make no delay of a sleeping entity late',
+  { tags: 'slow' },
+  async (_, options) => {
+    const rang: number[] = [];
+    const site: Site = await Site.start((life) => {
+      const tick = { target: 'on', reenter: true, actions: () => rang.push(site.sim.clock.now()) };
+      const clock = createMachine({ initial: 'on', states: { on: { after: { 500: tick } } } });
+      return [
+        { name: 'jobs', machine: endless, ...options },
+        { name: 'clocks', machine: clock, idleMs: 1 },
+        { name: 'senders', machine: sender(life, 'jobs') },
+      ];
+    });
+    for (const to of upTo(2_500)) {
+      site.get('senders', 's').send({ type: 'tell', to: `${to}`, events: [{ type: 'begin' }] });
+    }
+    site.get('clocks', 'c').send({ type: 'begin' });
+    await site.sim.advance(65_000);
+    expect(rang.length).toBeGreaterThan(125);
+    expect(Math.max(...rang.slice(1).map((at, n) => at - (rang[n] ?? 0)))).toBeLessThan(520);
+  },
+);
 
 test('an entity whose asker has given up makes room for one that waits for its place', async () => {
   const machine = createMachine({
@@ -245,6 +255,7 @@ test.each([
   ['throw', 5, fail],
 ])(
   'events that %s cost a burst few writes, and none of its good events',
+  { tags: 'slow' },
   async (_, every, spoil) => {
     const add = assign<
       { n: number; code?: unknown },

@@ -8,7 +8,7 @@ const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
 /** The process stands still after each of its first answers. */
 const STALLS_MS = [200, 100, 50, 25];
 
-test('a new process that is slow at first delays few answers', async () => {
+test('a new process that is slow at first delays few answers', { tags: 'slow' }, async () => {
   let stalls: number[] = [];
   const machineOn = (name: string) =>
     setup({

@@ -166,7 +166,9 @@ test('a finished entity answers with its output until it is forgotten', async ()
   expect(await simulation.settle(ref.snapshot())).toBeUndefined();
 });
 
-test('a kept `replyTo` and references in a context survive the death of every node', async () => {
+test('a kept `replyTo` and references in a context survive the death of every node', {
+  tags: 'slow',
+}, async () => {
   const machine = setup({
     types: {} as {
       context: { readonly replyTo: unknown; readonly friend: unknown };
@@ -206,7 +208,9 @@ test('a kept `replyTo` and references in a context survive the death of every no
   expect(friend.equals(kept)).toBe(true);
 });
 
-test('only nodes with the newest version serve; older ones refuse newer records', async () => {
+test('only nodes with the newest version serve; older ones refuse newer records', {
+  tags: 'slow',
+}, async () => {
   const next = counter.provide({});
   const versions = new Map<string, number>();
   const service = await Service.start({

@@ -35,7 +35,7 @@ test('the entities of a killed process are served again within 500 ms', async ()
   expect(await longestWait(({ simulation }) => simulation.kill('n1'), 1_000)).toBeLessThan(500);
 });
 
-test('those of a silent machine within 6 s', async () => {
+test('those of a silent machine within 6 s', { tags: 'slow' }, async () => {
   const waitMs = await longestWait(({ simulation }) => simulation.freeze('n1'), 7_000);
   expect(waitMs).toBeGreaterThan(3_000);
   expect(waitMs).toBeLessThan(6_000);
@@ -47,6 +47,7 @@ test('nobody notices that a node leaves', async () => {
 
 test.each(inGate([10, 14, 100], [14]))(
   'each event arrives once and in order, whatever fails (seed %i)',
+  { tags: 'slow' },
   async (seed) => {
     const { acknowledged, problems } = await storm(seed, inGate(8, 3));
     expect(problems).toEqual([]);

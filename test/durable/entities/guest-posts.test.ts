@@ -17,7 +17,9 @@ async function start() {
   return { far, guest, tabs: entities(guest, tabKind) };
 }
 
-test('a guest stores no post where it knows that the kind does not live', async () => {
+test('a guest stores no post where it knows that the kind does not live', {
+  tags: 'slow',
+}, async () => {
   const { far, tabs } = await start();
   const served = entities(far, tabKind);
   const tab = await tabs.create('a', { guest: 'ann' });

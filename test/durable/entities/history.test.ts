@@ -233,7 +233,9 @@ describe('a history', () => {
     expect(step).toMatchObject({ from: 'active', to: 'active', emitted: [{ type: 'counted' }] });
   });
 
-  test('counts on through lost replies, late writes and the deaths of nodes', async () => {
+  test('counts on through lost replies, late writes and the deaths of nodes', {
+    tags: 'slow',
+  }, async () => {
     const site = await start(orders({ feeds: ['sales'] }));
     await site.create();
     const latencyMs = { min: 1, max: 20 };
@@ -328,7 +330,7 @@ describe('a history', () => {
     expect(machines.find(({ machine }) => machine === 'entity:orders')?.running).toBe(0);
   });
 
-  test('has no ceiling, and comes in pages of entries and of bytes', async () => {
+  test('has no ceiling, and comes in pages of entries and of bytes', { tags: 'slow' }, async () => {
     const site = await start();
     await site.create();
     await site.run(Promise.all(upTo(2_100).map(() => site.all.get('o').ask({ type: 'add' }))));
@@ -364,7 +366,9 @@ describe('a history', () => {
     expect(Buffer.concat(rows.map(({ body }) => body)).toString('latin1')).not.toMatch(/S[1-5]/);
   });
 
-  test('leaves out what is huge or no data, says so, and halts nobody', async () => {
+  test('leaves out what is huge or no data, says so, and halts nobody', {
+    tags: 'slow',
+  }, async () => {
     const site = await start(orders({ feeds: ['sales'] }));
     await site.create();
     await site.ask({ type: 'add', text: 'x'.repeat(70_000) });
@@ -424,7 +428,9 @@ describe('a history', () => {
     });
   });
 
-  test('loses old steps, also by a shorter keepMs and after it is turned off', async () => {
+  test('loses old steps, also by a shorter keepMs and after it is turned off', {
+    tags: 'slow',
+  }, async () => {
     const site = await start();
     await site.create();
     await site.sim.advance(100_000);
@@ -438,7 +444,9 @@ describe('a history', () => {
     expect(await site.stored()).toEqual([]);
   });
 
-  test('is off by default, and shows the steps that it has missed as a gap', async () => {
+  test('is off by default, and shows the steps that it has missed as a gap', {
+    tags: 'slow',
+  }, async () => {
     const site = await start(orders({ history: undefined }));
     await site.create();
     const error = await site.outcome(site.all.get('o').history());

@@ -17,7 +17,7 @@ afterEach(() => {
   bug.isThere = false;
 });
 
-test('messages keep their order between events that throw', async () => {
+test('messages keep their order between events that throw', { tags: 'slow' }, async () => {
   const site = await Site.start(kinds, 3);
   for (let at = 0; at < 40; at += 4) {
     site
@@ -83,7 +83,9 @@ test.each(['sender', 'receiver'])(
   },
 );
 
-test('messages wait for a kind that nobody serves, which is told once, and outlive their sender', async () => {
+test('messages wait for a kind that nobody serves, which is told once, and outlive their sender', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start((life) => kinds(life).slice(1));
   await tell(site, adds(...upTo(1_000)));
   await site.sim.settle(site.of('senders').forget('s'));
@@ -154,7 +156,9 @@ test('messages that the last owner has run after the read of the next one run on
   expect([rivals, await site.context('lists', 'a')]).toEqual([1, { seen: [1, 2] }]);
 });
 
-test('messages reach a kind in another store once and in order, through crashes', async () => {
+test('messages reach a kind in another store once and in order, through crashes', {
+  tags: 'slow',
+}, async () => {
   const other = memoryStore();
   const site = await Site.start(
     (life) => [

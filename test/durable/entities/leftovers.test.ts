@@ -6,7 +6,7 @@ import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { Service } from './service.ts';
 import { Site } from './site.ts';
 
-test('a large answer is in the record until its entity sleeps', async () => {
+test('a large answer is in the record until its entity sleeps', { tags: 'slow' }, async () => {
   const machine = setup({
     types: {} as { events: { readonly type: 'tell' } },
     actions: { tell: reply(() => ({ text: 'x'.repeat(5_000) })) },

@@ -67,7 +67,9 @@ async function start() {
 }
 
 describe('an ask with an expectation', () => {
-  test('is refused when an event of the same write has changed a field that was read', async () => {
+  test('is refused when an event of the same write has changed a field that was read', {
+    tags: 'slow',
+  }, async () => {
     const { live, settle, reasonOf } = await start();
     const asAnn = () =>
       live.ask('o-1', { type: 'note' }, { expect: { context: { owner: 'ann' } } });
@@ -169,7 +171,7 @@ test('a watcher hears of absence, new deadlines, the end, forget and the next li
   ]);
 });
 
-test('a `by` that is no text is refused before the event leaves', async () => {
+test('a `by` that is no text is refused before the event leaves', { tags: 'slow' }, async () => {
   const { of } = await start();
   const asked = of('orders')
     .get('o-1')
@@ -177,7 +179,9 @@ test('a `by` that is no text is refused before the event leaves', async () => {
   await expect(asked).rejects.toMatchObject({ code: 'INVALID_ENTITY_OPTION' });
 });
 
-test('a reader gets each `after`, and the 32 other delays that end first', async () => {
+test('a reader gets each `after`, and the 32 other delays that end first', {
+  tags: 'slow',
+}, async () => {
   const ids = Array.from({ length: 40 }, (_, at) => `hold-${at}`);
   const entry = ids.map((id, at) => raise({ type: 'end' }, { id, delay: 60_000 + at })).reverse();
   const machine = createMachine({ entry, after: { 90000: {} }, on: { end: {} } });

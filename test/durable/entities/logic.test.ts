@@ -258,7 +258,7 @@ describe('a loop', () => {
     ['raise', raising],
     ['two machines', playing(createMachine({ on: { go: { actions: sendParent(GO) } } }))],
     ['a machine and a function', playing(echo)],
-  ])('of %s without an end throws', { timeout: 60_000 }, async (_, machine) => {
+  ])('of %s without an end throws', { tags: 'slow', timeout: 60_000 }, async (_, machine) => {
     const { ask } = await entityOf(machine);
     await expect(ask(GO)).rejects.toMatchObject({
       reason: 'threw',
@@ -266,7 +266,10 @@ describe('a loop', () => {
     });
   });
 
-  test('of 100,000 microsteps passes, for each event anew', { timeout: 60_000 }, async () => {
+  test('of 100,000 microsteps passes, for each event anew', {
+    tags: 'slow',
+    timeout: 60_000,
+  }, async () => {
     const again = assign({ n: 0 }) as never;
     const machine = counting(100_000);
     machine.states.busy?.entry.push(again);
@@ -276,7 +279,10 @@ describe('a loop', () => {
     expect(await state()).toEqual({ value: 'idle', context: { n: 100_000 } });
   });
 
-  test('ends at the `maxIterations` of its machine', { timeout: 60_000 }, async () => {
+  test('ends at the `maxIterations` of its machine', {
+    tags: 'slow',
+    timeout: 60_000,
+  }, async () => {
     const { ask, serve, simulation } = await entityOf(counting(50, { maxIterations: 10 }));
     await expect(ask(GO)).rejects.toMatchObject({
       cause: { message: expect.stringContaining('more than 10 microsteps') },

@@ -64,7 +64,9 @@ test('an event that the only server has stored before its death may have been de
   });
 });
 
-test('none of 12,000 refused sends runs behind a later event when their answers are lost', async () => {
+test('none of 12,000 refused sends runs behind a later event when their answers are lost', {
+  tags: 'slow',
+}, async () => {
   const machine = createMachine({
     initial: 'safe',
     states: { safe: { on: { arm: 'armed' } }, armed: { on: { fire: 'fired' } }, fired: {} },

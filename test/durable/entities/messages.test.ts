@@ -107,7 +107,7 @@ test('a message that the receiver refuses leaves the record of its sender', asyn
   expect(await rowOf('writers', 'a')).toMatchObject({ due: null });
 });
 
-test('a receiver does not remember messages that are over', async () => {
+test('a receiver does not remember messages that are over', { tags: 'slow' }, async () => {
   const { simulation, writers, readers, rowOf } = await begin();
   const bytesAfter = async (rounds: number) => {
     for (let round = 0; round < rounds; round += 1) {

@@ -66,7 +66,9 @@ async function startJobs() {
   return { site, running, state, live, crash };
 }
 
-test('of many invocations that always run, the one that kills is halted, and retry runs it again', async () => {
+test('of many invocations that always run, the one that kills is halted, and retry runs it again', {
+  tags: 'slow',
+}, async () => {
   const { site, running, state, live } = await startJobs();
   for (const key of [...upTo(40).map(String), 'bad']) site.get('jobs', key).send({ type: 'begin' });
   await live(150_000);
@@ -165,7 +167,7 @@ test('work whose retry begins with the answer of another entity is found', async
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
-test('a retry that its process survives clears the count', async () => {
+test('a retry that its process survives clears the count', { tags: 'slow' }, async () => {
   const { site, killAtNextStart } = await startRetries(5_000);
   for (let round = 0; round < 3; round += 1) {
     for (let kills = 0; kills < 4; kills += 1) expect(await killAtNextStart()).toBe(true);
@@ -179,6 +181,7 @@ test.each([
   ['freezes', false],
 ])(
   'an ask that %s its process fails after three nodes, and no other call does',
+  { tags: 'slow' },
   async (_, power) => {
     const dead = new Set<string>();
     const site: Site = await Site.start(({ name }) => {
@@ -258,7 +261,9 @@ test('a step that waits for its turn beyond the probation is found', async () =>
   ]);
 });
 
-test('steps that only wait for a turn gather no attempts from kills', async () => {
+test('steps that only wait for a turn gather no attempts from kills', {
+  tags: 'slow',
+}, async () => {
   const work = step(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 600_000 });
   const machine = setup({ actors: { work } }).createMachine({ invoke: { src: 'work' } });
   const site = await Site.start(() => [{ name: 'jobs', machine }]);
@@ -273,7 +278,9 @@ test('steps that only wait for a turn gather no attempts from kills', async () =
   expect(new Set(await site.sim.settle(Promise.all(reasons)))).toEqual(new Set(['no_transition']));
 });
 
-test('kills from outside fail no message while the entity gets on with its inbox', async () => {
+test('kills from outside fail no message while the entity gets on with its inbox', {
+  tags: 'slow',
+}, async () => {
   const machine = createMachine({
     context: { count: 0 },
     on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
@@ -313,7 +320,9 @@ test('an action whose process dies just after its return is found', async () => 
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
-test('kills from outside halt nothing when each process has lived through a probation', async () => {
+test('kills from outside halt nothing when each process has lived through a probation', {
+  tags: 'slow',
+}, async () => {
   const { site, running, crash } = await startJobs();
   for (const key of upTo(5)) site.get('jobs', `${key}`).send({ type: 'begin' });
   for (let kills = 0; kills < 20; kills += 1) {

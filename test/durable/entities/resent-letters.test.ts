@@ -76,7 +76,9 @@ test('letters come in pages, the newest first, and by key', async () => {
   expect(await numbers({ key: 'a' })).toEqual([4, 2, 1]);
 });
 
-test('resent letters run whole, once and in their order, although replies are lost', async () => {
+test('resent letters run whole, once and in their order, although replies are lost', {
+  tags: 'slow',
+}, async () => {
   const { site, gates, tell, numbers, open } = await start();
   const events = upTo(1_200).map((n) => ({ type: 'add', n, token: 't' }));
   await tell('a', events);

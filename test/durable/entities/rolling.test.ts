@@ -31,7 +31,9 @@ function orderMachine(charge: (key: string | undefined) => Promise<void>) {
   });
 }
 
-test('nodes restart in turn: no ask fails or waits long, and no promise runs twice', async () => {
+test('nodes restart in turn: no ask fails or waits long, and no promise runs twice', {
+  tags: 'slow',
+}, async () => {
   const charges: (string | undefined)[] = [];
   const machine = orderMachine(async (key) => {
     charges.push(key);

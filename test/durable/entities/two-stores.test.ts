@@ -59,7 +59,7 @@ describe.each([
     expect(statements.filter((statement) => statement === 'end')).toEqual([]);
   });
 
-  test('a node that leaves hands all over, and no ask waits long', async () => {
+  test('a node that leaves hands all over, and no ask waits long', { tags: 'slow' }, async () => {
     const { simulation, slowest } = await started();
     await slowest();
     const { cluster } = simulation.node('n2');

@@ -8,7 +8,7 @@ const machine = setup({ delays: { trial: 1_500 } }).createMachine({
   states: { open: { after: { trial: 'expired' } }, expired: {} },
 });
 
-test('a delay fires in a new process while its entity is watched', async () => {
+test('a delay fires in a new process while its entity is watched', { tags: 'slow' }, async () => {
   const store = memoryStore();
   const asking = await LocalNode.start({ nodeName: 'asking' });
   const seeds = [asking.cluster.getLocalNodeId()];

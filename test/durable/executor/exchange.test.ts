@@ -40,7 +40,7 @@ class Asker {
   }
 }
 
-test('messages arrive once and in order, whatever dies in between', async () => {
+test('messages arrive once and in order, whatever dies in between', { tags: 'slow' }, async () => {
   for (let seed = 1; seed <= EXCHANGES; seed += 1) {
     const roll = dice(seed);
     const memory = new MemoryStore();

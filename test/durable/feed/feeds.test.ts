@@ -93,32 +93,36 @@ test('one node consumes the steps of all nodes', async () => {
   expect(written).toHaveLength(20);
 });
 
-test.each([1, 2])('rivals write each step once and in order, with faults %i', async (seed) => {
-  const site = await shop(
-    async (entry, tx, node) => {
-      await record(entry, tx, node);
-      await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 15));
-      if ((entry.seq + sim.clock.now()) % 9 < 1) throw new Error('now and then');
-    },
-    { nodes: 3, seed },
-  );
-  const { sim, tills, of, lag } = site;
-  const keys = [...'abcde'];
-  sim.store.degrade({ lostReplies: 0.02, lostRequests: 0.02, lateRequests: 0.02 });
-  for (const n of upTo(12)) {
-    const options = { once: `${n}`, timeoutMs: 60_000 };
-    const asks = keys.map((key) => tills().get(key).ask(sell(n), options));
-    await sim.settle(Promise.all(asks), { withinMs: 60_000 });
-    await sim.advance(20);
-    if (n % 4 > 0) continue;
-    sim.kill(n === 8 ? 'n3' : 'n2', { power: false });
-    sim.start(n === 8 ? 'n3' : 'n2');
-  }
-  sim.store.restore();
-  await sim.advance(60_000);
-  expect(keys.map(of)).toEqual(keys.map((key) => upTo(13).map((seq) => key + seq)));
-  expect(await lag()).toEqual([]);
-});
+test.each([1, 2])(
+  'rivals write each step once and in order, with faults %i',
+  { tags: 'slow' },
+  async (seed) => {
+    const site = await shop(
+      async (entry, tx, node) => {
+        await record(entry, tx, node);
+        await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 15));
+        if ((entry.seq + sim.clock.now()) % 9 < 1) throw new Error('now and then');
+      },
+      { nodes: 3, seed },
+    );
+    const { sim, tills, of, lag } = site;
+    const keys = [...'abcde'];
+    sim.store.degrade({ lostReplies: 0.02, lostRequests: 0.02, lateRequests: 0.02 });
+    for (const n of upTo(12)) {
+      const options = { once: `${n}`, timeoutMs: 60_000 };
+      const asks = keys.map((key) => tills().get(key).ask(sell(n), options));
+      await sim.settle(Promise.all(asks), { withinMs: 60_000 });
+      await sim.advance(20);
+      if (n % 4 > 0) continue;
+      sim.kill(n === 8 ? 'n3' : 'n2', { power: false });
+      sim.start(n === 8 ? 'n3' : 'n2');
+    }
+    sim.store.restore();
+    await sim.advance(60_000);
+    expect(keys.map(of)).toEqual(keys.map((key) => upTo(13).map((seq) => key + seq)));
+    expect(await lag()).toEqual([]);
+  },
+);
 
 describe('a step that throws', () => {
   test('holds up only its entity, is told, and goes on once the cause is gone', async () => {
@@ -150,7 +154,9 @@ describe('a step that throws', () => {
     expect(await lag()).toEqual([]);
   });
 
-  test('for all entities is told ten times a minute, and counted for each', async () => {
+  test('for all entities is told ten times a minute, and counted for each', {
+    tags: 'slow',
+  }, async () => {
     const { sim, sell, told, lag } = await shop(() => Promise.reject(new Error('no table')));
     await sell(upTo(120).map(String));
     await sim.advance(20_000);
@@ -289,7 +295,9 @@ describe('a feed', () => {
     expect(told()).toEqual(['tills unconsumed']);
   });
 
-  test('that is no longer declared is told, and stays away once it is dropped', async () => {
+  test('that is no longer declared is told, and stays away once it is dropped', {
+    tags: 'slow',
+  }, async () => {
     const { sim, program, restart, tills, sell, told, lag } = await shop(null);
     await sell('ab');
     const drop = (name: string) => sim.settle(tills().dropFeed(name).catch(String));

@@ -216,7 +216,9 @@ describe('pages', () => {
   });
 });
 
-test('states that are too long for their column are read from the records', async () => {
+test('states that are too long for their column are read from the records', {
+  tags: 'slow',
+}, async () => {
   const region = (at: number): object => ({
     initial: 'off',
     states: { off: { on: { [`on${at}`]: 'on' } }, on: {} },

@@ -91,7 +91,9 @@ test('records are scanned once for a verdict, and not again after a restart', as
   expect(scans()).toBe(0);
 });
 
-test('a node without the index that still writes is noticed each time', async () => {
+test('a node without the index that still writes is noticed each time', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.start(indexed, plain);
   const keys = [...'abcdefghij'];
   expect(await shop.keys(OF_ANN)).toBe('');

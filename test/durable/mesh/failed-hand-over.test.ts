@@ -11,7 +11,9 @@ const kind = defineKind({
   }),
 });
 
-test('watchers hear of a write without a reply that outlasts a failed hand-over', async () => {
+test('watchers hear of a write without a reply that outlasts a failed hand-over', {
+  tags: 'slow',
+}, async () => {
   const sim = createSimulation({
     seed: 1,
     nodes: 2,

@@ -109,7 +109,9 @@ test('a record of damaged bytes is shown as unreadable, with its stored state', 
   });
 });
 
-test('more than a thousand unreadable entities are told once each, and have one cause', async () => {
+test('more than a thousand unreadable entities are told once each, and have one cause', {
+  tags: 'slow',
+}, async () => {
   const timed = createMachine({ on: { hold: {} }, after: { 20000: {} } });
   const site = await Site.start(({ lives }) => [
     { name: 'orders', machine: timed, version: lives, idleMs: 1_000 },

@@ -50,7 +50,7 @@ async function shop() {
   return { reader: new InventoryReader(guest), tell, ids: [one.id, two.id] };
 }
 
-test('counts, lists and views have sleeping entities, too', async () => {
+test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, async () => {
   const { reader, tell, ids } = await shop();
   const began = Date.now();
   await tell('a', 'add');

@@ -79,14 +79,18 @@ describe('the campaign finds', () => {
       () => ({ timing: { hurryMs: OWNERSHIP_TIMING.renewMs } }),
     ],
   ];
-  it.each(inGate(mistakes, mistakes.slice(0, 1)))('%s', async (_, sign, plant) => {
-    const options = plant();
-    let broken = '';
-    for (let seed = 1; seed <= SEEDS && !broken.includes(sign); seed += 1) {
-      broken = (await campaign({ ...options, seed })).broken.join('\n');
-    }
-    expect(broken).toContain(sign);
-  });
+  it.each(inGate(mistakes, mistakes.slice(0, 1)))(
+    '%s',
+    { tags: 'slow' },
+    async (_, sign, plant) => {
+      const options = plant();
+      let broken = '';
+      for (let seed = 1; seed <= SEEDS && !broken.includes(sign); seed += 1) {
+        broken = (await campaign({ ...options, seed })).broken.join('\n');
+      }
+      expect(broken).toContain(sign);
+    },
+  );
 });
 
 function ignoreTags(): WorldOptions {

@@ -164,7 +164,9 @@ describe('joining and leaving', () => {
     expect(await world.run(100, () => nodeOf(world, 'b').mine().length === 256)).toBe(true);
   });
 
-  it('answers every request while all nodes restart in turn, none late', async () => {
+  it('answers every request while all nodes restart in turn, none late', {
+    tags: 'slow',
+  }, async () => {
     const world = await started('abcde');
     const ledger = new Ledger();
     const endMs = world.clock.now() + 12_000;
@@ -379,7 +381,7 @@ it('a node that has left does nothing more', async () => {
 });
 
 describe('under all faults at once', () => {
-  it.each(SEEDS.slice(0, 5))('keeps every promise (%i)', async (seed) => {
+  it.each(SEEDS.slice(0, 5))('keeps every promise (%i)', { tags: 'slow' }, async (seed) => {
     const { broken, acknowledged } = await campaign({ seed });
     expect(broken).toEqual([]);
     expect(acknowledged).toBeGreaterThan(200);

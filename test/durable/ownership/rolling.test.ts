@@ -38,6 +38,7 @@ async function movesIn(world: World): Promise<number> {
 
 it.each(inGate([2, 5, 6, 9, 10, 20], [2, 6]))(
   'restarts on a busy machine move only the shares of the nodes (%i)',
+  { tags: 'slow' },
   async (seed) => {
     const { world, add } = busyWorld(seed);
     const isEven = () => world.running.length === NAMES.length && world.isEven();

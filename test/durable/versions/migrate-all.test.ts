@@ -84,7 +84,7 @@ describe('migrateAll', () => {
     expect(await deploy.check(SECOND)).toMatchObject({ outdated: 0 });
   });
 
-  test('may be stopped, and goes on when it is repeated', async () => {
+  test('may be stopped, and goes on when it is repeated', { tags: 'slow' }, async () => {
     const deploy = await counters(250);
     const before = await rowsOf(deploy);
     deploy.kill();

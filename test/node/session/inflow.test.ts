@@ -66,7 +66,9 @@ test('the length of one byte string is no mark for the next message', () => {
   expect(flow(inflow, next, lengths)).toEqual([8, 200_000]);
 });
 
-test('each message arrives as it was sent, and stays so, whatever looks like a long byte string', () => {
+test('each message arrives as it was sent, and stays so, whatever looks like a long byte string', {
+  tags: 'slow',
+}, () => {
   const decoy = fc.integer({ min: 60_000, max: 300_000 }).map((length) => {
     const bytes = Buffer.from('c600000000', 'hex');
     bytes.writeUInt32BE(length, 1);

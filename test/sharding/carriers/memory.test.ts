@@ -79,7 +79,7 @@ test('what has waited too long behind a handler that held up the process is not 
   ]);
 });
 
-test('20,000 messages may be handed over at once, and no more', async () => {
+test('20,000 messages may be handed over at once, and no more', { tags: 'slow' }, async () => {
   const transport = memoryTransport();
   const notify = () => transport.notify(new Envelope({ shard: 7, type: 'news' }));
   for (let count = 0; count < 20_000; count += 1) notify();

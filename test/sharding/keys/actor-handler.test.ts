@@ -645,7 +645,7 @@ test('a notify that breaks a machine is told, and so is what a server loses late
   expect(await servers.ask('a', 'read')).toBe(0);
 });
 
-test('1,100 keys through a cache of 1,024 leave 1,024 actors', async () => {
+test('1,100 keys through a cache of 1,024 leave 1,024 actors', { tags: 'slow' }, async () => {
   let running = 0;
   const { ask, handler, clock } = await setUp((key) => {
     const actor = createActor(counter, { input: { key } });

@@ -472,7 +472,7 @@ describe('a serial key handler', () => {
     expect(log).toEqual(['a one', 'a two', 'a three', '-a']);
   });
 
-  test('lets 10,000 messages of a key wait, and refuses more', async () => {
+  test('lets 10,000 messages of a key wait, and refuses more', { tags: 'slow' }, async () => {
     const gate = new Gate();
     const handler = keyHandler(() => () => gate.opened.then(() => 'done'), { serial: true });
     const kept = Array.from({ length: 10_001 }, () => ask(handler, 'a'));
@@ -511,7 +511,9 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-test('30,000 keys through a cache of 1,000: each is created, each ended, and 1,000 are left', async () => {
+test('30,000 keys through a cache of 1,000: each is created, each ended, and 1,000 are left', {
+  tags: 'slow',
+}, async () => {
   let [alive, most, created] = [0, 0, 0];
   const handler = keyHandler(
     () => {
@@ -540,7 +542,9 @@ test('30,000 keys through a cache of 1,000: each is created, each ended, and 1,0
   expect(alive).toBe(0);
 });
 
-test('whatever is asked in whatever order, a key never has two handlers, and all end', async () => {
+test('whatever is asked in whatever order, a key never has two handlers, and all end', {
+  tags: 'slow',
+}, async () => {
   const step = fc.record({
     key: fc.constantFrom('a', 'b', 'c', 'd'),
     createMs: fc.nat({ max: 5 }),

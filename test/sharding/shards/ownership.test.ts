@@ -57,7 +57,7 @@ describe('the owners of shards', () => {
     ]);
   });
 
-  test('do not depend on the order in which nodes come', () => {
+  test('do not depend on the order in which nodes come', { tags: 'slow' }, () => {
     const ids = ['node-1', 'node-2', 'node-3', ''];
     fc.assert(
       fc.property(fc.shuffledSubarray(ids, { minLength: 4 }), (order) => {
@@ -96,7 +96,7 @@ describe('when a node', () => {
     expect(table.leave('node-2')).toEqual([]);
   });
 
-  test('comes or goes, the table is the one of those that are left', () => {
+  test('comes or goes, the table is the one of those that are left', { tags: 'slow' }, () => {
     const ids = ['a', 'b', 'c', 'd', '\ue000', '\u{10000}', ''];
     const steps = fc.array(fc.constantFrom(...ids), { minLength: 1, maxLength: 40, size: 'max' });
     fc.assert(
@@ -120,7 +120,9 @@ describe('when a node', () => {
 });
 
 // Hashes take nearly all the time of a change, so the test counts hashes instead of time.
-test('a tenth node that joins hashes itself with each of 4,096 shards, and one that leaves nothing', () => {
+test('a tenth node that joins hashes itself with each of 4,096 shards, and one that leaves nothing', {
+  tags: 'slow',
+}, () => {
   const table = tableOf(
     Array.from({ length: 9 }, (_, node) => `node-${node}`),
     4_096,

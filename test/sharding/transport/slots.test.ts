@@ -242,7 +242,9 @@ class Wanderer {
   }
 }
 
-test('whoever lends, steps aside and ends whenever, nobody waits for ever', () => {
+test('whoever lends, steps aside and ends whenever, nobody waits for ever', {
+  tags: 'slow',
+}, () => {
   const worker = fc.record({ shard: fc.nat({ max: 2 }), endsAtOnce: fc.boolean() });
   const way = fc.constantFrom('end', 'lend', 'step aside');
   const plan = fc.record({

@@ -130,7 +130,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(6);
   });
 
-  it('gives the same run for the same seed', async () => {
+  it('gives the same run for the same seed', { tags: 'slow' }, async () => {
     const run = async (seed: number) => {
       const sim = await begin({ seed, store: { lostReplies: 0.2, lostRequests: 0.1 } });
       for (let turn = 0; turn < 5; turn += 1) await count(sim);

@@ -211,12 +211,12 @@ describe('the same seed', () => {
     expected = hashOf(7);
   });
 
-  it('gives the same trace, another one another', () => {
+  it('gives the same trace, another one another', { tags: 'slow' }, () => {
     expect(hashOf(7)).toBe(expected);
     expect(hashOf(8)).not.toBe(expected);
   });
 
-  it('gives the same trace in another process', () => {
+  it('gives the same trace in another process', { tags: 'slow' }, () => {
     const { outputFiles } = buildSync({
       stdin: {
         contents: "import { hashOf } from './test/testing/scenario.ts'; console.log(hashOf(7));",

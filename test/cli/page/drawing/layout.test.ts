@@ -3,7 +3,9 @@ import { createMachine } from 'xstate';
 import { layout, loadElk } from '../../../../src/cli/page/drawing/layout.ts';
 import { chartOf } from '../../../../src/inventory/chart.ts';
 
-test('a short line ends at its label, below the state that it leaves', async () => {
+test('a short line ends at its label, below the state that it leaves', {
+  tags: 'slow',
+}, async () => {
   const light = createMachine({
     ...{ id: 'light', initial: 'off' },
     states: { off: { on: { flip: 'on' } }, on: { on: { flip: 'off' } } },

@@ -19,7 +19,7 @@ beforeEach(() => {
   return () => hidden.mockRestore();
 });
 
-describe('the store with libsql', () => {
+describe('the store with libsql', { tags: 'slow' }, () => {
   storeContract(async () => sqliteStore(join(folder, 'contract.db')));
 
   test('has closed its file when its session is closed', async () => {

@@ -70,7 +70,9 @@ function patientClock() {
 }
 
 describeSqlite('the store on a database in memory', () => {
-  storeContract(async () => sqliteStore(await openDatabase(':memory:')));
+  describe('as a store', { tags: 'slow' }, () => {
+    storeContract(async () => sqliteStore(await openDatabase(':memory:')));
+  });
 });
 
 describe.each(PRESENT)('the store on a database of %s', (_, open) => {

@@ -10,7 +10,7 @@ const BY_KEY = 'sqlite_autoindex_chartmesh_entity_1 (cluster=? AND kind=? AND ke
 const BY_VALUE = 'PRIMARY KEY (cluster=? AND kind=? AND field=? AND value=? AND key>?';
 
 describeSqlite('a page', () => {
-  test('takes few steps, each along the index that it names', async () => {
+  test('takes few steps, each along the index that it names', { tags: 'slow' }, async () => {
     const file = newFile();
     const session = await ownerOf(sqliteStore(file));
     const database = await openDatabase(file);

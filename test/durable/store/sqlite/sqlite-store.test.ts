@@ -154,7 +154,9 @@ describeSqlite('the store in a file of SQLite', () => {
     await expect(open('newer.db')).rejects.toMatchObject(problem);
   });
 
-  test('a write waits while another process writes, and this process goes on', async () => {
+  test('a write waits while another process writes, and this process goes on', {
+    tags: 'slow',
+  }, async () => {
     let isWritten = false;
     // The time limit of the first write does not pass, however busy the machine is.
     const now = () => (isWritten ? systemClock.now() : 0);
@@ -313,7 +315,9 @@ describeSqlite('the store in a file of SQLite', () => {
       expect(delays.slice(-3)).toEqual([1_000, 2_000, 2_000]);
     });
 
-    test('may stand still: then nobody knows whether it has the write', async () => {
+    test('may stand still: then nobody knows whether it has the write', {
+      tags: 'slow',
+    }, async () => {
       const session = await owned('still.db');
       let finish = () => {};
       vi.spyOn(disk, 'datasync').mockImplementationOnce(

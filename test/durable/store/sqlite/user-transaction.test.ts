@@ -72,7 +72,7 @@ describeSqlite('a post in a transaction', () => {
   test.each([
     ['SQLite', () => sqliteStore(newFile())],
     ['the memory store', () => memoryStore()],
-  ])('of a feed on %s counts only when its handler returns', async (_, store) => {
+  ])('of a feed on %s counts only when its handler returns', { tags: 'slow' }, async (_, store) => {
     await expectPostsOfFeed(await serveTabs(store()));
   });
 

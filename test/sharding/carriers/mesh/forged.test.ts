@@ -58,7 +58,9 @@ test('answers of a node that was not asked are dropped and counted, like whateve
   expect(Buffer.from(await answered).toString()).toBe('true');
 });
 
-test('a node that says it takes very many shards is believed for 262,144 of them', async () => {
+test('a node that says it takes very many shards is believed for 262,144 of them', {
+  tags: 'slow',
+}, async () => {
   const near = await startEnd('near');
   const transport = meshTransport(near.node.cluster);
   await transport.subscribeShard(0, () => 'x');

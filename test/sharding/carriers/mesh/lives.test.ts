@@ -171,7 +171,7 @@ test('requests and answers of any size pass a cluster with the smallest messages
   }
 });
 
-test('4,096 shards are taken at once, and use up no names', async () => {
+test('4,096 shards are taken at once, and use up no names', { tags: 'slow' }, async () => {
   const { near, far } = await pair({ limits: { maxNames: 1 } });
   const shards = Array.from({ length: 4_096 }, (_, shard) => shard);
   const node = new Node({ transport: meshTransport(far.cluster), shards, handler: () => 'x' });

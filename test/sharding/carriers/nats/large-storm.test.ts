@@ -16,7 +16,9 @@ describeNats('messages that are larger than NATS takes at once', () => {
   });
   afterAll(() => server.kill());
 
-  test('leave nothing behind when they are cancelled, or either end is closed, at any moment', async () => {
+  test('leave nothing behind when they are cancelled, or either end is closed, at any moment', {
+    tags: 'slow',
+  }, async () => {
     const turns = fc.nat({ max: 60 });
     const large = fc.record({ abortAt: fc.option(turns), isNotify: fc.boolean() });
     const plan = fc.record({

@@ -56,7 +56,9 @@ describeNats('messages that are larger than NATS takes at once', () => {
     }
   });
 
-  test('leave no room taken when the server is lost while they are on their way', async () => {
+  test('leave no room taken when the server is lost while they are on their way', {
+    tags: 'slow',
+  }, async () => {
     const own = await NatsServer.start();
     onTestFinished(() => own.kill());
     const [near, far] = [await open(own), await open(own)];

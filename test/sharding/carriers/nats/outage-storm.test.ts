@@ -60,7 +60,9 @@ async function load(client: Client, name: string, outcomes: Outcome[], signal: A
 }
 
 describeNats('when the NATS server goes away', () => {
-  test('two clients and three nodes fail fast, go on afterwards, and do nothing twice', async () => {
+  test('two clients and three nodes fail fast, go on afterwards, and do nothing twice', {
+    tags: 'slow',
+  }, async () => {
     const server = await startServer();
     const servers = server.url;
     const runs = new Map<string, number>();
@@ -113,7 +115,9 @@ describeNats('when the NATS server goes away', () => {
     expect(neverLeft.filter(({ id }) => runs.has(id))).toEqual([]);
   });
 
-  test('a node that dies is missed by what it worked on, and by nothing after that', async () => {
+  test('a node that dies is missed by what it worked on, and by nothing after that', {
+    tags: 'slow',
+  }, async () => {
     const { url } = await startServer();
     const connection = await connect({ servers: url });
     const [near, far, other] = [

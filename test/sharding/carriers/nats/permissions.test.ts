@@ -96,7 +96,7 @@ describeNats('a NATS user who may not send to a shard', () => {
 });
 
 describeNats('a NATS user who may not answer', () => {
-  test('is warned once', async () => {
+  test('is warned once', { tags: 'slow' }, async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const { open } = await startServer('nothing');
@@ -128,7 +128,9 @@ describeNats('a NATS user who may not listen to the inbox', () => {
     expect(Buffer.from(answer).toString()).toBe('seven');
   });
 
-  test('any more fails at once, nothing is executed in vain, and all goes on once he may again', async () => {
+  test('any more fails at once, nothing is executed in vain, and all goes on once he may again', {
+    tags: 'slow',
+  }, async () => {
     const { open, deny } = await startServer('nothing');
     const [bound, free] = [await open('bound'), await open('free')];
     const handled: string[] = [];

@@ -137,7 +137,9 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(new Set(answers)).toEqual(new Set(['all at once']));
   });
 
-  test('a large request is taken by one of several nodes, also as a notify, and can be cancelled', async () => {
+  test('a large request is taken by one of several nodes, also as a notify, and can be cancelled', {
+    tags: 'slow',
+  }, async () => {
     const large = 'x'.repeat(3_000_000);
     const nodes = [await open(), await open(), await open()];
     const near = await open();
@@ -167,7 +169,9 @@ describeNats('over a NATS server that others use, too,', () => {
     await expect.poll(() => failures).toEqual(['to nobody NO_SHARD_SUBSCRIBER']);
   });
 
-  test('requests, cancels and closing in any order leave nothing behind', async () => {
+  test('requests, cancels and closing in any order leave nothing behind', {
+    tags: 'slow',
+  }, async () => {
     const request = fc.record({
       workMs: fc.constantFrom(0, 0, 1, 5),
       afterMs: fc.nat({ max: 10 }),

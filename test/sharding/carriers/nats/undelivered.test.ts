@@ -67,7 +67,7 @@ describeNats('what is too large for one message of NATS, and does not arrive,', 
     expect(await failure).toMatchObject({ code: 'NO_SHARD_SUBSCRIBER' });
   });
 
-  test('is told once when the connection is lost before', async () => {
+  test('is told once when the connection is lost before', { tags: 'slow' }, async () => {
     const { server, near, stranger, failures, offered } = await setUp();
     near.notify(news);
     const offer = await offered();

@@ -16,6 +16,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const COMMITS = {
   '1a1867f': '1a1867fbefab16968fc83556b7be455532da5233',
   '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
+  '1e0283a1': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

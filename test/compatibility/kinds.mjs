@@ -17,10 +17,7 @@ export function createKinds(parts) {
   return {
     of,
     async serve(place, names) {
-      const store =
-        typeof place.store === 'string'
-          ? durable.sqliteStore(place.store)
-          : durable.postgresStore(new (await import('pg')).Pool(place.store));
+      const store = await parts.openStore(place.store);
       for (const [name, machine] of Object.entries(machinesOf(parts, place, of))) {
         const served = names.includes(name) ? { machine, store } : {};
         kinds.set(name, durable.entities(cluster, { name, ...served }));

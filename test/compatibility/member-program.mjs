@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { createKinds } from './kinds.mjs';
+import { createShop } from './shop.mjs';
 
 const [, , build, buildName] = process.argv;
 const load = (entry) => import(join(build, 'dist', entry, 'index.js'));
@@ -12,6 +13,9 @@ const [chartmesh, sharding, { createTestCluster }] = await Promise.all(
 );
 // Release 1a1867f has no entities.
 const durable = existsSync(join(build, 'dist', 'durable')) ? await load('durable') : undefined;
+// The releases before 1e0283a1 have no `chartmesh/machine`.
+const machineEntry = join(build, 'dist', 'machine.js');
+const machine = existsSync(machineEntry) ? await import(machineEntry) : undefined;
 // The build uses these copies of both packages.
 const require = createRequire(join(build, 'package.json'));
 const { filter, firstValueFrom, ReplaySubject, timeout } = require('rxjs');
@@ -66,6 +70,12 @@ behaviors.register('visitor', {
   },
 });
 
+const openStore = async (store) =>
+  typeof store === 'string'
+    ? durable.sqliteStore(store)
+    : durable.postgresStore(new (await import('pg')).Pool(store));
+const parts = { build: buildName, cluster, chartmesh, durable, machine, xstate, openStore };
+
 const scene = {
   cluster,
   actors: cluster.actors,
@@ -74,7 +84,9 @@ const scene = {
   counter,
   events$,
   serving: [],
-  kinds: createKinds({ build: buildName, cluster, chartmesh, durable, xstate }),
+  kinds: createKinds(parts),
+  shop: createShop(parts),
+  openStore,
   until: (values$, accept) =>
     firstValueFrom(values$.pipe(filter(accept), timeout({ first: 30_000 }))),
 };

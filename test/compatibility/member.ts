@@ -9,13 +9,16 @@ import { type Release, releaseFolder } from '../../campaigns/support/release.mjs
 import type * as durable from '../../src/durable/index.ts';
 import type { ClusterConfig, ClusterEvent, LocalCluster, NodeId } from '../../src/index.ts';
 import type * as sharding from '../../src/sharding/index.ts';
-import type { Kinds } from './kinds.mjs';
+import type { Kinds, Place } from './kinds.mjs';
+import type { Shop } from './shop.mjs';
 
 const PROGRAM = fileURLToPath(new URL('member-program.mjs', import.meta.url));
 const TODAY = fileURLToPath(new URL('../..', import.meta.url));
 const ANSWER_LIMIT_MS = 45_000;
 
 export type Build = Release | 'today';
+
+export const folderOf = (build: Build) => (build === 'today' ? TODAY : releaseFolder(build));
 
 /** The first argument of a task, in the process of the node. */
 export interface Scene {
@@ -26,12 +29,15 @@ export interface Scene {
   readonly durable: typeof durable;
   /** The entities of the tests of an upgrade. */
   readonly kinds: Kinds;
+  /** The kinds of `defineKind`, which the releases before 1e0283a1 cannot serve. */
+  readonly shop: Shop;
   /** The machine of the behavior `counter`. */
   readonly counter: AnyStateMachine;
   /** Replays all events since the process began. */
   readonly events$: Observable<ClusterEvent>;
   /** Transports that one task opens and a later task closes. */
   readonly serving: sharding.MeshTransport[];
+  openStore(store: Place['store']): Promise<durable.EntityStore>;
   /** Resolves to the first accepted value; rejects after 30 seconds. */
   until<T>(values$: Observable<T>, accept: (value: T) => boolean): Promise<T>;
 }
@@ -52,7 +58,7 @@ export class Member {
   #log = '';
 
   private constructor(build: Build) {
-    this.#process = fork(PROGRAM, [build === 'today' ? TODAY : releaseFolder(build), build], {
+    this.#process = fork(PROGRAM, [folderOf(build), build], {
       serialization: 'advanced',
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
@@ -66,13 +72,22 @@ export class Member {
   }
 
   /** Starts the node on a port that the system chooses. */
-  static async start(build: Build, config: ClusterConfig): Promise<StartedMember> {
+  static async start(
+    build: Build,
+    config: ClusterConfig,
+    store?: Place['store'],
+  ): Promise<StartedMember> {
     const member = new Member(build);
     await member.#reply(0, 'start');
-    const id = await member.run(async ({ cluster }, given) => {
-      await cluster.start({ host: '127.0.0.1', port: 0, ...given });
-      return cluster.getLocalNodeId();
-    }, config);
+    const id = await member.run(
+      async ({ cluster, openStore }, given, place) => {
+        const opened = place === undefined ? {} : { store: await openStore(place) };
+        await cluster.start({ host: '127.0.0.1', port: 0, ...given, ...opened });
+        return cluster.getLocalNodeId();
+      },
+      config,
+      store,
+    );
     return Object.assign(member, { id });
   }
 

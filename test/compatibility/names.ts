@@ -10,7 +10,20 @@ const ARGUMENTS = new Map([
   ['MessageOf', '<unknown>'],
   ['Question', '<unknown>'],
   ['TypedRequest', '<unknown, unknown>'],
+  ...['StepArgs', 'Page', 'Readable'].map((name) => [name, '<unknown>'] as const),
+  ...['EntitiesOf', 'Entity', 'FeedEntry', 'Filter', 'Listed', 'StateOf'].map(anyArguments(1)),
+  ...['EntityAddress', 'StatePath', 'Facts', 'EntityActor', 'EntitySnapshot'].map(anyArguments(1)),
+  ...['WebOptions', 'Creation'].map(anyArguments(2)),
+  anyArguments(5)('KindOptions'),
+  anyArguments(6)('Rules'),
+  // `chartmesh/sharding` has a class of the same name.
+  anyArguments(1)('/client Client'),
 ]);
+
+/** For parameters with constraints that differ between the builds, such as a branded kind. */
+function anyArguments(count: number) {
+  return (name: string) => [name, `<${Array(count).fill('any').join(', ')}>`] as const;
+}
 
 /**
  * `Lost` is a union of the names that only the old type has: methods, fields, options and string
@@ -66,7 +79,8 @@ export async function namesProgram(release: string, oldName: string): Promise<st
       compare(name, (module) => `InstanceType<typeof ${module}.${name}>`);
     }
     for (const name of typesOf(readFileSync(join(release, entry.types), 'utf8'))) {
-      compare(name, (module) => `${module}.${name}${ARGUMENTS.get(name) ?? ''}`);
+      const typeArguments = ARGUMENTS.get(`${path} ${name}`) ?? ARGUMENTS.get(name) ?? '';
+      compare(name, (module) => `${module}.${name}${typeArguments}`);
     }
   }
   return lines.join('\n');

@@ -1,4 +1,5 @@
 /** Programs that were written for a release compile and run with today's package. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
@@ -18,6 +19,8 @@ const PACKAGES = [
   '@types/ws',
   'ws',
   'libsql',
+  'esbuild',
+  ...['pg', '@types/pg', 'react', '@types/react', 'react-dom', '@types/react-dom', '@xstate/react'],
   '@opentelemetry/api',
   '@opentelemetry/exporter-prometheus',
   '@opentelemetry/sdk-metrics',
@@ -36,7 +39,10 @@ type New = { ask(options: { timeoutMs: number }): void };
 export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
 
-/** The tests of 66eb89d5 run this example without SQLite. Here it has to do its work. */
+/** An application with compiler options and tests of its own. */
+const SHOP = 'examples/shop';
+
+/** The tests of the releases run this example without SQLite. Here it has to do its work. */
 const ORDERS = ['the service was killed', 'the bank has taken 420 cents'];
 
 /** Reads the expected lines of each example from the tests of the release. */
@@ -45,6 +51,13 @@ function readExamples(folder: string): [name: string, lines: readonly string[]][
   const text = readFileSync(join(folder, 'test/examples/examples.test.ts'), 'utf8');
   const [, table] = /^const EXPECTED = (\{.*?^\});/ms.exec(text) ?? [];
   return Object.entries(JSON.parse(runInNewContext(`JSON.stringify(${table})`)));
+}
+
+/** The commands and flags that `chartmesh --help` of a build lists. */
+function commandsOf(folder: string): readonly string[] {
+  const args = [join(folder, 'dist/cli/main.js'), '--help'];
+  const help = execFileSync(process.execPath, args, { encoding: 'utf8' });
+  return [...new Set(help.match(/(?<=^ {2}chartmesh )[a-z-]+( [a-z-]+)?|--[a-z-]+/gm))];
 }
 
 describeReleases('programs written for release', (release) => {
@@ -71,12 +84,13 @@ describeReleases('programs written for release', (release) => {
   afterAll(() => consumer?.remove());
 
   /** Returns one line for each error, with the compiler options of the release. */
-  function compile(file: string): readonly string[] {
+  function compile(file: string, base = 'tsconfig.json'): readonly string[] {
     const config = {
-      extends: join(folder, 'tsconfig.json'),
+      extends: join(folder, base),
       // The `paths` of the release would lead the name of the package to its own sources.
       compilerOptions: { noErrorTruncation: true, paths: {} },
       include: [file],
+      exclude: file === SHOP ? [] : [SHOP],
     };
     consumer.write('tsconfig.json', JSON.stringify(config));
     return consumer.tsc();
@@ -95,6 +109,25 @@ describeReleases('programs written for release', (release) => {
   test('compile, as its examples do', () => {
     expect(compile('examples')).toEqual([]);
   });
+
+  if (release !== '1a1867f') {
+    test('find each of its commands and flags', () => {
+      const commands = commandsOf(folder);
+      expect(commands).toEqual(expect.arrayContaining(['ls entities', '--json']));
+      const today = commandsOf(join(consumer.folder, 'node_modules/chartmesh'));
+      expect(commands.filter((command) => !today.includes(command))).toEqual([]);
+    });
+  }
+
+  if (release === '1e0283a1') {
+    test('compile and pass their tests, as its shop does', () => {
+      expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
+      consumer.bundle(`${SHOP}/shop.test.ts`, 'built/shop.js', ['chartmesh', 'xstate']);
+      const { status, stdout } = consumer.node('built/shop.js', '--test-reporter=tap');
+      expect(status, stdout).toBe(0);
+      expect(stdout).toMatch(/^# pass [1-9]/m);
+    });
+  }
 
   test.concurrent.for(readExamples(folder))(
     'do what they did, as its example %s',

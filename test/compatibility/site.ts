@@ -11,8 +11,11 @@ import { describeSqlite } from '../support/sqlite.ts';
 import type { Effect, KindName, Place } from './kinds.mjs';
 import { type Build, Member, type StartedMember } from './member.ts';
 
+type Row = Readonly<Record<string, unknown>>;
+
+export const SECRET = 'a secret that both builds share';
 const CONFIG = {
-  clusterSecret: 'a secret that both builds share',
+  clusterSecret: SECRET,
   // Other tests use 127.0.0.1, where one of them could take the port of an ended node.
   host: '127.0.0.66',
   // A busy machine must not look like a dead node.
@@ -36,10 +39,10 @@ export function describeStores(tests: (openSite: () => Promise<Site>) => void): 
       return new Site(() => ({ ...server.options, database }));
     });
   });
-  describeSqlite('in SQLite', () => {
-    tests(async () => new Site((folder) => join(folder, 'entities.db')));
-  });
+  describeSqlite('in SQLite', () => tests(async () => sqliteSite()));
 }
+
+export const sqliteSite = () => new Site((folder) => join(folder, 'entities.db'));
 
 export class Site {
   readonly #place: Place;
@@ -73,6 +76,20 @@ export class Site {
     return member;
   }
 
+  /**
+   * Starts a node that finds the others in the store, and serves shop.mjs. It takes the name and
+   * port of `ended`, so that it need not wait for the lease of that node to expire.
+   */
+  async startShop(build: Build, name: string, ended?: StartedMember): Promise<StartedMember> {
+    const { store, effects } = this.#place;
+    const { name: nodeName, port } = ended ? NodeId.components(ended.id) : { name, port: 0 };
+    const member = await Member.start(build, { ...CONFIG, nodeName, port }, store);
+    this.#members.push(member);
+    await this.query('create table if not exists audit (key text, seq integer, type text)');
+    await member.run(({ shop }, ...args) => shop.serve(...args), ...([effects, name] as const));
+    return member;
+  }
+
   effects(): readonly Effect[] {
     const { effects } = this.#place;
     const lines = existsSync(effects) ? readFileSync(effects, 'utf8').split('\n') : [];
@@ -80,15 +97,18 @@ export class Site {
   }
 
   /** The rows of the query that docs/durable.md of the release gives for lists. */
-  async list(kind: KindName): Promise<readonly unknown[]> {
+  list(kind: KindName): Promise<readonly Row[]> {
+    return this.query(`select key, state, since, due, halted from chartmesh_entity
+      where kind = '${kind}' and body is not null order by key`);
+  }
+
+  async query(text: string): Promise<readonly Row[]> {
     const { store } = this.#place;
-    const text = `select key, state, since, due, halted from chartmesh_entity
-      where kind = '${kind}' and body is not null order by key`;
     if (typeof store !== 'string') return queryPostgres(store, text);
     const database = await openDatabase(store);
     try {
       database.exec('pragma busy_timeout = 30000');
-      return database.prepare(text).all({});
+      return database.prepare(text).all({}) as Row[];
     } finally {
       database.close();
     }
@@ -121,7 +141,7 @@ export async function stop(member: Member): Promise<void> {
   await member.kill();
 }
 
-async function queryPostgres(options: object, text: string): Promise<readonly unknown[]> {
+async function queryPostgres(options: object, text: string): Promise<readonly Row[]> {
   const client = new pg.Client(options);
   await client.connect();
   try {

@@ -1,0 +1,16 @@
+/** Databases hold what a release wrote, so a changed sample would test data that nobody has. */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+
+test.each([
+  ['format-1/entity.json', 'f9cb1221344c25e0'],
+  ['format-1/postgres.sql', 'da30a38c8e0c03d6'],
+  ['format-1/sqlite.sql', '533f360256ed5aa7'],
+  ['format-2/rows.json', '19b236504c12057b'],
+  ['format-2/postgres.sql', '7198c8f6dd1840bc'],
+  ['format-2/sqlite.sql', '722f10c449065171'],
+])('the sample %s is as it was released', (file, hash) => {
+  const bytes = readFileSync(new URL(file, import.meta.url));
+  expect(createHash('sha256').update(bytes).digest('hex').slice(0, 16)).toBe(hash);
+});

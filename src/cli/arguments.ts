@@ -29,6 +29,7 @@ const OPTIONS = {
   where: { type: 'string', multiple: true },
   once: TEXT,
   restart: SWITCH,
+  'reset-attempts': SWITCH,
   input: { type: 'string', multiple: true },
   'new-key': { type: 'string', multiple: true },
   reveal: SWITCH,
@@ -52,6 +53,7 @@ const OWN_OPTIONS = {
   },
   once: { names: ['once'], places: 'ask and send' },
   restart: { names: ['restart'], places: 'retry' },
+  reset: { names: ['reset-attempts'], places: 'retry' },
   input: { names: ['input', 'new-key'], places: 'repair' },
   page: { names: ['host', 'port', 'no-open'], places: 'the command page' },
 } as const;

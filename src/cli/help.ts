@@ -49,6 +49,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --where FIELD=VALUE    filter: entities of a KIND with this value in its index; may be repeated
   --yes                  does not ask before it acts on many, repairs or removes
   --once ID              an event with this id runs once in each entity, however often it is sent
+  --reset-attempts       \`retry\` gives a step all its retries again, under the same key
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
   --reveal               \`watch\`, \`repair\` and errors show the secrets that they would hide

@@ -15,27 +15,26 @@ const IDLE =
 export const retry: Command = {
   takes: ['ENTITY|KIND'],
   optional: 1,
-  own: ['filters', 'restart'],
+  own: ['filters', 'restart', 'reset'],
   run: async (call) => {
     const { guest, target, options, flags } = call;
-    const request = { type: 'retry', restarts: flags.restart === true } as const;
-    const idle = request.restarts ? 'ran no invocation' : 'had no halt';
+    const { restart = false, 'reset-attempts': resetAttempts } = flags;
+    const request = { ...options, restart, resetAttempts };
+    const idle = restart ? 'ran no invocation' : 'had no halt';
     if (isMany(call)) {
       return actOnMany(call, {
-        will: request.restarts ? 'have their running invocations restarted' : 'be retried',
+        will: restart ? 'have their running invocations restarted' : 'be retried',
         idle,
         idleHint: IDLE,
-        done: request.restarts ? undefined : BEGUN,
+        done: restart ? undefined : BEGUN,
         // They run nothing, and whoever restarts what hangs has not looked at their errors.
-        sparesHalted: request.restarts && !call.filter.isHalted,
-        // Nodes of earlier releases do not say whether it had an effect.
-        on: async (router, kind, key) =>
-          (await router.manage(kind, key, request, options)) !== false,
+        sparesHalted: restart && !call.filter.isHalted,
+        on: (handle, key) => handle.retry(key, request),
       });
     }
     if (target === '') throw new UsageError('name an ENTITY, or give a filter such as --halted');
-    const { ref, router } = await findEntity(guest, target);
-    if ((await router.manage(ref.kind, ref.key, request, options)) !== false) return;
+    const { ref, handle } = await findEntity(guest, target);
+    if (await handle.retry(ref.key, request)) return;
     call.warn(whyIdle(call, await glance(ref)));
   },
 };
@@ -55,22 +54,21 @@ export const forget: Command = {
   own: ['filters'],
   run: async (call) => {
     const { guest, target, options } = call;
-    const request = { type: 'forget' } as const;
     if (target === '') throw new UsageError('name an ENTITY, or a KIND and a filter');
     if (isMany(call)) {
       return actOnMany(call, {
         will: ERASED,
         idle: 'did not exist',
-        on: (router, kind, key) => router.manage(kind, key, request, options).then(() => true),
+        on: (handle, key) => handle.forget(key, options).then(() => true),
       });
     }
-    const { ref, router } = await findEntity(guest, target);
+    const { ref, handle } = await findEntity(guest, target);
     const isMissing = (await glance(ref)) === 'missing';
     // An entity that has expired may have left its history and its answers.
     await confirm(call, [
       isMissing ? `all that ${target} has left will be erased` : `${target} will ${ERASED}`,
     ]);
-    await router.manage(ref.kind, ref.key, request, options);
+    await handle.forget(ref.key, options);
     if (isMissing) call.warn(missingEntity(target));
   },
 };

@@ -1,6 +1,5 @@
 /** Acts on all entities that the filters select: counts them, asks, and tells what came of it. */
-import { serviceOf } from '../durable/entities.ts';
-import type { Router } from '../durable/mesh/router.ts';
+import { type Entities, entities as entitiesOf } from '../durable/entities.ts';
 import { EntityError } from '../errors/durable.ts';
 import { explainedText, textOf } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
@@ -31,7 +30,7 @@ export interface Action {
   /** Leaves out the halted entities that the filters select. */
   readonly sparesHalted?: boolean;
   /** Resolves to whether it had an effect. */
-  on(router: Router, kind: string, key: string): Promise<boolean>;
+  on(handle: Entities, key: string, kind: string): Promise<boolean>;
 }
 
 class SomeFailedError extends ClusterError {
@@ -67,12 +66,10 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   await confirm(call, [
     `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
   ]);
-  const service = serviceOf(guest);
-  await service.started();
   const line = new ProgressLine(call.around.stderr, call.flags.json);
-  const actOn = async (kind: string, key: string) => {
+  const actOn = async (handle: Entities, kind: string, key: string) => {
     try {
-      tally.add(await action.on(service.router, kind, key));
+      tally.add(await action.on(handle, key, kind));
     } catch (error) {
       // Each further entity would say the same.
       if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
@@ -84,9 +81,11 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     // The answer may take minutes. So each page is read again, just before its entities get their
     // turn, and only those are taken that were counted and still match.
     for (const kind of kinds) {
+      const handle = entitiesOf(guest, { name: kind });
+      await handle.started;
       for await (const { rows } of pagesAgain({ ...listing, kind }, action)) {
         const keys = rows.map(({ key }) => key).filter((key) => selected.delete(`${kind}/${key}`));
-        await inTurns(keys, (key) => actOn(kind, key));
+        await inTurns(keys, (key) => actOn(handle, kind, key));
         if (selected.size === 0) break;
       }
     }

@@ -9,7 +9,7 @@ import { type Numbered, readNumbered } from '../api/inventory/ids.ts';
 import { NotKnownError } from '../api/inventory/not-known.ts';
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { silentIn } from '../api/inventory/totals.ts';
-import { serviceOf } from '../durable/entities.ts';
+import { entities, serviceOf } from '../durable/entities.ts';
 import { checkKey } from '../durable/entity/checked-texts.ts';
 import { checkEntityOptions } from '../durable/options.ts';
 import { shortened } from '../errors/short-text.ts';
@@ -102,6 +102,7 @@ export async function findEntity(guest: LocalCluster, text: string) {
     ref: service.refTo(kind, key),
     deliver: (event: unknown, options: EntityAskOptions) =>
       service.router.deliver(kind, key, event, options),
+    handle: entities(guest, { name: kind }),
     router: service.router,
   };
 }

@@ -7,6 +7,7 @@ import type { EntityAskOptions, EntityRef, HistoryPage } from '../actors/refs/en
 import type { Answer, MessageOf, Question } from '../actors/refs/messages.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
+import { type AdminCalls, adminCalls } from './admin.ts';
 import { type DeadLetterCalls, deadLetterCalls } from './dead-letters.ts';
 import { checkKey } from './entity/checked-texts.ts';
 import type { StatePath } from './executor/migration.ts';
@@ -49,15 +50,13 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     readonly halted?: string;
   };
 
-export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic> extends DeadLetterCalls {
+export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
+  extends AdminCalls,
+    DeadLetterCalls {
   /** Resolves when this node knows which nodes serve which entities. */
   readonly started: Promise<void>;
   /** Starts nothing: an entity starts with its first event. */
   get(key: string): EntityRef<MessageOf<TMachine>, EntityState<TMachine>>;
-  /** Lets a halted entity continue. @throws EntityError */
-  retry(key: string): Promise<void>;
-  /** Removes an entity and its state. @throws EntityError */
-  forget(key: string): Promise<void>;
   /** Hands the entities of this node to the remaining nodes, like `Cluster.stop()`. */
   stop(): Promise<void>;
 }
@@ -225,13 +224,6 @@ export function entities(
     await service.router.create(name, checkKey(key), input, options);
     return get(key);
   };
-  const order = (type: 'retry' | 'forget') => async (key: string, options?: unknown) => {
-    // No rollback would undo the call. Other arguments pass, as those of `keys.map(forget)`.
-    if (fieldsOf(options).tx !== undefined) {
-      throw new InvalidEntityOptionError(`${type}() takes no \`tx\`: call it after the commit`);
-    }
-    return service.router.order(name, checkKey(key), type);
-  };
   const handle = {
     started,
     get,
@@ -253,8 +245,7 @@ export function entities(
     },
     dropFeed: (feed: string) =>
       dropFeed(feed, (part) => service.router.query(name, 'dropFeed', part)),
-    retry: order('retry'),
-    forget: order('forget'),
+    ...adminCalls(service.router, name),
     stop: given.machine === undefined ? async () => service.stop(name) : service.stopOf(name),
   };
   const { machine } = given;

@@ -59,8 +59,15 @@ export interface Repair {
 /** What a program or a person tells an entity beside its events. */
 export type Order =
   | { readonly type: 'forget' }
-  /** The answer says whether it had an effect. `restarts`: running code is begun anew. */
-  | { readonly type: 'retry'; readonly restarts?: boolean; readonly repair?: Repair };
+  /** The answer says whether the retry had an effect. */
+  | {
+      readonly type: 'retry';
+      /** Running invocations are aborted and started again. */
+      readonly restarts?: boolean;
+      /** Steps get all their retries again, under the same idempotency key. */
+      readonly resetsAttempts?: boolean;
+      readonly repair?: Repair;
+    };
 
 export type Request =
   | EventRequest

@@ -167,7 +167,7 @@ export function writeRequest(
       wire.push(request.tag);
       break;
     case 'retry':
-      wire.push(request.repair ?? null, request.id, null, timeoutMs);
+      wire.push(request.repair ?? null, request.id, request.restarts || null, timeoutMs);
       break;
     case 'forget':
       wire.push(null, request.id, null, timeoutMs);
@@ -182,6 +182,7 @@ export function writeRequest(
 function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
   if (request.type === 'retry' && request.repair) return 'repair';
+  if (request.type === 'retry' && request.resetsAttempts) return 'resetAttempts';
   return request.type === 'retry' && request.restarts ? 'restart' : request.type;
 }
 
@@ -227,6 +228,9 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
       return { type, id: isText(id) ? id : null };
     case 'restart':
       return isText(id) ? { type: 'retry', id, restarts: true } : null;
+    case 'resetAttempts':
+      if (!isText(id)) return null;
+      return { type: 'retry', id, restarts: third === true, resetsAttempts: true };
     case 'repair': {
       const { changes, inputs, newKeys, stamp, by, reveals } = fieldsOf(first);
       if (!isText(id) || !isPlain(changes) || !isPlain(inputs)) return null;

@@ -216,12 +216,10 @@ export class Router implements EntityRouter {
     });
   }
 
-  /** Keeps its order with the events of this node for the key. Rejects with EntityError. */
-  order(kind: string, key: string, type: 'retry' | 'forget'): Promise<void> {
-    return this.#request(kind, key, { type, id: this.#nextId() }, {}, () => undefined);
-  }
-
-  /** The same for people, with the answer of the entity. Earlier releases give none. */
+  /**
+   * Sends an admin command, in order with this node's events for the key. Resolves to the entity's
+   * answer, which owners of stored format 1 leave out. Rejects with EntityError.
+   */
   manage(kind: string, key: string, order: Order, options: AskOptions): Promise<unknown> {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
   }

@@ -26,7 +26,7 @@ test('a request that only a later release knows is refused at once', async () =>
   const options = { name: 'orders', machine: createMachine({}), store: simulation.store };
   await simulation.settle(entities(cluster, options).started);
   const later: string = 'merge';
-  const merged = serviceOf(cluster).router.order('orders', 'o-17', later as 'retry');
+  const merged = serviceOf(cluster).router.manage('orders', 'o-17', { type: later as 'retry' }, {});
   await expect(simulation.settle(merged, { withinMs: 100 })).rejects.toMatchObject({
     ...{ reason: 'not_served', delivered: 'no' },
     cause: { message: 'the node does not know this request: its release may be older' },

@@ -1,0 +1,77 @@
+/** The administrative calls of a kind, on any node or guest: `retry` and `forget`. */
+import type { AskOptions } from '../actors/association/association.ts';
+import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { checkKey } from './entity/checked-texts.ts';
+import type { Router } from './mesh/router.ts';
+
+export interface RetryOptions extends AskOptions {
+  /**
+   * Also aborts each running invocation and starts it again, with the same input and idempotency
+   * key. Use it for work that hangs. Default: false.
+   */
+  readonly restart?: boolean | undefined;
+  /**
+   * Gives a step all its retries again, under the same idempotency key. Default: false, which
+   * gives a failed step one more attempt.
+   */
+  readonly resetAttempts?: boolean | undefined;
+}
+
+export interface AdminCalls {
+  /**
+   * Lets a halted entity continue. Resolves to false if there was nothing to retry or restart.
+   *
+   * @throws InvalidEntityOptionError; EntityError, `not_served` if the entity's node runs a release
+   * that lacks one of the given options
+   */
+  retry(key: string, options: RetryOptions): Promise<boolean>;
+  /** Lets a halted entity continue. @throws EntityError */
+  retry(key: string): Promise<void>;
+  /** Removes an entity and its state. @throws EntityError */
+  forget(key: string, options: AskOptions): Promise<void>;
+  /** Removes an entity and its state. @throws EntityError */
+  forget(key: string): Promise<void>;
+}
+
+const RETRY_OPTIONS = ['restart', 'resetAttempts', 'timeoutMs', 'signal'];
+
+export function adminCalls(router: Router, kind: string): AdminCalls {
+  function retry(key: string, options: RetryOptions): Promise<boolean>;
+  function retry(key: string): Promise<void>;
+  async function retry(key: string, given?: RetryOptions): Promise<unknown> {
+    const options = optionsOf('retry', given);
+    const problem = unknownName(Object.keys(options), RETRY_OPTIONS);
+    if (problem !== null) throw new InvalidEntityOptionError(`retry(): ${problem}`);
+    const restarts = flagOf(options, 'restart');
+    const resetsAttempts = flagOf(options, 'resetAttempts');
+    const request = { type: 'retry', restarts, resetsAttempts } as const;
+    const answer = await router.manage(kind, checkKey(key), request, options);
+    // Owners of stored format 1 do not report whether the call had an effect.
+    return options === given ? answer !== false : undefined;
+  }
+  return {
+    retry,
+    forget: async (key: string, given?: AskOptions) => {
+      const options = optionsOf('forget', given);
+      await router.manage(kind, checkKey(key), { type: 'forget' }, options);
+    },
+  };
+}
+
+/** Ignores a second argument that is no object, such as the index in `keys.map(forget)`. */
+function optionsOf(call: string, given: AskOptions | undefined): AskOptions {
+  // A rollback could not undo the call.
+  if (fieldsOf(given).tx !== undefined) {
+    throw new InvalidEntityOptionError(`${call}() takes no \`tx\`: call it after the commit`);
+  }
+  return typeof given === 'object' && given !== null ? given : {};
+}
+
+function flagOf(options: object, name: string): boolean {
+  const { [name]: value = false } = fieldsOf(options);
+  if (typeof value === 'boolean') return value;
+  throw new InvalidEntityOptionError(`${name} must be true or false, got ${preview(value)}`);
+}

@@ -1,0 +1,63 @@
+/** `retry` and its options, as a program calls it. */
+import { expect, test } from 'vitest';
+import { fromPromise, setup } from 'xstate';
+import { readRequest, writeRequest } from '../../src/durable/mesh/frames.ts';
+import { Site } from './entities/site.ts';
+
+async function jobsThat(work: (signal: AbortSignal) => Promise<void>) {
+  const machine = setup({
+    actors: { work: fromPromise(({ signal }) => work(signal)) },
+  }).createMachine({
+    initial: 'working',
+    states: { working: { invoke: { src: 'work', onDone: 'done' } }, done: {} },
+  });
+  const site = await Site.start(
+    ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine }] : []),
+    2,
+  );
+  site.get('jobs', 'a').send({ type: 'begin' });
+  await site.sim.advance(100);
+  return { site, jobs: site.of('jobs', 'n2') };
+}
+
+test('`restart` aborts an invocation that hangs and runs it again', async () => {
+  const signals: AbortSignal[] = [];
+  const { site, jobs } = await jobsThat((signal) => new Promise(() => signals.push(signal)));
+  expect(await site.outcome(jobs.retry('a', {}))).toBe(false);
+  expect(await site.outcome(jobs.retry('a', { restart: true }))).toBe(true);
+  expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+});
+
+test('`retry` reports its effect only to a caller that passes options', async () => {
+  let failures = 2;
+  const { site, jobs } = await jobsThat(async () => {
+    if (failures-- > 0) throw new Error('503');
+  });
+  expect(await site.outcome(jobs.retry('a'))).toMatchObject({ reason: 'halted' });
+  expect(await site.outcome(jobs.retry('a', { resetAttempts: true }))).toBe(true);
+  expect(await site.outcome(Promise.all(['a'].map(jobs.retry)))).toEqual([undefined]);
+});
+
+test.each([
+  [{ resetAttemps: true }, /resetAttemps.*resetAttempts/],
+  [{ restart: 'yes' }, /restart must be true or false/],
+  [{ tx: {} }, /takes no `tx`/],
+])('`retry` refuses %j', async (options, message) => {
+  const { site, jobs } = await jobsThat(async () => {});
+  expect(await site.outcome(jobs.retry('a', options as object))).toMatchObject({
+    code: 'INVALID_ENTITY_OPTION',
+    message: expect.stringMatching(message),
+  });
+});
+
+test.each([true, false])(
+  '`resetAttempts` travels as a request type that older owners refuse (restart: %s)',
+  (restarts) => {
+    const request = { type: 'retry', id: 'i', restarts, resetsAttempts: true } as const;
+    const sequence = { channel: 1, turn: 1, place: 1 };
+    const frame = { kind: 'jobs', key: 'a', epoch: 1, sequence, timeoutMs: 9, isRepeated: false };
+    const wire = writeRequest(1, 1, { ...frame, request });
+    expect(wire[9]).toBe('resetAttempts');
+    expect(readRequest(wire)).toEqual({ ...frame, request });
+  },
+);

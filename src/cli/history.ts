@@ -17,9 +17,9 @@ type ReadPage = (page: { after: number; limit: number }) => Promise<readonly His
 export const history: Command = {
   takes: ['ENTITY'],
   run: async (call) => {
-    const { ref, router } = await findEntity(call.guest, call.target);
+    const { ref } = await findEntity(call.guest, call.target);
     const { value: hide } = await hiding(call);
-    if (await print(call, hide, (page) => router.history(ref.kind, ref.key, page))) return;
+    if (await print(call, hide, (page) => ref.history(page) as ReturnType<ReadPage>)) return;
     call.warn((await glance(ref)) === 'missing' ? missingEntity(call.target) : noSteps(call));
   },
   fromStore: async (call) => {

@@ -1,8 +1,8 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
 import type { Difference, PlannedWork, RepairPlan } from '../durable/entity/repair.ts';
-import { EntityError } from '../errors/durable.ts';
+import { RepairError } from '../durable/repair-error.ts';
 import { ClusterError, preview } from '../errors.ts';
-import { fieldsOf, isPlain } from '../fields.ts';
+import { isPlain } from '../fields.ts';
 import { HIDDEN } from '../inventory/redaction.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
@@ -10,21 +10,18 @@ import { confirm } from './confirm.ts';
 import { dueText } from './durations.ts';
 import { readJson, textFor } from './events.ts';
 import { NoEffectError, quoted, UsageError } from './failures.ts';
-import { glance, missingEntity } from './no-effect.ts';
+import { missingEntity } from './no-effect.ts';
 import { oneLine, printable } from './printer.ts';
 import { counted } from './progress.ts';
 import { findEntity, operatorOf } from './targets.ts';
 
-class RepairError extends ClusterError {
+/** A `RepairError` with a hint that names commands and flags. */
+class NotRepairedError extends ClusterError {
   readonly code = 'NOT_REPAIRED';
   readonly hint: string;
 
-  constructor(
-    message: string,
-    hint = 'Run `chartmesh show` for its present state.',
-    options?: ErrorOptions,
-  ) {
-    super(message, options);
+  constructor({ message, cause }: RepairError, hint: string) {
+    super(message, cause === undefined ? undefined : { cause });
     this.hint = hint;
   }
 }
@@ -54,58 +51,30 @@ export const repair: Command = {
       const hint = '`chartmesh snapshot` prints the real values.';
       throw new UsageError(`${HIDDEN} only stands for a value, and would replace it`, hint);
     }
-    const newKeys = call.flags['new-key'] ?? [];
-    const { ref, router } = await findEntity(guest, target);
-    const reveals = call.flags.reveal === true;
-    const request = (stamp: string | null) => {
-      const repair = { changes, inputs, newKeys, stamp, by: operatorOf(call), reveals };
-      return router.manage(ref.kind, ref.key, { type: 'retry', repair }, options);
-    };
-    const plan = await request(null);
-    if (!isPlan(plan)) {
-      if ((await glance(ref)) === 'missing') throw missingEntity(target);
-      throw new RepairError(`${target} is not halted, so only its events may change it`);
-    }
-    const { stamp, differences, migration = [], invocations, moreEvents } = plan;
-    const lines = [
-      ...differences.map(lineOf),
-      ...invocations.map(workLineOf),
-      ...(moreEvents > 0 ? [`  and ${counted(moreEvents, 'more event')}`] : []),
-      ...(migration.length > 0 ? [MIGRATES, ...migration.map(lineOf)] : []),
-      ...invocations.flatMap(keyLinesOf),
-    ];
-    if (!reveals && lines.some((line) => line.includes(HIDDEN))) {
-      lines.push('Add --reveal to see the hidden values.');
-    }
-    const refusal = refusalOf(target, plan);
-    if (refusal || differences.length + newKeys.length === 0) {
-      if (!call.flags.json && lines.length > 0) {
-        const text = [`The plan for ${target}:`, ...lines].map((line) => `${printable(line)}\n`);
-        call.around.stderr.write(text.join(''));
-      }
-      if (refusal) throw refusal;
+    const { ref, handle } = await findEntity(guest, target);
+    const { applied, plan } = await handle
+      .repair(ref.key, changes, {
+        ...options,
+        inputs,
+        newKeys: call.flags['new-key'],
+        reveal: call.flags.reveal,
+        by: operatorOf(call),
+        confirm: async (shown) => {
+          const head = `${target} will be changed, and then go on:`;
+          await confirm(call, [head, ...linesOf(call, shown), STAYS]);
+          return true;
+        },
+      })
+      .catch((error: unknown) => {
+        throw error instanceof RepairError ? explain(call, error) : error;
+      });
+    if (!applied) {
+      printPlan(call, plan);
       const hint =
         'To change the input of an invocation, add --input NAME=JSON. To let it go on as it is, use `chartmesh retry`.';
       return call.warn(new NoEffectError(`${target} has these values already`, hint));
     }
-    await confirm(call, [`${target} will be changed, and then go on:`, ...lines, STAYS]);
-    const isAsShown = async () => fieldsOf(await request(null)).stamp === stamp;
-    if (!(await isAsShown())) {
-      throw new RepairError(`${target} has changed meanwhile, so it was left alone`);
-    }
-    const answer = await request(stamp).catch(async (error: unknown) => {
-      if (!(error instanceof EntityError)) throw error;
-      const { reason, cause } = error;
-      if (!['halted', 'unreadable'].includes(reason)) throw unsure(target, reason, { cause });
-      const fate = await isAsShown().then(
-        (isSame) => (isSame ? 'is not stored' : 'is stored'),
-        () => 'may be stored',
-      );
-      const message = `${target} has halted again, and the repair ${fate}`;
-      throw new RepairError(message, undefined, { cause });
-    });
-    // A request that is repeated after a failure takes its own change for that of another.
-    if (answer !== true) throw unsure(target, 'the entity has changed');
+    const { differences, migration = [], invocations, moreEvents } = plan;
     // An invocation fails only later, so nothing is known yet of how the work ends.
     printer.say(
       [
@@ -123,12 +92,25 @@ export const repair: Command = {
   },
 };
 
-function unsure(target: string, why: string, options?: ErrorOptions): RepairError {
-  return new RepairError(
-    `the repair of ${target} may be stored, but no node has confirmed it (${why})`,
-    `Look at \`chartmesh show ${quoted(target)}\` before you repeat it.`,
-    options,
-  );
+function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
+  const { differences, migration = [], invocations, moreEvents } = plan;
+  const lines = [
+    ...differences.map(lineOf),
+    ...invocations.map(workLineOf),
+    ...(moreEvents > 0 ? [`  and ${counted(moreEvents, 'more event')}`] : []),
+    ...(migration.length > 0 ? [MIGRATES, ...migration.map(lineOf)] : []),
+    ...invocations.flatMap(keyLinesOf),
+  ];
+  const hasHidden = !flags.reveal && lines.some((line) => line.includes(HIDDEN));
+  return hasHidden ? [...lines, 'Add --reveal to see the hidden values.'] : lines;
+}
+
+/** Prints a plan that is not applied. */
+function printPlan(call: Call, plan: RepairPlan): void {
+  const lines = linesOf(call, plan);
+  if (call.flags.json || lines.length === 0) return;
+  const text = [`The plan for ${call.target}:`, ...lines].map((line) => `${printable(line)}\n`);
+  call.around.stderr.write(text.join(''));
 }
 
 /** The values of `--input`, by name. @throws UsageError */
@@ -146,35 +128,29 @@ async function inputsOf({ flags, around }: Call): Promise<Readonly<Record<string
   return Object.fromEntries(inputs);
 }
 
-/** No invocation runs with an input that may be out of date, unless the person has named it. */
-function refusalOf(target: string, { invocations, unknownNames }: RepairPlan): ClusterError | null {
-  const [unknown] = unknownNames;
-  if (unknown !== undefined) {
-    const names = invocations.map(({ name }) => name).join(', ');
-    const message = `${target} has no unfinished invocation ${preview(unknown)}`;
-    return new UsageError(message, `It has ${names || 'none'}.`);
+/** Prints a refused plan, and returns the error with a remedy for the command line. */
+function explain(call: Call, error: RepairError): ClusterError {
+  const { reason, plan } = error;
+  if (reason === 'not_found') return missingEntity(call.target);
+  if (reason === 'unconfirmed') {
+    const hint = `Look at \`chartmesh show ${quoted(call.target)}\` before you repeat it.`;
+    return new NotRepairedError(error, hint);
   }
-  const sent = invocations.find(({ doubt }) => doubt === 'sent');
-  if (sent) {
-    const name = quoted(sent.name);
-    return new RepairError(
-      `${target} was left alone, since ${sent.name} has already sent its question`,
-      `Decide: --new-key ${name} asks again with the new input, and --input ${name}='{}' takes the answer to the old one.`,
-    );
+  if (plan === undefined || (reason !== 'undecided' && reason !== 'unknown_invocation')) {
+    return new NotRepairedError(error, 'Run `chartmesh show` for its present state.');
   }
-  const names = invocations.flatMap(({ name, doubt }) => (doubt ? name : []));
-  const [first] = names;
-  if (first === undefined) return null;
-  const flag = `--input ${quoted(first)}=`;
-  return new RepairError(
-    `${target} was left alone, since the input of ${names.join(', ')} cannot be made anew, and may be out of date`,
-    `Decide for each: ${flag}'{"FIELD":VALUE}' sets fields of it, and ${flag}'{}' accepts it as the plan shows it.`,
-  );
+  printPlan(call, plan);
+  if (reason === 'undecided') return new NotRepairedError(error, decisionHint(plan));
+  const names = plan.invocations.map(({ name }) => name).join(', ');
+  return new UsageError(error.message, `It has ${names || 'none'}.`);
 }
 
-function isPlan(answer: unknown): answer is RepairPlan {
-  const { stamp, differences, invocations, unknownNames } = fieldsOf(answer);
-  return typeof stamp === 'string' && [differences, invocations, unknownNames].every(Array.isArray);
+function decisionHint({ invocations }: RepairPlan): string {
+  const sent = invocations.find(({ doubt }) => doubt === 'sent');
+  const name = quoted((sent ?? invocations.find(({ doubt }) => doubt))?.name ?? '');
+  return sent
+    ? `Decide: --new-key ${name} asks again with the new input, and --input ${name}='{}' takes the answer to the old one.`
+    : `Decide for each: --input ${name}='{"FIELD":VALUE}' sets fields of it, and --input ${name}='{}' accepts it as the plan shows it.`;
 }
 
 function workLineOf({ name, part, value, doubt, event, due, receiver }: PlannedWork): string {

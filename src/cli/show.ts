@@ -4,7 +4,7 @@ import { isActorName } from '../actors/names/entry.ts';
 import { readNumbered } from '../api/inventory/ids.ts';
 import { NotKnownError } from '../api/inventory/not-known.ts';
 import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
-import { serviceOf } from '../durable/entities.ts';
+import { entities } from '../durable/entities.ts';
 import type { Work } from '../inventory/view.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
@@ -61,9 +61,9 @@ function notFound(target: string): NotFoundError {
 async function lettersTo({ guest, options }: Call, { machine, key }: FoundView): Promise<number> {
   const kind = kindOfMachine(machine);
   if (kind === undefined) return 0;
-  const service = serviceOf(guest);
-  await service.started();
-  const page = service.router.query(kind, 'deadLetters', { key, limit: MAX_LETTERS }, options);
+  const handle = entities(guest, { name: kind });
+  await handle.started;
+  const page = handle.deadLetters({ key, limit: MAX_LETTERS }, options);
   return page.then(
     ({ length }) => length,
     () => 0,

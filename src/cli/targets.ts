@@ -103,7 +103,6 @@ export async function findEntity(guest: LocalCluster, text: string) {
     deliver: (event: unknown, options: EntityAskOptions) =>
       service.router.deliver(kind, key, event, options),
     handle: entities(guest, { name: kind }),
-    router: service.router,
   };
 }
 

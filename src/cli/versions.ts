@@ -3,7 +3,6 @@ import { check as checkKind, migrateAll } from '../durable/check.ts';
 import { definitionOf } from '../durable/kind.ts';
 import type { Finding, Progress, Report, Warning } from '../durable/versions/report.ts';
 import { preview } from '../errors.ts';
-import { systemClock } from '../system/clock.ts';
 import type { StoreCommand } from './call.ts';
 import { NoEffectError, UsageError } from './failures.ts';
 import { kindsIn } from './kind-module.ts';
@@ -27,15 +26,7 @@ function commandOf(scan: typeof checkKind): StoreCommand {
           const onProgress = (progress: Progress) =>
             line.show(`${kind.name}: so far ${numbersOf(progress)}`);
           const report = await scan(kind, { store, clusterName, onProgress }).finally(line.clear);
-          // Under a wrong name nothing is found, and so nothing misfits.
-          const found = report.total > 0 ? [] : await store.clustersWith?.(kind.name, systemClock);
-          const otherClusters = found?.filter((name) => name !== (clusterName ?? 'default')) ?? [];
-          const facts = {
-            kind: kind.name,
-            version: definitionOf(kind).version,
-            ...report,
-            ...(otherClusters.length > 0 && { ok: false, otherClusters }),
-          };
+          const facts = { kind: kind.name, version: definitionOf(kind).version, ...report };
           printer.say(linesOf(facts, clusterName), facts);
           if (!facts.ok) code = 1;
           if (report.total === 0 && facts.ok) {
@@ -54,7 +45,6 @@ function commandOf(scan: typeof checkKind): StoreCommand {
 interface Facts extends Report {
   readonly kind: string;
   readonly version: number;
-  readonly otherClusters?: readonly string[];
 }
 
 function linesOf(report: Facts, cluster = 'default') {

@@ -1,4 +1,4 @@
-/** The administrative calls of a kind, on any node or guest: `retry` and `forget`. */
+/** The administrative calls of a kind, on any node or guest: `retry`, `repair` and `forget`. */
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -6,6 +6,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { checkKey } from './entity/checked-texts.ts';
 import type { Router } from './mesh/router.ts';
+import { type RepairChanges, type RepairOptions, type RepairResult, repair } from './repair.ts';
 
 export interface RetryOptions extends AskOptions {
   /**
@@ -30,6 +31,13 @@ export interface AdminCalls {
   retry(key: string, options: RetryOptions): Promise<boolean>;
   /** Lets a halted entity continue. @throws EntityError */
   retry(key: string): Promise<void>;
+  /**
+   * Sets fields in the context of a halted or unreadable entity, and lets it continue. Resolves
+   * when the change is stored and the work has started again; the entity may still halt later.
+   *
+   * @throws RepairError, EntityError, InvalidEntityOptionError
+   */
+  repair(key: string, changes: RepairChanges, options?: RepairOptions): Promise<RepairResult>;
   /** Removes an entity and its state. @throws EntityError */
   forget(key: string, options: AskOptions): Promise<void>;
   /** Removes an entity and its state. @throws EntityError */
@@ -54,6 +62,7 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
   }
   return {
     retry,
+    repair: (key, changes, options) => repair(router, kind, key, changes, options),
     forget: async (key: string, given?: AskOptions) => {
       const options = optionsOf('forget', given);
       await router.manage(kind, checkKey(key), { type: 'forget' }, options);

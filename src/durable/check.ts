@@ -101,7 +101,15 @@ class Scan {
       // SQLite answers at once, and this process may have a node, or wait for a signal.
       if (store.simulation === undefined) await pause(this.clock, 0);
     }
-    return tally.report();
+    const report = tally.report();
+    const otherClusters = report.total === 0 ? await this.#otherClusters() : [];
+    // A scan under a wrong cluster name finds no entity, and must not pass for that reason.
+    return otherClusters.length === 0 ? report : { ...report, ok: false, otherClusters };
+  }
+
+  async #otherClusters(): Promise<readonly string[]> {
+    const names = await this.#options.store.clustersWith?.(this.#kind, this.clock);
+    return names?.filter((name) => name !== this.cluster) ?? [];
   }
 
   #throwIfAborted(): void {

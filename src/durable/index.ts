@@ -46,6 +46,7 @@ export {
   type StateOf,
 } from './entities.ts';
 export type { IndexValue } from './entity/indexed-fields.ts';
+export type { Difference, PlannedWork, RepairPlan } from './entity/repair.ts';
 export { invocationKey } from './executor/logic/invoked-logic.ts';
 export type {
   MigratedState,
@@ -61,6 +62,8 @@ export type * from './machine/action-key.ts';
 export type { EntityDeadLetter } from './mesh/letter-queries.ts';
 export type { EntityOptions } from './options.ts';
 export type { HistoryEntry } from './record/step-entry.ts';
+export type { RepairChanges, RepairOptions, RepairResult } from './repair.ts';
+export { RepairError, type RepairErrorReason } from './repair-error.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
 export { type PostgresStoreOptions, postgresStore } from './store/postgres/postgres-store.ts';

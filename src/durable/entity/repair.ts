@@ -26,6 +26,7 @@ const REPAIR_EVENT = 'chartmesh.repair';
 /** A plan has to fit into a message, and an entity may have thousands of delays. */
 const MAX_EVENTS = 100;
 
+/** A value that a repair changes. */
 export interface Difference {
   /** Such as `context.address.zip`, or `input of charge.currency`. */
   readonly path: string;
@@ -36,6 +37,7 @@ export interface Difference {
   readonly lostTypes?: readonly string[];
 }
 
+/** An unfinished invocation, or a waiting action, event or output, as a repair would leave it. */
 export interface PlannedWork
   extends Pick<
     Work,
@@ -45,7 +47,9 @@ export interface PlannedWork
   readonly value: unknown;
 }
 
+/** What a repair would change. Its values are shortened and redacted for display. */
 export interface RepairPlan {
+  /** A hash of the stored record and the kind's version that the plan was made for. */
   readonly stamp: string;
   readonly differences: readonly Difference[];
   /** What the migration of an unreadable entity then makes of the changed values. */

@@ -362,7 +362,7 @@ export interface EntityStore extends ClusterStore {
   records?(cluster: string, kind: string, clock: Clock): AsyncIterable<readonly ScannedRecord[]>;
   /**
    * The names of the clusters that have records of a kind. Like `records`, this method only
-   * reads. The PostgreSQL and SQLite stores have the method.
+   * reads, and is missing in a store that wraps only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */

@@ -21,7 +21,7 @@ export type Finding = Counted<HaltingReason | 'not_started'>;
 export type Warning = Counted<WarningReason>;
 
 export interface Report {
-  /** No finding but `not_started`, with which an entity goes on. */
+  /** False if there are `otherClusters`, or any finding other than `not_started`. */
   readonly ok: boolean;
   readonly total: number;
   /** Written by another version or without a value of `index`, when they were read. */
@@ -31,6 +31,11 @@ export interface Report {
   /** Those that halt come first, and the frequent before the rare. */
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
+  /**
+   * Present if this cluster has no entity of the kind while other clusters in the store have some,
+   * which suggests a wrong `clusterName`.
+   */
+  readonly otherClusters?: readonly string[];
 }
 
 export type Progress = Pick<Report, 'total' | 'outdated' | 'migrated'>;

@@ -107,6 +107,11 @@ export class SimulatedStore implements EntityStore {
     return this.#store.records(cluster, kind);
   }
 
+  /** Called by `check` and `migrateAll`. */
+  clustersWith(kind: string): Promise<readonly string[]> {
+    return this.#store.clustersWith(kind);
+  }
+
   /**
    * This store runs no SQL. The listener gets each statement that the handler of a feed has given
    * to `tx`, once, at its commit. Returns a function that ends this.

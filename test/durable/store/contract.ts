@@ -200,8 +200,6 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
 
     test('name their clusters, unless all of a cluster are forgotten', async () => {
-      // No command can name a memory store.
-      if (store.name === 'memory') return expect(store.clustersWith).toBeUndefined();
       const clustersOf = (kind: string) => store.clustersWith?.(kind, systemClock);
       await (await post()).write('kept');
       const first = cluster;

@@ -77,6 +77,11 @@ export class MemoryStore implements EntityStore {
     yield* this.#clusters.get(cluster)?.records(kind) ?? [];
   }
 
+  async clustersWith(kind: string): Promise<readonly string[]> {
+    const clusters = [...this.#clusters];
+    return clusters.filter(([, tables]) => !tables.records(kind).next().done).map(([name]) => name);
+  }
+
   /** The first time after the given one at which an entity has to run; null when there is none. */
   nextDue(after: number): number | null {
     const times = [...this.#clusters.values()].flatMap((tables) => tables.nextDue(after) ?? []);

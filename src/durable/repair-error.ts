@@ -1,0 +1,39 @@
+/** The error of `repair()`. */
+import { type Cause, ReasonError } from '../errors.ts';
+import type { RepairPlan } from './entity/repair.ts';
+
+const REPAIR_ADVICE = {
+  hints: {
+    not_found: 'Check the key.',
+    not_halted: 'Send the entity an event instead.',
+    unknown_invocation: 'Use the names in `plan.invocations`.',
+    undecided:
+      'Name each invocation of `plan` that has a `doubt`: in `inputs`, where {} accepts its input, or in `newKeys`.',
+    changed: 'Read the state, and repair again if that is still needed.',
+    halted_again: 'See `cause`, and read the state before you repeat the repair.',
+    unconfirmed: 'Read the state before you repeat the repair, above all with `newKeys`.',
+  },
+  retryable: [],
+} as const;
+
+export type RepairErrorReason = keyof typeof REPAIR_ADVICE.hints;
+
+/** A repair was refused, or its outcome is uncertain. */
+export class RepairError extends ReasonError<RepairErrorReason> {
+  readonly code = 'NOT_REPAIRED';
+  /** `kind/key`. */
+  readonly entity: string;
+  /** The planned repair. Undefined for `not_found` and `not_halted`. */
+  readonly plan: RepairPlan | undefined;
+
+  constructor(
+    entity: string,
+    reason: RepairErrorReason,
+    message: string,
+    { cause, plan }: Cause & { readonly plan?: RepairPlan } = {},
+  ) {
+    super(message, reason, REPAIR_ADVICE, cause === undefined ? undefined : { cause });
+    this.plan = plan;
+    this.entity = entity;
+  }
+}

@@ -1,0 +1,145 @@
+/** The caller's side of `repair`: fetches the plan from the entity's node, checks it, applies it. */
+import type { AskOptions } from '../actors/association/association.ts';
+import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
+import { checkBy, checkKey } from './entity/checked-texts.ts';
+import type { RepairPlan } from './entity/repair.ts';
+import type { Router } from './mesh/router.ts';
+import { RepairError } from './repair-error.ts';
+
+/** The fields of a context, at any depth. Objects are merged, and other values are replaced. */
+export type RepairChanges = Readonly<Record<string, unknown>>;
+
+export interface RepairOptions extends AskOptions {
+  /**
+   * Fields to merge into the inputs of unfinished invocations, by their names in the plan. `{}`
+   * accepts an input as the plan shows it.
+   */
+  readonly inputs?: Readonly<Record<string, unknown>> | undefined;
+  /** The invocations and actions that get a new idempotency key, by their names in the plan. */
+  readonly newKeys?: readonly string[] | undefined;
+  /** Who makes the repair, for the history. */
+  readonly by?: string | undefined;
+  /** Shows the values of secret fields in the plan. Default: false. */
+  readonly reveal?: boolean | undefined;
+  /**
+   * Receives the plan before anything changes. The repair is applied only if it returns true, so
+   * `() => false` makes a dry run. Default: apply.
+   */
+  readonly confirm?: ((plan: RepairPlan) => boolean | Promise<boolean>) | undefined;
+}
+
+export interface RepairResult {
+  /** False if `confirm` declined, or if the entity already had these values. */
+  readonly applied: boolean;
+  readonly plan: RepairPlan;
+}
+
+type Rule = readonly [isValid: (value: unknown) => boolean, expected: string];
+
+const RULES: Readonly<Record<string, Rule>> = {
+  inputs: [isPlain, 'an object with an input for each name'],
+  newKeys: [
+    (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'),
+    'a list of names',
+  ],
+  reveal: [(value) => typeof value === 'boolean', 'true or false'],
+  confirm: [(value) => typeof value === 'function', 'a function'],
+};
+
+/** @throws RepairError, EntityError, InvalidEntityOptionError */
+export async function repair(
+  router: Router,
+  kind: string,
+  key: string,
+  changes: RepairChanges,
+  options: RepairOptions = {},
+): Promise<RepairResult> {
+  const entity = `${kind}/${checkKey(key)}`;
+  checkArguments(changes, options);
+  const { inputs = {}, newKeys = [], reveal = false, by, confirm, ...limits } = options;
+  const wanted = { changes, inputs, newKeys, reveals: reveal, by: checkBy(by) ?? null };
+  // Without a stamp the owner only returns the plan. With one it applies that very plan.
+  const send = (stamp: string | null) =>
+    router.manage(kind, key, { type: 'retry', repair: { ...wanted, stamp } }, limits);
+
+  const plan = await send(null);
+  if (!isPlan(plan)) {
+    const exists = (await router.snapshot(kind, key, limits).catch(() => null)) !== undefined;
+    if (!exists) throw new RepairError(entity, 'not_found', `there is no entity ${entity}`);
+    const message = `${entity} is not halted, so only its events may change it`;
+    throw new RepairError(entity, 'not_halted', message);
+  }
+  checkPlan(entity, plan);
+  const isEmpty = plan.differences.length + newKeys.length === 0;
+  if (isEmpty || (confirm && (await confirm(plan)) !== true)) return { applied: false, plan };
+  await apply(entity, plan, send);
+  return { applied: true, plan };
+}
+
+async function apply(
+  entity: string,
+  plan: RepairPlan,
+  send: (stamp: string | null) => Promise<unknown>,
+): Promise<void> {
+  const isUnchanged = async () => fieldsOf(await send(null)).stamp === plan.stamp;
+  const unconfirmed = (why: string, cause?: unknown) => {
+    const message = `the repair of ${entity} may be stored, but no node has confirmed it (${why})`;
+    return new RepairError(entity, 'unconfirmed', message, { cause, plan });
+  };
+  if (!(await isUnchanged())) {
+    const message = `${entity} has changed meanwhile, so it was left alone`;
+    throw new RepairError(entity, 'changed', message, { plan });
+  }
+  const answer = await send(plan.stamp).catch(async (error: unknown) => {
+    if (!(error instanceof EntityError)) throw error;
+    const { reason, cause } = error;
+    if (reason !== 'halted' && reason !== 'unreadable') throw unconfirmed(reason, cause);
+    const outcome = await isUnchanged().then(
+      (isSame) => (isSame ? 'is not stored' : 'is stored'),
+      () => 'may be stored',
+    );
+    const message = `${entity} has halted again, and the repair ${outcome}`;
+    throw new RepairError(entity, 'halted_again', message, { cause, plan });
+  });
+  // A request that was retried after a failure cannot distinguish its own change from another's.
+  if (answer !== true) throw unconfirmed('the entity has changed');
+}
+
+/** Refuses to run an invocation whose input may be stale, unless the caller has named it. */
+function checkPlan(entity: string, plan: RepairPlan): void {
+  const { invocations, unknownNames } = plan;
+  const [unknown] = unknownNames;
+  if (unknown !== undefined) {
+    const message = `${entity} has no unfinished invocation ${preview(unknown)}`;
+    throw new RepairError(entity, 'unknown_invocation', message, { plan });
+  }
+  const names = invocations.flatMap(({ name, doubt }) => (doubt ? name : []));
+  if (names.length === 0) return;
+  const sent = invocations.find(({ doubt }) => doubt === 'sent');
+  const why = sent
+    ? `${sent.name} has already sent its question`
+    : `the input of ${names.join(', ')} cannot be made anew, and may be out of date`;
+  throw new RepairError(entity, 'undecided', `${entity} was left alone, since ${why}`, { plan });
+}
+
+function isPlan(answer: unknown): answer is RepairPlan {
+  const { stamp, differences, invocations, unknownNames } = fieldsOf(answer);
+  return typeof stamp === 'string' && [differences, invocations, unknownNames].every(Array.isArray);
+}
+
+function checkArguments(changes: unknown, options: unknown): void {
+  const must = (name: string, expected: string, value: unknown) =>
+    new InvalidEntityOptionError(`repair(): ${name} must be ${expected}, got ${preview(value)}`);
+  if (!isPlain(changes)) throw must('the changes', 'an object with the fields to set', changes);
+  if (!isPlain(options)) throw must('the options', 'an object', options);
+  const known = [...Object.keys(RULES), 'by', 'timeoutMs', 'signal'];
+  const problem = unknownName(Object.keys(options), known);
+  if (problem !== null) throw new InvalidEntityOptionError(`repair(): ${problem}`);
+  for (const [name, [isValid, expected]] of Object.entries(RULES)) {
+    const value = options[name];
+    if (value !== undefined && !isValid(value)) throw must(name, expected, value);
+  }
+}

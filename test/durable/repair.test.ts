@@ -1,0 +1,100 @@
+/** `repair` as a program calls it. The tests of the command cover the content of plans. */
+import { expect, test } from 'vitest';
+import { assign, fromPromise, setup } from 'xstate';
+import { RepairError, type RepairPlan } from '../../src/durable/index.ts';
+import { Site } from './entities/site.ts';
+
+/** The bill `b` has halted on its currency. With `readsEvent` its input cannot be recomputed. */
+async function haltedBill(readsEvent = false) {
+  const charged: unknown[] = [];
+  const charge = fromPromise<void, { currency: string }>(async ({ input }) => {
+    if (input.currency !== 'EUR') throw new Error('unknown currency');
+    charged.push(input);
+  });
+  const machine = setup({ actors: { charge } }).createMachine({
+    context: { currency: 'Euro', cents: 0n },
+    initial: 'open',
+    states: {
+      open: { on: { pay: 'charging', look: { actions: assign({}) } } },
+      charging: {
+        invoke: {
+          src: 'charge',
+          input: (args) => ({
+            currency: readsEvent ? args.event.currency : args.context.currency,
+          }),
+          onDone: 'paid',
+        },
+      },
+      paid: {},
+    },
+  });
+  const site = await Site.start(
+    ({ name }) => (name === 'n1' ? [{ name: 'bills', machine }] : []),
+    2,
+  );
+  await site.outcome(site.get('bills', 'b').ask({ type: 'pay', currency: 'Euro' }));
+  await site.sim.advance(100);
+  const bills = site.of('bills', 'n2');
+  const repair = (...call: Parameters<typeof bills.repair>) => site.outcome(bills.repair(...call));
+  return { site, repair, charged };
+}
+
+test('a repair changes the context, and the entity continues', async () => {
+  const { site, repair, charged } = await haltedBill();
+  expect(await repair('b', { currency: 'EUR', cents: 5n })).toMatchObject({
+    applied: true,
+    plan: { invocations: [{ name: 'charge', value: { currency: 'EUR' }, doubt: null }] },
+  });
+  await site.sim.advance(100);
+  expect(charged).toEqual([{ currency: 'EUR' }]);
+  expect(await site.context('bills', 'b')).toEqual({ currency: 'EUR', cents: 5n });
+});
+
+test('a repair that `confirm` declines returns its plan, and changes nothing', async () => {
+  const { site, repair } = await haltedBill();
+  const shown: RepairPlan[] = [];
+  const confirm = (plan: RepairPlan) => shown.push(plan) < 0;
+  expect(await repair('b', { currency: 'EUR' }, { confirm })).toEqual({
+    applied: false,
+    plan: shown[0],
+  });
+  expect(shown[0]?.differences[0]).toEqual({ path: 'context.currency', from: 'Euro', to: 'EUR' });
+  expect(await site.context('bills', 'b')).toMatchObject({ currency: 'Euro' });
+});
+
+test('an input that may be stale must be named', async () => {
+  const { site, repair, charged } = await haltedBill(true);
+  const refusal = await repair('b', { currency: 'EUR' });
+  expect(refusal).toBeInstanceOf(RepairError);
+  expect(refusal).toMatchObject({
+    reason: 'undecided',
+    plan: { invocations: [{ name: 'charge', doubt: 'event' }] },
+  });
+  const fixed = { currency: 'EUR' };
+  expect(await repair('b', fixed, { inputs: { pay: fixed } })).toMatchObject({
+    reason: 'unknown_invocation',
+  });
+  expect(await repair('b', fixed, { inputs: { charge: fixed } })).toMatchObject({ applied: true });
+  await site.sim.advance(100);
+  expect(charged).toEqual([fixed]);
+});
+
+test('only a halted entity can be repaired', async () => {
+  const { site, repair } = await haltedBill();
+  await site.outcome(site.get('bills', 'fine').ask({ type: 'look' }));
+  expect(await repair('fine', { cents: 1n })).toMatchObject({ reason: 'not_halted' });
+  expect(await repair('none', { cents: 1n })).toMatchObject({ reason: 'not_found' });
+});
+
+test.each([
+  [[], {}, 'the changes must be an object'],
+  [{}, { newKeys: 'charge' }, 'newKeys must be a list of names'],
+  [{}, { confirm: false }, 'confirm must be a function'],
+  [{}, { input: {} }, 'inputs'],
+])('the changes %j with the options %j are refused', async (changes, options, message) => {
+  const { repair } = await haltedBill();
+  expect(await repair('b', changes as Record<string, unknown>, options as object)).toMatchObject({
+    code: 'INVALID_ENTITY_OPTION',
+    message: expect.stringContaining(message),
+  });
+});

@@ -9,10 +9,10 @@ import type { MachineTotal } from '../api/inventory/totals.ts';
 import { checkKey } from '../durable/entity/checked-texts.ts';
 import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
-import { isCut } from '../durable/lists/stored-states.ts';
+import { listOldestFirst } from '../durable/lists/oldest-first.ts';
+import { isCut, valueIn } from '../durable/lists/stored-states.ts';
 import { TroubleCount } from '../durable/mesh/kind-trouble.ts';
-import { rowsByState } from '../durable/mesh/rows-by-state.ts';
-import { delayIn, invocationsIn, valueIn } from '../durable/mesh/stored-kind.ts';
+import { delayIn, invocationsIn } from '../durable/mesh/stored-kind.ts';
 import { EnvelopeCodec } from '../durable/record/envelope.ts';
 import type { StoreSession } from '../durable/store/entity-store.ts';
 import { thrownText } from '../errors/short-text.ts';
@@ -20,7 +20,6 @@ import { MAX_ROWS } from '../inventory/instances.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import { redactedRow, redactedTrouble, redactedView } from '../inventory/redacted-errors.ts';
 import { isSecretName, shown } from '../inventory/redaction.ts';
-import { isIn, pathsOf } from '../inventory/state-values.ts';
 import { LONG_STATE } from '../inventory/stored.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Reader } from './reader.ts';
@@ -33,6 +32,8 @@ const form = new RecordForm({
   toParts: () => null,
   fromParts: (parts) => ({ id: parts.join('/') }),
 });
+
+const envelopes = new EnvelopeCodec();
 
 export class StoreReader implements Reader {
   readonly #store: StoreSession;
@@ -87,15 +88,15 @@ export class StoreReader implements Reader {
 
   async list({ machine, state, olderThanMs = 0, isHalted = false, after }: InstanceQuery) {
     const kind = machine.slice(PREFIX.length);
-    const query = {
-      kind,
+    const host = { kind, chart: null, store: this.#store, clock: systemClock, form, envelopes };
+    const { rows: found, last } = await listOldestFirst(host, {
+      state: state ?? null,
+      olderThanMs,
       isHalted,
+      text: null,
+      after: after === undefined ? null : JSON.parse(after),
       limit: MAX_ROWS,
-      ...(olderThanMs > 0 && { before: systemClock.wallNow() - olderThanMs }),
-      ...(after !== undefined && { after: JSON.parse(after) }),
-    };
-    const meant = state === undefined ? null : (all: readonly string[]) => testFor(all, state);
-    const { rows: found, last } = await rowsByState(this.#store, query, meant);
+    });
     const rows = found.map(({ key, since, due, halted, state: text }) => {
       const row = {
         machine,
@@ -140,21 +141,9 @@ export class StoreReader implements Reader {
   }
 }
 
-/** The first name may be the id of the machine, which is not stored, unless a state has it. */
-function testFor(stored: readonly string[], wanted: string): (state: string) => boolean {
-  const [first = '', ...rest] = wanted.split('.');
-  const isPath = rest.length === 0 || stored.some((each) => isIn(valueIn(each), first));
-  return (state) => {
-    const value = valueIn(state);
-    // `stored` has only the beginning of a very long state.
-    if (isPath || isIn(value, first)) return isIn(value, wanted);
-    return pathsOf(value).includes(rest.join('.'));
-  };
-}
-
 function recordIn(body: Uint8Array) {
   try {
-    const { root, delays } = form.read(new EnvelopeCodec().read(body).record);
+    const { root, delays } = form.read(envelopes.read(body).record);
     return { root, delays, problem: null };
   } catch (error) {
     return {

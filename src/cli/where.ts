@@ -6,9 +6,9 @@ import { serviceOf } from '../durable/entities.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Chart } from '../inventory/chart.ts';
-import { isMeant, MAX_ROWS } from '../inventory/instances.ts';
+import { MAX_ROWS } from '../inventory/instances.ts';
 import { positionText } from '../inventory/machine-record.ts';
-import { idsByPath, isIn, pathsOf } from '../inventory/state-values.ts';
+import { pathsOf, pathTest } from '../inventory/state-values.ts';
 import type { Call } from './call.ts';
 import { UsageError } from './failures.ts';
 import type { Reader } from './reader.ts';
@@ -108,12 +108,8 @@ class IndexReader extends InventoryReader {
   async #testFor(machine: string, wanted?: string): Promise<(value: StateValue) => boolean> {
     if (wanted === undefined) return () => true;
     this.#chart ??= await this.#chartOf(machine);
-    const chart = this.#chart;
-    if (chart === undefined) return (value) => isIn(value, wanted);
-    const ids = idsByPath(chart);
-    // A sleeping entity may be in a state that only an earlier version of the machine has.
-    const hasId = (path: string) => isMeant(ids.get(path) ?? `${chart.id}.${path}`, wanted);
-    return (value) => isIn(value, wanted) || pathsOf(value).some(hasId);
+    const isNamed = pathTest(this.#chart ?? null, wanted);
+    return (value) => pathsOf(value).some(isNamed);
   }
 
   async #chartOf(machine: string): Promise<Chart | undefined> {

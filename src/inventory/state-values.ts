@@ -17,6 +17,14 @@ export function pathsOf(value: StateValue): readonly string[] {
   ]);
 }
 
+/** Tests whether `wanted` names the state at a path, by the end of that path or of the state's id. */
+export function pathTest(chart: Chart | null, wanted: string): (path: string) => boolean {
+  if (chart === null) return (path) => isMeant(path, wanted);
+  const ids = idsByPath(chart);
+  // A sleeping entity may be in a state that only an earlier version of the machine has.
+  return (path) => isMeant(path, wanted) || isMeant(ids.get(path) ?? `${chart.id}.${path}`, wanted);
+}
+
 /** The id of each state by its path. They have nothing in common if the state has its own `id`. */
 export function idsByPath({ states }: Chart): ReadonlyMap<string, string> {
   const paths = new Map<string, string>();

@@ -69,7 +69,7 @@ test.each(['', 'shards'])('ls %s says when a store does not answer', async (what
 });
 
 test('ls entities has the entities of the other stores when one does not answer', async () => {
-  expect(await listed('entities', ['list'])).toEqual({ messages: [AWAY], ids: ['fans/1'] });
+  expect(await listed('entities', ['find'])).toEqual({ messages: [AWAY], ids: ['fans/1'] });
 });
 
 test('ls entities needs no count, which takes long in a large store', async () => {

@@ -34,13 +34,13 @@ test.each([
   const node = await LocalNode.start({ nodeName: 'a', store: memoryStore() });
   const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order }));
   for (const key of ['a', 'b', 'c']) await orders.create(key);
-  const { list } = TableSession.prototype;
-  const spy = vi.spyOn(TableSession.prototype, 'list');
+  const { find } = TableSession.prototype;
+  const spy = vi.spyOn(TableSession.prototype, 'find');
   onTestFinished(() => spy.mockRestore());
   spy.mockImplementationOnce(async function (this: TableSession, query) {
     await orders.get('b').ask({ type: 'remind' });
     await orders.get('c').ask({ type: 'pay' });
-    return list.call(this, query);
+    return find.call(this, query);
   });
   const { stdout } = await callProgram(['ls', 'entities', 'orders', ...filter, '--seed', node.id]);
   expect(keysIn(stdout)).toEqual(keys);

@@ -13,7 +13,7 @@ import { firstRows } from '../store/first-rows.ts';
 import { type Conditions, meets } from '../store/search.ts';
 import { checkFilter } from './filter.ts';
 import { search } from './search-plan.ts';
-import { Selection } from './selection.ts';
+import { type Selection, selectionOf } from './selection.ts';
 import { Shapes } from './shapes.ts';
 import { valueIn } from './stored-states.ts';
 
@@ -45,7 +45,7 @@ interface Loaded {
 /** @throws EntityError, InvalidEntityOptionError, StoreError */
 export async function listEntities(host: ListHost, args: unknown): Promise<PagePart> {
   const filter = checkFilter('list', args);
-  return Listing.run(host, new Selection(host.kind, filter), async (listing) => {
+  return Listing.run(host, selectionOf(host.kind, filter), async (listing) => {
     const { records, next } = await listing.part(filter.after, filter.limit);
     return { items: records.map((record) => itemOf(record, host)), next };
   });
@@ -53,7 +53,7 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
 
 /** @throws EntityError, InvalidEntityOptionError, StoreError */
 export async function countEntities(host: ListHost, args: unknown): Promise<number> {
-  const selection = new Selection(host.kind, checkFilter('count', args));
+  const selection = selectionOf(host.kind, checkFilter('count', args));
   return Listing.run(host, selection, (listing) => listing.count());
 }
 
@@ -66,6 +66,21 @@ interface Shared {
 }
 
 const sharedOf = new WeakMap<StoreSession, Map<string, Shared>>();
+
+function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: string): Shared {
+  const kinds = sharedOf.get(store) ?? new Map<string, Shared>();
+  const shared = kinds.get(kind) ?? {
+    shapes: new Shapes(kind, store, clock),
+    open: 0,
+    loading: Promise.resolve(),
+  };
+  sharedOf.set(store, kinds.set(kind, shared));
+  return shared;
+}
+
+export function shapesOf(host: Pick<ListHost, 'store' | 'clock'>, kind: string): Shapes {
+  return sharedBy(host, kind).shapes;
+}
 
 class Listing {
   readonly #host: ListHost;
@@ -88,13 +103,7 @@ class Listing {
   static async run<T>(host: ListHost, selection: Selection, work: (on: Listing) => Promise<T>) {
     const { store, clock } = host;
     const { name } = host.kind;
-    const kinds = sharedOf.get(store) ?? new Map<string, Shared>();
-    const shared = kinds.get(name) ?? {
-      shapes: new Shapes(name, store, clock),
-      open: 0,
-      loading: Promise.resolve(),
-    };
-    sharedOf.set(store, kinds.set(name, shared));
+    const shared = sharedBy(host, name);
     if (shared.open >= LISTS.maxOpen) {
       const cause = new RangeError(`${LISTS.maxOpen} lists and counts are under way`);
       throw new EntityError(name, 'overloaded', 'no', { cause });
@@ -172,7 +181,10 @@ function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
 }
 
 /** A record that cannot be read is listed with what its columns say, and fails no page. */
-function stateOf({ body, columns }: Loaded, host: ListHost): object {
+export function stateOf(
+  { body, columns }: Omit<Loaded, 'key'>,
+  host: Omit<ListHost, 'maxBytes'>,
+): object {
   const shown = shownState({ tag: null, row: { body, columns, due: null } }, host.kind, host);
   if (shown.type === 'state') return fieldsOf(shown.state);
   const status = columns.status === 'done' ? 'done' : 'active';

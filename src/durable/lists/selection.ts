@@ -1,5 +1,8 @@
-/** A filter as it applies to the stored entities of a kind, of all versions and formats. */
-import { InvalidEntityOptionError } from '../../errors/durable.ts';
+/**
+ * Decides which stored entities of a kind match a filter, across all versions and formats. Lists,
+ * counts and commands all select through this class.
+ */
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -7,38 +10,67 @@ import type { StoreSession } from '../store/entity-store.ts';
 import { type Conditions, type Sort, sortText } from '../store/search.ts';
 import type { CheckedFilter } from './filter.ts';
 import { outdated, type Shape, type Shapes } from './shapes.ts';
-import { isCut, positionOf, statePathsOf, traceFault } from './stored-states.ts';
+import {
+  isCut,
+  type Position,
+  positionOf,
+  type StateSource,
+  statePathsOf,
+  traceFault,
+} from './stored-states.ts';
+
+export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
+  /** Tests the state of an entity, after its migrations. Null accepts every state. */
+  readonly isWanted: ((position: Position) => boolean) | null;
+  /**
+   * What happens when the stored name of a state does not determine its present name, as after a
+   * migration by function. `refuse` throws `outdated`, which keeps the cost of a program's query
+   * predictable. `load` migrates each such record, so that a command also works during a deploy.
+   */
+  readonly ifUntraceable: 'refuse' | 'load';
+}
+
+/** The version and format with which records may have been written. */
+type Writer = Omit<Sort, 'state'>;
+
+/** The selection for a filter of `list` or `count`. @throws InvalidEntityOptionError */
+export function selectionOf(kind: EntityKind, filter: CheckedFilter): Selection {
+  const { paths: wanted } = filter;
+  const fields = filter.fields.map(({ field }) => field);
+  checkNames(kind, 'state', wanted ?? [], wanted ? statePathsOf(kind) : []);
+  checkNames(kind, 'index', fields, [...kind.index.keys()]);
+  const isWanted = wanted && (({ paths }: Position) => wanted.some((path) => paths.includes(path)));
+  return new Selection(kind, { ...filter, isWanted, ifUntraceable: 'refuse' });
+}
 
 export class Selection {
-  readonly #kind: EntityKind;
-  readonly #filter: CheckedFilter;
+  readonly #kind: StateSource;
+  readonly #criteria: Criteria;
   readonly #verdicts = new Map<string, boolean>();
 
-  /** @throws InvalidEntityOptionError */
-  constructor(kind: EntityKind, filter: CheckedFilter) {
+  constructor(kind: StateSource, criteria: Criteria) {
     this.#kind = kind;
-    this.#filter = filter;
-    const fields = filter.fields.map(({ field }) => field);
-    checkNames(kind, 'state', filter.paths ?? [], filter.paths ? statePathsOf(kind) : []);
-    checkNames(kind, 'index', fields, [...kind.index.keys()]);
+    this.#criteria = criteria;
   }
 
   /**
-   * For the store. They let in each entity that `takes` may take. @throws EntityError, StoreError
+   * The conditions for the store, which admit every entity that `takes` may accept.
+   *
+   * @throws EntityError, StoreError
    */
   async conditions(store: StoreSession, shapes: Shapes, now: number): Promise<Conditions> {
     const { name, version } = this.#kind;
-    const { fields, status, olderThanMs } = this.#filter;
-    const needsShapes = fields.length > 0 || this.#needsState(true);
-    const stored = needsShapes ? await shapes.all((shape) => this.#faultOf(shape)) : [];
-    const writers = [{ version, isOld: false }, ...stored];
+    const { fields, status, olderThanMs } = this.#criteria;
+    const writers = [{ version, isOld: false }, ...(await this.#writers(shapes))];
     const states = writers.some(({ isOld }) => this.#needsState(isOld))
       ? await store.states(name)
       : [];
     const skippedStates: string[] = [];
     const skippedSorts: string[] = [];
-    for (const state of states.filter((each) => !isCut(each))) {
-      const others = writers.map((writer) => ({ ...writer, state })).filter((s) => !this.takes(s));
+    for (const state of states) {
+      const others = writers
+        .map((writer) => ({ ...writer, state }))
+        .filter((sort) => !this.doubts(sort) && !this.takes(sort));
       if (others.length === writers.length) skippedStates.push(state);
       else skippedSorts.push(...others.map(sortText));
     }
@@ -47,12 +79,18 @@ export class Selection {
     return { kind: name, skippedStates, skippedSorts, fields, status, before };
   }
 
-  /** Whether only the record can say if the entity belongs to the selection. */
-  doubts({ state, isOld }: Sort): boolean {
-    return this.#needsState(isOld) && isCut(state);
+  /** Whether only the record can show if the entity belongs to the selection. */
+  doubts({ state, version, isOld }: Sort): boolean {
+    return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
 
-  /** Judges what the store cannot: the state, and the status of format 1. @throws EntityError */
+  /** Whether `takes` must be given the state that the migration of the record results in. */
+  needsMigration(version: number): boolean {
+    const { isWanted, ifUntraceable } = this.#criteria;
+    return isWanted !== null && ifUntraceable === 'load' && this.#stateFault(version) !== null;
+  }
+
+  /** Tests what the store cannot: the state, and the status of format 1. @throws EntityError */
   takes(sort: Sort): boolean {
     if (!this.#needsState(sort.isOld)) return true;
     const text = sortText(sort);
@@ -61,23 +99,41 @@ export class Selection {
     return verdict;
   }
 
+  /** Includes every writer whose records the conditions must treat differently. */
+  async #writers(shapes: Shapes): Promise<readonly Writer[]> {
+    const { fields, ifUntraceable } = this.#criteria;
+    if (fields.length === 0 && !this.#needsState(true)) return [];
+    const stored = () => shapes.all((shape) => this.#faultOf(shape));
+    if (ifUntraceable === 'refuse') return stored();
+    // A record of any other version cannot be migrated, so it keeps the name of its state.
+    const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
+      [false, true].map((isOld) => ({ version: Number(version), isOld })),
+    );
+    if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
+    // No state can be skipped while untraceable records exist, so it pays to find out if they do.
+    return stored().catch((error: unknown) => {
+      if (error instanceof EntityError && error.reason === 'outdated') return declared;
+      throw error;
+    });
+  }
+
   #judge({ state, version, isOld }: Sort): boolean {
-    const { paths: wanted, status } = this.#filter;
+    const { isWanted, status } = this.#criteria;
     // A node of another version may have begun to write since the shapes were read.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
-    const { paths, isFinal } = positionOf(this.#kind, state, version);
-    if (isOld && status === (isFinal ? 'active' : 'done')) return false;
-    return wanted?.some((path) => paths.includes(path)) ?? true;
+    const position = positionOf(this.#kind, state, version);
+    if (isOld && status === (position.isFinal ? 'active' : 'done')) return false;
+    return isWanted?.(position) ?? true;
   }
 
   #needsState(isOld: boolean): boolean {
-    const { paths, status } = this.#filter;
-    return paths !== null || (isOld && (status === 'active' || status === 'done'));
+    const { isWanted, status } = this.#criteria;
+    return isWanted !== null || (isOld && (status === 'active' || status === 'done'));
   }
 
   #faultOf({ version, isOld, names }: Shape): string | null {
-    const missing = this.#filter.fields.find(({ field }) => !names.includes(field));
+    const missing = this.#criteria.fields.find(({ field }) => !names.includes(field));
     if (missing) return `was written without the index ${preview(missing.field)}`;
     return this.#needsState(isOld) ? this.#stateFault(version) : null;
   }

@@ -1,4 +1,6 @@
 /** What the stored text of a state, of any version, means in the present machine. */
+import type { AnyActorLogic, StateValue } from 'xstate';
+import { pathsOf } from '../../inventory/state-values.ts';
 import { DURABLE } from '../../limits.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -6,7 +8,14 @@ import { chartOf, pathText } from '../executor/fit-states.ts';
 import { migratedState, type Stage, stagesOf } from '../executor/migrations.ts';
 import { MisfitError } from '../executor/misfits.ts';
 
+/** What is needed to interpret stored states. Without a machine they count as they are stored. */
+export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migrations'> {
+  readonly machine: { readonly source: AnyActorLogic } | null;
+}
+
 export interface Position {
+  /** The state as it is stored, before any migration. */
+  readonly stored: StateValue;
   /** Of each state that the entity is in, with the states around it. */
   readonly paths: readonly string[];
   readonly isFinal: boolean;
@@ -20,8 +29,8 @@ export function statePathsOf({ machine: { source } }: EntityKind): readonly stri
 }
 
 /** Why the states of that version cannot be told from their names; null if they can. */
-export function traceFault(kind: EntityKind, version: number): string | null {
-  if (!isMachine(kind.machine.source)) return null;
+export function traceFault(kind: StateSource, version: number): string | null {
+  if (kind.machine === null || !isMachine(kind.machine.source)) return null;
   try {
     const stages = stagesOf(kind.migrations, version, kind.version);
     const from = stages.find(({ change }) => change !== null)?.from;
@@ -37,8 +46,8 @@ export function isCut(state: string): boolean {
   return state.length === Math.floor(DURABLE.maxStateBytes / 3) && valueIn(state) === state;
 }
 
-/** Nested and parallel states are stored as JSON. */
-export function valueIn(state: string): unknown {
+/** Nested and parallel states are stored as JSON. A truncated state stays a string. */
+export function valueIn(state: string): StateValue {
   try {
     return state.startsWith('{') ? JSON.parse(state) : state;
   } catch {
@@ -47,21 +56,24 @@ export function valueIn(state: string): unknown {
 }
 
 /** For a version without a `traceFault`. */
-export function positionOf(kind: EntityKind, state: string, version: number): Position {
-  const { source } = kind.machine;
-  if (!isMachine(source)) return { paths: [], isFinal: state === 'done' };
+export function positionOf(kind: StateSource, state: string, version: number): Position {
+  const source = kind.machine?.source;
+  const stored = valueIn(state);
+  if (!source || !isMachine(source)) {
+    return { stored, paths: pathsOf(stored), isFinal: state === 'done' };
+  }
   const stages = stagesOf(kind.migrations, version, kind.version).map(onlyStates);
-  const { leaves } = migratedState({ status: 'active', value: valueIn(state) }, stages);
+  const { leaves } = migratedState({ status: 'active', value: stored }, stages);
   try {
     const { nodes } = chartOf(source).resolve(leaves);
-    return { paths: nodes.map(pathText), isFinal: isDone(coreOf(source).root, nodes) };
+    return { stored, paths: nodes.map(pathText), isFinal: isDone(coreOf(source).root, nodes) };
   } catch (error) {
     if (!(error instanceof MisfitError)) throw error;
     // An entity in a state that is gone is still in the states around that one.
     const paths = leaves.flatMap(({ path }) =>
       path.map((_, at) => path.slice(0, at + 1).join('.')),
     );
-    return { paths, isFinal: false };
+    return { stored, paths, isFinal: false };
   }
 }
 

@@ -3,12 +3,11 @@ import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { storedStepOf } from '../../inventory/history.ts';
 import { Instance } from '../../inventory/instance.ts';
-import { type InstanceFilter, type InstanceRows, isMeant } from '../../inventory/instances.ts';
+import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { type MachineRecord, positionText } from '../../inventory/machine-record.ts';
 import { patienceOf, stuckAfterMs, withInner } from '../../inventory/patience.ts';
 import { shown } from '../../inventory/redaction.ts';
-import { isIn } from '../../inventory/state-values.ts';
 import {
   LONG_STATE,
   MAX_COUNTED,
@@ -39,14 +38,14 @@ import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/misfits.ts';
 import { openWorkOf } from '../executor/shown-work.ts';
 import { type ListHost, listEntities } from '../lists/listing.ts';
-import { isCut } from '../lists/stored-states.ts';
+import { listOldestFirst } from '../lists/oldest-first.ts';
+import { isCut, valueIn } from '../lists/stored-states.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
 import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
 import type { Stays } from '../store/survey.ts';
 import { LATE_MS, TroubleCount } from './kind-trouble.ts';
-import { rowsByState } from './rows-by-state.ts';
 import { Unbegun } from './unbegun.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
@@ -167,20 +166,11 @@ export class StoredKind implements StoredInstances {
   }
 
   async list(filter: InstanceFilter): Promise<InstanceRows> {
-    const { clock, store, ownerOf } = this.#host;
-    const { olderThanMs, text, isHalted, after, limit } = filter;
+    const { ownerOf } = this.#host;
     const kind = this.#kind.name;
-    const { state: wanted } = filter;
-    const query = {
-      kind,
-      isHalted,
-      limit,
-      ...(text !== null && { text }),
-      ...(olderThanMs > 0 && { before: clock.wallNow() - olderThanMs }),
-      ...(after !== null && { after: readCursor(after) }),
-    };
-    const testFor = wanted === null ? null : () => (each: string) => this.#isIn(each, wanted);
-    const { rows, last } = await rowsByState(store, query, testFor);
+    const host = { ...this.#host, kind: this.#kind, chart: this.#machine?.chart ?? null };
+    const after = filter.after === null ? null : readCursor(filter.after);
+    const { rows, last } = await listOldestFirst(host, { ...filter, after });
     const listed = rows.map(({ key, since, due, halted, state: stored }) => {
       const node = ownerOf(kind, key);
       const state = positionText(valueIn(stored));
@@ -308,11 +298,6 @@ export class StoredKind implements StoredInstances {
     // A sleeping entity may be in a state that only an earlier version of the machine has.
     return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
   }
-
-  #isIn(stored: string, wanted: string): boolean {
-    if (isIn(valueIn(stored), wanted)) return true;
-    return this.#idsIn(stored).some((id) => isMeant(id, wanted));
-  }
 }
 
 /** `42` may be a text or a number in an index. */
@@ -330,16 +315,6 @@ function instanceOf(actor: AnyActorRef): Instance | null {
 /** Running code has no time at which it ends. */
 export function delayIn(due: number | null): number | null {
   return due === AT_ONCE ? null : due;
-}
-
-/** Nested and parallel states are stored as JSON. The end of a very long text is missing. */
-export function valueIn(stored: string): StateValue {
-  if (!stored.startsWith('{')) return stored;
-  try {
-    return JSON.parse(stored);
-  } catch {
-    return stored;
-  }
 }
 
 function cursorOf({ since, key }: { readonly since: number; readonly key: string }): string {

@@ -292,9 +292,9 @@ export interface RelayBatch {
 
 export interface EntityQuery {
   readonly kind: string;
-  /** Only entities in these states. With `states` an index leads to each row. */
+  /** Only entities in these states. */
   readonly states?: readonly string[];
-  /** Unwanted states. Replaces `states`, and selects each other state that the store has. */
+  /** Only entities in other states than these. */
   readonly except?: readonly string[];
   /** Wall time in ms: only entities with an earlier start of their state. */
   readonly before?: number;
@@ -456,11 +456,11 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
   /** Removes the oldest of these letters: at most `DURABLE.maxCleaned`, within the same bytes. */
   takeDead(taking: DeadTaking): Promise<TakenLetters>;
   /**
-   * For people: the entities of a kind, the longest in their state first. Between equal times the
-   * UTF-8 bytes of the keys decide.
+   * The entities of a kind, the longest in their state first. This adapter to `find` exists for
+   * released programs; chartmesh itself does not call it.
    */
   list(query: EntityQuery): Promise<readonly EntityRow[]>;
-  /** The states for `list`. May include states without an entity. */
+  /** The stored states of a kind. May include states without an entity. */
   states(kind: string): Promise<readonly string[]>;
   /** For people: reads an index as a whole, so callers should keep the answer for a while. */
   count(kind: string): Promise<KindTotals>;

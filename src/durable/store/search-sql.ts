@@ -1,5 +1,5 @@
 /** The statements of `Searches` as far as PostgreSQL and SQLite share them. */
-import { type IndexName, NAMES, type Search } from './search.ts';
+import { type Conditions, type IndexName, NAMES, type Search, type SinceSearch } from './search.ts';
 
 /** Collects the parameters of one statement. Each member is SQL, or returns SQL. */
 export interface Dialect {
@@ -7,12 +7,15 @@ export interface Dialect {
   text(value: string): string;
   number(value: number): string;
   isAmong(expression: string, texts: readonly string[]): string;
+  contains(expression: string, text: string): string;
   /** The value of a field in the row `e`. */
   field(name: string): string;
   /** The rows `e` of chartmesh_entity that meet the condition, by the index that has the order. */
   entities(index: Exclude<IndexName, object>, condition: string): string;
   /** For each row of `outer`, the rows `e` as above. */
   eachWith(outer: string, index: 'keys' | 'states', condition: string): string;
+  /** For each row of `outer`, the rows `e` that `page` (`order by … limit …`) takes by state. */
+  eachPage(outer: string, condition: string, page: string): string;
 }
 
 const IS_OLD = '(e.status is null)';
@@ -53,6 +56,22 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
     order by ${order} limit ${to.number(limit)}`;
 }
 
+/** The rows of a `SinceSearch`. */
+export function oldest(search: SinceSearch, to: Dialect): string {
+  const { kind, skippedStates, status, text, after, limit } = search;
+  // Skipped states are left out when the states are listed, and need no condition here.
+  const all = [ofKind('e', kind, to), ...conditions({ ...search, skippedStates: [] }, to)];
+  if (text !== '') all.push(to.contains('e.key', text));
+  if (after) all.push(`(e.since, e.key) > (${to.number(after.since)}, ${to.text(after.key)})`);
+  const condition = all.join(' and ');
+  const page = `order by e.since, e.key limit ${to.number(limit)}`;
+  const rows =
+    status === 'halted' && skippedStates.length === 0
+      ? `chartmesh_entity e where ${condition}`
+      : to.eachPage(wantedStates(search, to), `${condition} and e.state = s.state`, page);
+  return `select e.key, e.state, e.since, e.version, e.halted, e.due from ${rows} ${page}`;
+}
+
 export function shapesIn(kind: string, after: string, reached: string | null, to: Dialect): string {
   const range = `${ofKind('e', kind, to)} and ${between('e.key', after, reached, to)}`;
   return `select ${VERSION} || coalesce(${to.field(NAMES)}, '') as shape, min(e.key) as key
@@ -81,22 +100,27 @@ function source(search: Search, reached: string | null, to: Dialect): string {
 }
 
 function wholeIndex(search: Search, along: 'states' | 'halted', to: Dialect): string {
-  const { kind, skippedStates, before } = search;
+  const { kind, before } = search;
   const own = ofKind('e', kind, to);
   const aged = before === null ? own : `${own} and e.since < ${to.number(before)}`;
   if (along === 'halted') return to.entities('halted', `${aged} and e.halted is not null`);
+  return to.eachWith(wantedStates(search, to), 'states', `${aged} and e.state = s.state`);
+}
+
+/** The table `s` of the states that are not skipped. It reads one index entry for each state. */
+function wantedStates({ kind, skippedStates }: Conditions, to: Dialect): string {
+  const own = ofKind('e', kind, to);
   const next = (condition: string) =>
     `(select e.state from chartmesh_entity e where ${own} ${condition} order by e.state limit 1)`;
-  const states = `(
+  return `(
     with recursive walk (state) as (
       select ${next('')} union all
       select ${next('and e.state > walk.state')} from walk where walk.state is not null
     ) select state from walk where not ${to.isAmong('state', skippedStates)}
   ) s`;
-  return to.eachWith(states, 'states', `${aged} and e.state = s.state`);
 }
 
-function conditions(search: Search, to: Dialect): readonly string[] {
+function conditions(search: Conditions, to: Dialect): readonly string[] {
   const { skippedStates, skippedSorts, fields, status, before } = search;
   const all = ['e.body is not null'];
   if (skippedStates.length > 0) all.push(`not ${to.isAmong('e.state', skippedStates)}`);

@@ -63,7 +63,9 @@ export interface Conditions {
 /** `keys` and a field have the order of the keys. `states` and `halted` are read as a whole. */
 export type IndexName = 'keys' | 'states' | 'halted' | FieldValue;
 
+/** A search in the order of the keys. */
 export interface Search extends Conditions {
+  readonly order?: 'key';
   readonly along: IndexName;
   /** Only greater keys. */
   readonly after: string;
@@ -73,6 +75,25 @@ export interface Search extends Conditions {
   readonly limit: number | null;
 }
 
+/**
+ * A search for the entities that have been in their state the longest. The UTF-8 bytes of the keys
+ * break ties. It reads one page of the index for each state that is not skipped.
+ */
+export interface SinceSearch extends Conditions {
+  readonly order: 'since';
+  /** Only keys that contain this string. */
+  readonly text: string;
+  /** The last row of the previous page. */
+  readonly after: Pick<FoundRow, 'since' | 'key'> | null;
+  readonly limit: number;
+}
+
+export interface FoundRow extends Pick<Columns, 'version' | 'since' | 'halted'> {
+  readonly key: string;
+  readonly state: string;
+  readonly due: number | null;
+}
+
 export interface FoundKey {
   readonly key: string;
   /** Of the record. */
@@ -80,6 +101,8 @@ export interface FoundKey {
 }
 
 export interface Found {
+  /** The result of a `SinceSearch`, which leaves the other members empty. */
+  readonly rows?: readonly FoundRow[];
   /** By their UTF-8 bytes. */
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (Sort & { readonly count: number })[];
@@ -126,7 +149,7 @@ export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields
 
 export interface Searches {
   /** The rows of one call come from one snapshot. */
-  find(search: Search): Promise<Found>;
+  find(search: Search | SinceSearch): Promise<Found>;
   /** Reads the shapes of so many records after the key. */
   scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan>;
   shapes(kind: string): Promise<ShapeNotes>;

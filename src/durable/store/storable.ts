@@ -19,7 +19,7 @@ import type {
   WriteRequest,
 } from './entity-store.ts';
 import type { PostedRow } from './letters.ts';
-import type { Search } from './search.ts';
+import type { Search, SinceSearch } from './search.ts';
 
 const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
 const MAX_WHOLE = Number.MAX_SAFE_INTEGER;
@@ -91,9 +91,14 @@ export function checkQuery(query: EntityQuery): void {
 }
 
 /** @throws UnstorableTextError */
-export function checkSearch({ kind, after, fields }: Search): void {
+export function checkSearch(search: Search | SinceSearch): void {
+  const { kind, fields, skippedStates } = search;
   checkKind(kind);
-  checkText('key', after, maxKeyBytes);
+  for (const state of skippedStates) checkText('state', state);
+  if (search.order === 'since') {
+    checkText('key', search.text);
+    checkText('key', search.after?.key ?? '');
+  } else checkText('key', search.after, maxKeyBytes);
   for (const { value } of fields) checkText('value of an index', value);
 }
 

@@ -25,7 +25,8 @@ import type {
 } from './entity-store.ts';
 import type { FeedLag, FeedTransaction, WaitingStep } from './feed-session.ts';
 import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from './letters.ts';
-import type { Found, Search, ShapeNote, ShapeNotes, ShapeScan } from './search.ts';
+import { listByFind } from './list.ts';
+import type { Found, Search, ShapeNote, ShapeNotes, ShapeScan, SinceSearch } from './search.ts';
 import {
   bytesOfMessage,
   checkBatch,
@@ -49,7 +50,7 @@ import type {
   VersionQuery,
 } from './survey.ts';
 
-export type Operation = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed'>;
+export type Operation = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed' | 'list'>;
 
 /** The tables of one cluster in this process: each operation of a session, answered at once. */
 export type Tables = {
@@ -187,9 +188,8 @@ export abstract class TableSession implements StoreSession {
     return this.run('takeDead', (tables) => tables.takeDead(taking));
   }
 
-  async list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    checkQuery(query);
-    return this.run('list', (tables) => tables.list(query));
+  list(query: EntityQuery): Promise<readonly EntityRow[]> {
+    return listByFind(this, query);
   }
 
   async states(kind: string): Promise<readonly string[]> {
@@ -239,7 +239,7 @@ export abstract class TableSession implements StoreSession {
     return this.run('dropSteps', (tables) => tables.dropSteps(queue));
   }
 
-  async find(search: Search): Promise<Found> {
+  async find(search: Search | SinceSearch): Promise<Found> {
     checkSearch(search);
     return this.run('find', (tables) => tables.find(search));
   }

@@ -314,7 +314,7 @@ export class World {
       read: (request) => call('read', () => session.read(request)),
       write: (request) => call('write', () => session.write(request)),
       due: (...args) => call('due', () => session.due(...args)),
-      list: (query) => call('list', () => session.list(query)),
+      list: (query) => call('find', () => session.list(query)),
       states: (kind) => call('states', () => session.states(kind)),
       count: (kind) => call('count', () => session.count(kind)),
       clean: (now) => call('clean', () => session.clean(now)),

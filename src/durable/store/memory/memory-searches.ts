@@ -1,14 +1,17 @@
 /** `Searches` on the rows in memory, with the table of fields. */
 import type { Life, ShardRow, WriteRequest } from '../entity-store.ts';
-import { compareTexts } from '../orders.ts';
+import { byAge, compareTexts } from '../orders.ts';
 import {
+  type Conditions,
   type FieldValue,
   type Found,
+  type FoundRow,
   meets,
   type Search,
   type ShapeNote,
   type ShapeNotes,
   type ShapeScan,
+  type SinceSearch,
   type Sort,
   shapeText,
   sortText,
@@ -48,15 +51,13 @@ export class MemorySearches {
     this.noteShapes(kind, [{ shape, writer: `${life}` }], gone);
   }
 
-  find(search: Search): Found {
-    const { skippedStates, skippedSorts, limit } = search;
+  find(search: Search | SinceSearch): Found {
+    if (search.order === 'since') {
+      return { rows: this.#oldest(search), keys: [], totals: [], reached: null };
+    }
+    const { limit } = search;
     const { rows, reached } = this.#read(search);
-    const matching = rows.filter(
-      (row) =>
-        meets(row.columns, search) &&
-        !skippedStates.includes(row.columns.state) &&
-        !skippedSorts.includes(sortText(sortOf(row))),
-    );
+    const matching = rows.filter((row) => matches(row, search));
     if (limit !== null) {
       const keys = matching.slice(0, limit).map(({ key, length }) => ({ key, bytes: length ?? 0 }));
       return { keys, totals: [], reached };
@@ -91,6 +92,19 @@ export class MemorySearches {
     this.#notes.set(kind, [...kept, ...added]);
   }
 
+  #oldest(search: SinceSearch): readonly FoundRow[] {
+    const { kind, text, after, limit } = search;
+    return this.#tables
+      .rowsOf(kind)
+      .filter((row) => row.length !== null && row.key.includes(text) && matches(row, search))
+      .map(({ key, due, columns: { state, since, version, halted } }) => {
+        return { key, due, state, since, version, halted };
+      })
+      .filter((row) => after === null || byAge(row, after) > 0)
+      .sort(byAge)
+      .slice(0, limit);
+  }
+
   #read({ kind, along, after, steps, skippedStates, before }: Search) {
     if (typeof along === 'object') {
       const keys = [...(this.#keys.get(idOf(kind, along)) ?? [])];
@@ -106,6 +120,14 @@ export class MemorySearches {
     );
     return entries.length < steps ? walk(entries, after, steps) : { rows: [], reached: after };
   }
+}
+
+function matches(row: Row, conditions: Conditions): boolean {
+  return (
+    meets(row.columns, conditions) &&
+    !conditions.skippedStates.includes(row.columns.state) &&
+    !conditions.skippedSorts.includes(sortText(sortOf(row)))
+  );
 }
 
 function walk(all: readonly Row[], after: string, steps: number) {

@@ -6,8 +6,6 @@ import type {
   DeadRow,
   DueEntity,
   EntityName,
-  EntityQuery,
-  EntityRow,
   EntityStatus,
   HistoryQuery,
   HistoryRow,
@@ -33,7 +31,7 @@ import type {
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
 import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
-import { byAge, byDue, compareTexts } from '../orders.ts';
+import { byDue, compareTexts } from '../orders.ts';
 import type {
   KindTrouble,
   StayQuery,
@@ -330,20 +328,6 @@ export class MemoryTables implements Tables {
       this.#inbox.add(taking.kind, { ...letter, shard: -1 }, this.now);
     }
     return { keys: letters.map(({ key }) => key), lastId };
-  }
-
-  list({ kind, limit, except = [], ...only }: EntityQuery): readonly EntityRow[] {
-    const { states, before = Number.POSITIVE_INFINITY, text = '', isHalted, after } = only;
-    return this.#present(kind)
-      .map(({ key, due, columns: { state, since, version, halted } }) => {
-        return { key, due, state, since, version, halted };
-      })
-      .filter(({ state, since }) => states?.includes(state) !== false && since < before)
-      .filter(({ state }) => !except.includes(state))
-      .filter(({ key, halted }) => key.includes(text) && (!isHalted || halted !== null))
-      .filter((row) => after === undefined || byAge(row, after) > 0)
-      .sort(byAge)
-      .slice(0, limit);
   }
 
   states(kind: string): readonly string[] {

@@ -27,6 +27,7 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
 import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
+import { listByFind } from '../list.ts';
 import {
   bytesOfMessage,
   bytesOfWrite,
@@ -351,30 +352,8 @@ export class PostgresSession implements StoreSession {
   readonly #runOnLetters: Run = (text, values) =>
     this.#runSlow(text, [this.#cluster, ...values], ANY_SIZE_MS);
 
-  async list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    checkQuery(query);
-    const { kind, except, before, text = null, isHalted, after, limit } = query;
-    const states = except ?? query.states;
-    const until = before === undefined ? null : `${Math.ceil(before)}`;
-    const from = after ? [`${after.since}`, after.key] : [null, null];
-    const only = [...from, until, text, isHalted ? 'yes' : null];
-    const values = [
-      this.#cluster,
-      kind,
-      ...only,
-      `${limit}`,
-      ...(states ? [textArray(states)] : []),
-    ];
-    const byState = except ? sql.LIST_EXCEPT : sql.LIST_STATES;
-    const rows = await this.#runSlow(states ? byState : sql.LIST, values);
-    return rows.map(([key, state, since = null, version = null, halted = null, due = null]) => ({
-      key: key ?? '',
-      state: state ?? '',
-      since: Number(since),
-      version: Number(version),
-      halted,
-      due: numberIn(due),
-    }));
+  list(query: EntityQuery): Promise<readonly EntityRow[]> {
+    return listByFind(this, query);
   }
 
   async states(kind: string): Promise<readonly string[]> {

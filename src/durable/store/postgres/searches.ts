@@ -2,11 +2,13 @@
 import type { WriteRequest } from '../entity-store.ts';
 import {
   type Found,
+  type FoundRow,
   type Search,
   type Searches,
   type ShapeNote,
   type ShapeNotes,
   type ShapeScan,
+  type SinceSearch,
   shapeText,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
@@ -29,6 +31,7 @@ function dialectOf(to: Parameters): sql.Dialect {
     text: (value) => to.text(value),
     number: (value) => to.number(value),
     isAmong: (expression, texts) => `(${expression} = any (${to.texts(texts, (text) => text)}))`,
+    contains: (expression, text) => `strpos(${expression}, ${to.text(text)}) > 0`,
     field: (name) => `(e.fields ->> ${to.text(name)})`,
     entities: (index, condition) => `${along(index, condition)} where true`,
     eachWith: (outer, index, condition) => {
@@ -36,6 +39,19 @@ function dialectOf(to: Parameters): sql.Dialect {
       const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
       return `${outer} cross join lateral ${along(index, ranged)} where true`;
     },
+    eachPage: (outer, condition, page) =>
+      `${outer} cross join lateral (select * from chartmesh_entity e where ${condition} ${page}) e`,
+  };
+}
+
+function foundRowOf([key, state, since, version, halted = null, due = null]: Row): FoundRow {
+  return {
+    key: key ?? '',
+    state: state ?? '',
+    since: Number(since),
+    version: Number(version),
+    halted,
+    due: due === null ? null : Number(due),
   };
 }
 
@@ -55,8 +71,12 @@ export class PostgresSearches implements Searches {
     this.#run = run;
   }
 
-  async find(search: Search): Promise<Found> {
+  async find(search: Search | SinceSearch): Promise<Found> {
     checkSearch(search);
+    if (search.order === 'since') {
+      const rows = await this.#ask((to) => sql.oldest(search, to));
+      return { rows: rows.map(foundRowOf), keys: [], totals: [], reached: null };
+    }
     const [[reached = null] = []] = await this.#ask((to) => sql.lastStep(search, to));
     if (reached !== null && sql.isWhole(search.along)) {
       return { keys: [], totals: [], reached: search.after };

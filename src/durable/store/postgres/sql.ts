@@ -240,25 +240,6 @@ from unnest($5::bigint[], $6::text[], $7::text[], $8::bytea[], $9::text[])
   with ordinality i (shard, key, once, body, event, n)
 where exists (select from relay) order by n`;
 
-/** The server plans each call anew, and leaves out the conditions that are null. */
-const list = (condition: string) => `
-select key, state, since, version, halted, due from chartmesh_entity
-where cluster = $1 and kind = $2 and body is not null ${condition}
-  and ($3::bigint is null or (since, key) > ($3, $4::text))
-  and ($5::bigint is null or since < $5) and ($6::text is null or strpos(key, $6) > 0)
-  and ($7::text is null or halted is not null)
-order by since, key limit $8::integer`;
-
-export const LIST = list('');
-
-/** State by state along the index: most entities may be in another one. */
-const byState = (states: string) => `
-select r.* from (${states}) s (state)
-cross join lateral (${list('and state = s.state')}) r
-order by r.since, r.key limit $8::integer`;
-
-export const LIST_STATES = byState('select unnest($9::text[])');
-
 /** From each state to the next one along the index. */
 export const STATES = `
 with recursive found (state) as (
@@ -270,8 +251,6 @@ with recursive found (state) as (
   ) from found where found.state is not null
 )
 select state from found where state is not null`;
-
-export const LIST_EXCEPT = byState(`(${STATES}) except select unnest($9::text[])`);
 
 /** Only the rows of forgotten entities have to be read, beside the index. */
 export const COUNT = `

@@ -185,16 +185,6 @@ export const SET_RELAY = `
 insert or replace into chartmesh_relay (cluster, kind, source, batch, cargo)
 values (:cluster, :kind, :source, :batch, :cargo)`;
 
-const list = (condition: string) => `
-select key, state, since, version, halted, due from chartmesh_entity
-where cluster = :cluster and kind = :kind and body is not null and ${condition}
-  and (since, key) > (:since, :after) and since < :before and instr(key, :text) > 0
-order by since, key limit :limit`;
-
-export const LIST = list('true');
-export const LIST_STATE = list('state = :state and (:halted = 0 or halted is not null)');
-export const LIST_HALTED = list('halted is not null');
-
 /** From each state to the next one along the index. */
 export const STATES = `
 with recursive found (state) as (

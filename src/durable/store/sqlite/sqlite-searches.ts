@@ -3,10 +3,12 @@ import type { WriteRequest } from '../entity-store.ts';
 import {
   type Found,
   type FoundKey,
+  type FoundRow,
   type Search,
   type ShapeNote,
   type ShapeNotes,
   type ShapeScan,
+  type SinceSearch,
   shapeText,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
@@ -57,7 +59,11 @@ export class SqliteSearches {
     this.#statements.run(ADD, { ...note, key: `${life}` });
   }
 
-  find(search: Search): Found {
+  find(search: Search | SinceSearch): Found {
+    if (search.order === 'since') {
+      const rows = this.#ask<FoundRow>((to) => sql.oldest(search, to));
+      return { rows, keys: [], totals: [], reached: null };
+    }
     const reached = this.#ask<Keyed>((to) => sql.lastStep(search, to))[0]?.key ?? null;
     if (reached !== null && sql.isWhole(search.along)) {
       return { keys: [], totals: [], reached: search.after };
@@ -106,11 +112,17 @@ export class SqliteSearches {
       number: add,
       isAmong: (expression, texts) =>
         `(${expression} in (select value from json_each(${add(JSON.stringify(texts))})))`,
+      contains: (expression, text) => `instr(${expression}, ${add(text)}) > 0`,
       field: (name) => `json_extract(e.fields, ${add(`$."${name}"`)})`,
       entities: (index, condition) =>
         `chartmesh_entity e indexed by ${INDEXES[index]} where ${condition}`,
       eachWith: (outer, index, condition) =>
         `${outer} cross join chartmesh_entity e indexed by ${INDEXES[index]} where ${condition}`,
+      // SQLite has no lateral join, but it evaluates a correlated subquery for each outer row.
+      eachPage: (outer, condition, page) =>
+        `${outer} cross join chartmesh_entity e where e.rowid in (
+          select e.rowid from chartmesh_entity e indexed by ${INDEXES.states}
+          where ${condition} ${page})`,
     });
     return this.#statements.all<Row>(text, values);
   }

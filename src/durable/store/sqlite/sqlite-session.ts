@@ -32,7 +32,6 @@ const READING: ReadonlySet<Operation> = new Set<Operation>([
   'firstSteps',
   'deadLetters',
   'history',
-  'list',
   'states',
   'count',
   'trouble',

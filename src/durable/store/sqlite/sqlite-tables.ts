@@ -3,8 +3,6 @@ import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import type {
   DeadRow,
   DueEntity,
-  EntityQuery,
-  EntityRow,
   HistoryQuery,
   HistoryRow,
   InboxPlace,
@@ -29,7 +27,7 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
-import { byAge, byDue, compareTexts } from '../orders.ts';
+import { byDue, compareTexts } from '../orders.ts';
 import { fieldsIn } from '../search.ts';
 import type {
   KindTrouble,
@@ -310,24 +308,6 @@ export class SqliteTables implements Tables {
 
   takeDead(taking: DeadTaking): TakenLetters {
     return letters.takeDead(this.#statements, taking);
-  }
-
-  list({ kind, except, isHalted, limit, ...only }: EntityQuery): readonly EntityRow[] {
-    const unwanted = new Set(except);
-    const states = except ? this.states(kind).filter((each) => !unwanted.has(each)) : only.states;
-    const { before = Number.MAX_SAFE_INTEGER, text = '', after } = only;
-    const { since = Number.MIN_SAFE_INTEGER, key = '' } = after ?? {};
-    const values = { kind, before, text, since, after: key, limit };
-    if (states === undefined) {
-      return this.#statements.all<EntityRow>(isHalted ? sql.LIST_HALTED : sql.LIST, values);
-    }
-    const halted = isHalted ? 1 : 0;
-    return states
-      .flatMap((state) =>
-        this.#statements.all<EntityRow>(sql.LIST_STATE, { ...values, state, halted }),
-      )
-      .sort(byAge)
-      .slice(0, limit);
   }
 
   states(kind: string): readonly string[] {

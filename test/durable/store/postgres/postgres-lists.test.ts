@@ -1,8 +1,10 @@
 /** What PostgreSQL reads for lists and counts of 100,000 entities. */
 import pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { listByFind } from '../../../../src/durable/store/list.ts';
 import { POSTGRES_SCHEMA } from '../../../../src/durable/store/postgres/schema.ts';
-import { COUNT, LIST, LIST_STATES, STATES } from '../../../../src/durable/store/postgres/sql.ts';
+import { PostgresSearches } from '../../../../src/durable/store/postgres/searches.ts';
+import { COUNT, STATES } from '../../../../src/durable/store/postgres/sql.ts';
 import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
 import { troubleOf, versionsOf } from '../../../../src/durable/store/postgres/survey.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
@@ -58,7 +60,7 @@ describePostgres('of 100,000 entities', () => {
   async function reads(statement: string, values: readonly unknown[]) {
     const { rows } = await client.query({
       ...{ text: `explain (analyze, format json) ${statement}`, rowMode: 'array' },
-      values: ['shop', 'orders', ...values],
+      values: [...values],
     });
     const [[plans] = []] = rows;
     const scans = stepsIn(plans[0].Plan).filter((step) => step['Relation Name'] !== undefined);
@@ -70,35 +72,36 @@ describePostgres('of 100,000 entities', () => {
     return { all: sum(read), inTable: sum(inTable) };
   }
 
-  const ALL = '{open,packing,paid,sent}';
-  const HALFWAY = ['50000', 'o-50000'];
-  const NO_PLACE = [null, null];
+  const after = { since: 50_000, key: 'o-50000' };
+  const onlyPaid = ['open', 'packing', 'sent'];
 
   test.each([
-    ['the first page', LIST_STATES, [...NO_PLACE, null, null, null, LIMIT, ALL], 4],
-    ['a page in the middle', LIST_STATES, [...HALFWAY, null, null, null, LIMIT, ALL], 4],
-    ['a page of one state', LIST_STATES, [...HALFWAY, null, null, null, LIMIT, '{paid}'], 1],
-    ['the oldest of a state', LIST_STATES, [...NO_PLACE, '90000', null, null, LIMIT, '{paid}'], 1],
-    ['the halted ones', LIST, [...NO_PLACE, null, null, 'yes', LIMIT], 1],
-    [
-      'the halted ones of a state',
-      LIST_STATES,
-      [...NO_PLACE, null, null, 'yes', LIMIT, '{open}'],
-      1,
-    ],
-  ])('%s takes the rows of a page from each state', async (_, statement, values, states) => {
+    ['the first page', {}, 4],
+    ['a page in the middle', { after }, 4],
+    ['a page of one state', { after, except: onlyPaid }, 1],
+    ['the oldest of a state', { before: 90_000, except: onlyPaid }, 1],
+    ['the halted ones', { isHalted: true }, 1],
+    ['the halted ones of a state', { isHalted: true, except: ['packing', 'paid', 'sent'] }, 1],
+  ])('%s takes the rows of a page from each state', async (_, query, states) => {
+    let read = 0;
+    const searches = new PostgresSearches('shop', async (text, values) => {
+      read += (await reads(text, values)).all;
+      return [];
+    });
+    await listByFind(searches, { kind: 'orders', limit: LIMIT, ...query });
+    expect(read).toBeGreaterThanOrEqual(100);
     // Beyond the page, a few rows of equal age are sorted by their keys.
-    expect((await reads(statement, values)).all).toBeLessThan(states * (LIMIT + 50));
+    expect(read).toBeLessThan(states * (LIMIT + 50));
   });
 
   test('the names of the states take an index entry for each', async () => {
-    expect((await reads(STATES, [])).all).toBeLessThan(10);
+    expect((await reads(STATES, ['shop', 'orders'])).all).toBeLessThan(10);
   });
 
   test('the trouble takes the rows of the halted ones, and the versions a page', async () => {
     const read: number[] = [];
-    const run = async (text: string, [, ...values]: readonly unknown[]) => {
-      read.push((await reads(text, values)).all);
+    const run = async (text: string, values: readonly unknown[]) => {
+      read.push((await reads(text, ['shop', ...values])).all);
       return [['1', '0', '0', '0']];
     };
     await troubleOf(run, {
@@ -114,7 +117,7 @@ describePostgres('of 100,000 entities', () => {
   });
 
   test('a count takes an index alone, and the rows of the halted ones', async () => {
-    const { all, inTable } = await reads(COUNT, []);
+    const { all, inTable } = await reads(COUNT, ['shop', 'orders']);
     expect(all).toBe(ENTITIES + ENTITIES / 1_000);
     expect(inTable).toBe(ENTITIES / 1_000);
   });

@@ -6,7 +6,7 @@ import * as sql from '../../../../src/durable/store/sqlite/sql.ts';
 import { DEAD_LETTERS } from '../../../../src/durable/store/sqlite/sqlite-letters.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 
-const { COUNT, COUNT_HALTED, LIST_HALTED, LIST_STATE } = sql;
+const { COUNT, COUNT_HALTED } = sql;
 
 /** The steps of the plan that read the table or its indexes. */
 async function reads(statement: string): Promise<readonly string[]> {
@@ -48,18 +48,6 @@ describeSqlite('a frequent statement', () => {
     const steps = (await reads(statement)).join('\n');
     expect(steps).toContain(index);
     expect(steps).not.toMatch(/SCAN|TEMP B-TREE/);
-  });
-});
-
-describeSqlite('a page of a long list', () => {
-  test.each([
-    ['chartmesh_entity_state', LIST_STATE],
-    ['chartmesh_entity_halted', LIST_HALTED],
-  ])('is read along %s, and needs no sorting', async (index, list) => {
-    const steps = await reads(list);
-    expect(steps).toEqual([
-      expect.stringContaining(`SEARCH chartmesh_entity USING INDEX ${index}`),
-    ]);
   });
 });
 

@@ -53,3 +53,37 @@ describeSqlite('a page', () => {
     await expectCounts(session);
   });
 });
+
+describeSqlite('a page of the oldest entities', () => {
+  const BY_STATE = 'chartmesh_entity_state (cluster=? AND kind=?';
+  const AFTER = '(since,key)>(?,?))';
+  const EACH_STATE = [
+    'INTEGER PRIMARY KEY (rowid=?)',
+    `${BY_STATE} AND state=? AND ${AFTER}`,
+    `${BY_STATE} AND state>?)`,
+    `${BY_STATE})`,
+  ];
+
+  test.each([
+    [{}, EACH_STATE, 1],
+    [{ isHalted: true, except: ['paid'] }, EACH_STATE, 1],
+    [{ isHalted: true }, [`chartmesh_entity_halted (cluster=? AND kind=? AND ${AFTER}`], 0],
+  ])('for %j is read along an index, and only pages are sorted', async (query, indexes, sorts) => {
+    const file = newFile();
+    const session = await ownerOf(sqliteStore(file));
+    const database = await openDatabase(file);
+    onTestFinished(() => void database.close());
+    const all = vi.spyOn(Connection.prototype, 'all');
+    onTestFinished(() => all.mockRestore());
+    await session.list({ kind: 'orders', limit: 10, after: { since: 1, key: 'a' }, ...query });
+    const [text, values] = all.mock.calls.find(([each]) => each.includes(':p0')) ?? [];
+    const steps = Connection.share(database)
+      .all<{ detail: string }>(`explain query plan ${text}`, values)
+      .map(({ detail }) => detail);
+    const reads = steps
+      .filter((step) => /^(SCAN|SEARCH) e\b/.test(step))
+      .map((step) => step.replace(/^SEARCH e USING (COVERING )?(INDEX )?/, ''));
+    expect(reads.sort()).toEqual(indexes);
+    expect(steps.filter((step) => step.includes('TEMP B-TREE'))).toHaveLength(sorts);
+  });
+});

@@ -1,0 +1,123 @@
+/** Lists entities by the time at which they entered their state, for commands and the page. */
+import type { StateValue } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import type { Chart } from '../../inventory/chart.ts';
+import { type InstanceFilter, isMeant } from '../../inventory/instances.ts';
+import { positionText } from '../../inventory/machine-record.ts';
+import { idsByPath, isIn, pathsOf, pathTest } from '../../inventory/state-values.ts';
+import { readOf } from '../entity/read-of.ts';
+import type { FoundRow, SinceSearch } from '../store/search.ts';
+import { type ListHost, shapesOf, stateOf } from './listing.ts';
+import { type Criteria, Selection } from './selection.ts';
+import { isCut, type StateSource, valueIn } from './stored-states.ts';
+
+export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
+  /** Only the name, for a reader that has no machine. */
+  readonly kind: ListHost['kind'] | string;
+  /** Null without a machine, and for logic without states. */
+  readonly chart: Chart | null;
+}
+
+export interface RowFilter extends Omit<InstanceFilter, 'after'> {
+  readonly after: SinceSearch['after'];
+}
+
+export interface RowPage {
+  /** Each row has its whole stored state. Any page may be short or empty, not only the last. */
+  readonly rows: readonly FoundRow[];
+  /** The row after which the next page starts. Null on the last page. */
+  readonly last: FoundRow | null;
+}
+
+/** @throws StoreError */
+export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter): Promise<RowPage> {
+  const { store, clock } = host;
+  const { olderThanMs, isHalted, text, after, limit } = filter;
+  const { source, isWanted } = await statesNamed(host, filter.state);
+  const selection = new Selection(source, {
+    isWanted,
+    ifUntraceable: 'load',
+    fields: [],
+    status: isHalted ? 'halted' : null,
+    olderThanMs: olderThanMs > 0 ? olderThanMs : null,
+  });
+  const conditions = await selection.conditions(
+    store,
+    shapesOf(host, source.name),
+    clock.wallNow(),
+  );
+  const search = { ...conditions, order: 'since', text: text ?? '', after, limit } as const;
+  const { rows: found = [] } = await store.find(search);
+  const selected = await Promise.all(found.map((row) => select(host, source, selection, row)));
+  return { rows: selected.flat(), last: found.length === limit ? (found.at(-1) ?? null) : null };
+}
+
+/** The row if it matches. Only a row whose columns cannot decide that has its record loaded. */
+async function select(
+  host: OldestFirstHost,
+  source: StateSource,
+  selection: Selection,
+  row: FoundRow,
+): Promise<readonly FoundRow[]> {
+  const { kind, store } = host;
+  const takes = (state: string, version: number) =>
+    selection.takes({ state, version, isOld: false });
+  const needsMigration = selection.needsMigration(row.version);
+  if (!needsMigration && !isCut(row.state)) return takes(row.state, row.version) ? [row] : [];
+  const { body, columns } = await store.read(readOf(source.name, row.key));
+  if (!body || !columns) return [];
+  const state = isCut(row.state) ? (wholeState(host, body) ?? row.state) : row.state;
+  if (!needsMigration || typeof kind === 'string') {
+    return takes(state, row.version) ? [{ ...row, state }] : [];
+  }
+  const { value } = fieldsOf(stateOf({ body, columns }, { ...host, kind }));
+  const migrated = typeof value === 'object' ? JSON.stringify(value) : String(value);
+  return takes(migrated, kind.version) ? [{ ...row, state }] : [];
+}
+
+/** Null for an unreadable record, which is listed with what its columns say. */
+function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | null {
+  try {
+    return envelopes.read(body).state;
+  } catch {
+    return null;
+  }
+}
+
+/**
+ * Resolves the name that an operator has typed. A state of the present machine is matched after
+ * migrations. Any other name is matched as stored, so the states of old versions stay selectable.
+ */
+async function statesNamed(
+  { kind, chart, store }: OldestFirstHost,
+  wanted: string | null,
+): Promise<{ readonly source: StateSource; readonly isWanted: Criteria['isWanted'] }> {
+  const name = typeof kind === 'string' ? kind : kind.name;
+  const asStored = { name, version: 1, migrations: {}, machine: null };
+  if (wanted === null) return { source: asStored, isWanted: null };
+  if (typeof kind === 'string') {
+    const test = testWithoutChart((await store.states(name)).map(valueIn), wanted);
+    return { source: asStored, isWanted: ({ stored }) => test(stored) };
+  }
+  const isNamed = pathTest(chart, wanted);
+  if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
+    return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
+  }
+  // The counts by state give an unknown state an id that contains all its parallel regions.
+  const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
+  return {
+    source: asStored,
+    isWanted: ({ stored, paths }) => paths.some(isNamed) || isMeant(idOf(stored), wanted),
+  };
+}
+
+/** The first name may be the id of the machine, which is not stored, unless a state has it. */
+function testWithoutChart(stored: readonly StateValue[], wanted: string) {
+  const [first = '', ...rest] = wanted.split('.');
+  const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
+  return (value: StateValue): boolean => {
+    // `stored` has only the beginning of a very long state.
+    if (isPath || isIn(value, first)) return isIn(value, wanted);
+    return pathsOf(value).includes(rest.join('.'));
+  };
+}

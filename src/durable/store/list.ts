@@ -1,0 +1,29 @@
+/** `StoreSession.list` for every store, as an adapter to `find`. */
+import type { EntityQuery, EntityRow } from './entity-store.ts';
+import type { Searches } from './search.ts';
+
+/** @throws StoreError, UnstorableTextError */
+export async function listByFind(
+  store: Pick<Searches, 'find'>,
+  query: EntityQuery,
+): Promise<readonly EntityRow[]> {
+  const { kind, states, except = [], before, text = '', isHalted, after = null, limit } = query;
+  const { rows = [] } = await store.find({
+    order: 'since',
+    kind,
+    skippedStates: except,
+    skippedSorts: [],
+    fields: [],
+    status: isHalted ? 'halted' : null,
+    before: before === undefined ? null : Math.ceil(before),
+    text,
+    after,
+    limit,
+  });
+  // `find` selects states by exclusion. Each further call excludes at least one more state.
+  const others = rows
+    .map(({ state }) => state)
+    .filter((state) => states?.includes(state) === false);
+  if (others.length === 0) return rows;
+  return listByFind(store, { ...query, except: [...new Set([...except, ...others])] });
+}

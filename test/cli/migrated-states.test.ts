@@ -1,0 +1,79 @@
+/** Commands select the states of stored entities as programs do: after their migrations. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind, entities, memoryStore, migrateAll } from '../../src/durable/index.ts';
+import { MemorySession } from '../../src/durable/store/memory/memory-session.ts';
+import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+/** A machine that starts in `first`, and goes to `second` on `next`. */
+const machineWith = (first: string, second: string) =>
+  createMachine({
+    id: 'order',
+    initial: first,
+    states: { [first]: { id: `${first}Id`, on: { next: second } }, [second]: {} },
+  });
+
+/** Version 1 has stored `a` and `b` as `open`, and `c` as `paid`. Version 2 has created `d`. */
+async function deploy([first, second]: readonly [string, string], migration: object) {
+  const store = memoryStore();
+  const node = await LocalNode.start({ nodeName: 'shop', store });
+  const old = entities(
+    node.cluster,
+    defineKind({ name: 'orders', machine: machineWith('open', 'paid') }),
+  );
+  for (const key of ['a', 'b', 'c']) await old.create(key);
+  await old.get('c').ask({ type: 'next' });
+  await old.stop();
+  const machine = machineWith(first, second);
+  const kind = defineKind({ name: 'orders', machine, version: 2, migrate: { 1: migration } });
+  const orders = entities(node.cluster, kind);
+  await orders.create('d');
+  const cli = (...args: readonly string[]) => callProgram([...args, '--seed', node.id]);
+  const listed = async (state: string) => {
+    const { stdout } = await cli('ls', 'entities', 'orders', '--state', state, '--json');
+    return [...stdout.matchAll(/"id":"orders\/(\w)"/g)].map(([, key]) => key).join('');
+  };
+  return { orders, cli, listed, migrate: () => migrateAll(kind, { store }) };
+}
+
+const byObject = { states: { open: 'unpaid' } };
+const byFunction = ({ value, context }: { value: unknown; context: unknown }) => ({
+  value: value === 'open' ? 'unpaid' : value,
+  context,
+});
+
+test.each([
+  ['an object', byObject],
+  ['a function', byFunction],
+])('`--state` follows a migration by %s, oldest first', async (_, migration) => {
+  const { listed, cli } = await deploy(['unpaid', 'paid'], migration);
+  for (const name of ['unpaid', 'unpaidId']) expect(await listed(name)).toBe('abd');
+  expect(await listed('order.paid')).toBe('c');
+  expect(await listed('open')).toBe('ab');
+  expect(
+    await cli('send', 'orders', 'next', '--state', 'unpaid', '--yes', '--strict'),
+  ).toMatchObject({
+    code: 0,
+    stdout: '3 of 3 entities done\n',
+  });
+});
+
+test('a name that means another state in the old version selects what `list` does', async () => {
+  const { listed, orders } = await deploy(['paid', 'open'], {
+    states: { open: 'paid', paid: 'open' },
+  });
+  for (const [state, keys] of Object.entries({ paid: 'abd', open: 'c' })) {
+    expect(await listed(state)).toBe(keys);
+    expect((await orders.list({ in: state })).map(({ key }) => key).join('')).toBe(keys);
+  }
+});
+
+test('once all records are migrated, a remaining function no longer prevents the use of the index', async () => {
+  const { listed, migrate } = await deploy(['unpaid', 'paid'], byFunction);
+  await migrate();
+  const find = vi.spyOn(MemorySession.prototype, 'find');
+  onTestFinished(() => find.mockRestore());
+  expect(await listed('paid')).toBe('c');
+  expect(find.mock.calls).toMatchObject([[{ order: 'since', skippedStates: ['unpaid'] }]]);
+});

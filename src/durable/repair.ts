@@ -1,4 +1,4 @@
-/** The caller's side of `repair`: fetches the plan from the entity's node, checks it, applies it. */
+/** The caller's side of `repair`: fetches the plan from the owner, checks it and applies it. */
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';

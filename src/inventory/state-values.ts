@@ -17,7 +17,7 @@ export function pathsOf(value: StateValue): readonly string[] {
   ]);
 }
 
-/** Tests whether `wanted` names the state at a path, by the end of that path or of the state's id. */
+/** Tests whether `wanted` names the state at a path, by the end of its path or of its id. */
 export function pathTest(chart: Chart | null, wanted: string): (path: string) => boolean {
   if (chart === null) return (path) => isMeant(path, wanted);
   const ids = idsByPath(chart);

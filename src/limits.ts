@@ -15,6 +15,7 @@ export const CLUSTER_DEFAULTS = {
   CLUSTER_NAME: 'default',
   JOIN_TIMEOUT_MS: 3_000,
   LEAVE_TIMEOUT_MS: 2_000,
+  LEASE_MS: 4_000,
 } as const;
 
 /** The limits of a node. The option `limits` changes each of them. */
@@ -254,8 +255,12 @@ export const DURABLE = {
   shards: 256,
   /** An entity without work sleeps after this time. */
   idleMs: 60_000,
-  /** The default time limit of an ask: longer than a silent owner stays the owner. */
+  /** The default time limit of an ask: longer than the default lease of a silent owner. */
   askMs: 10_000,
+  /** A shorter lease would not outlast one renewal that is lost and runs into its time limit. */
+  minLeaseMs: 2_000,
+  /** The entities of a failed machine are unavailable for a whole lease. */
+  maxLeaseMs: 600_000,
   /** Nodes of one store that have not met by then are told. Seeds are tried again sooner. */
   missingLinkMs: 5_000,
   /** The answer of an event with `once` is known for a day. */
@@ -460,7 +465,7 @@ export const LISTING = {
   joiningMs: 200,
   /** `start` waits for an unreachable node with a younger entry: one renewal may be late. */
   freshMs: 2_000,
-  /** A node that has not renewed its entry for this time is dead, as it is for entities. */
+  /** A node that has not renewed its entry for this time is not dialled, and isolates nobody. */
   deadMs: 4_000,
   /** Added to the heartbeat interval: two nodes need three renewals to compare their ranks. */
   graceMs: 3_000,

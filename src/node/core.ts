@@ -104,6 +104,7 @@ export function createCore(input: CoreInput): Core {
     clusterName: config.clusterName,
     isGuest: config.isGuest,
     guestsMayManage: config.guestsMayManage,
+    leaseMs: config.leaseMs,
     isLeaving: () => sessionLifecycle.isLeaving,
     links,
     nodes: () => nodes.withSessions(),

@@ -4,7 +4,7 @@ import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';
 import { hasMethods } from '../../actors/refs/behavior.ts';
 import { InvalidNodeIdError } from '../../errors.ts';
-import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
+import { CLUSTER_DEFAULTS, DURABLE, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
@@ -217,6 +217,7 @@ export const CONFIG_SCHEMA = {
   clusterName: v.optional(clusterName, CLUSTER_DEFAULTS.CLUSTER_NAME),
   joinTimeoutMs: upToTimer(1, CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS),
   leaveTimeoutMs: upToTimer(0, CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS),
+  leaseMs: v.optional(integer(DURABLE.minLeaseMs, DURABLE.maxLeaseMs), CLUSTER_DEFAULTS.LEASE_MS),
   flapDamping: v.optional(v.boolean('must be true or false'), true),
   phiAccrual: v.optional(phiAccrual, false),
   guestsMayManage: v.optional(v.boolean('must be true or false'), false),

@@ -67,6 +67,12 @@ export interface ClusterConfig {
   /** The longest time that `stop` takes. Default 2,000. */
   readonly leaveTimeoutMs?: number | undefined;
   /**
+   * How long this node keeps its entities while it does not renew its lease in the store, as when
+   * its event loop is blocked. Default 4,000; from 2,000 to 600,000. A longer lease also delays the
+   * takeover after a machine has failed. Nodes may have different values.
+   */
+  readonly leaseMs?: number | undefined;
+  /**
    * Default true. A node that goes up or down more than five times in a minute is unsteady: its
    * next nodeUp comes after a delay of 1, 2, 4 ... 60 s, if the node is still connected. Queries
    * and `connectedNodes$` show the node without a delay.

@@ -1,4 +1,5 @@
 /** The SQLite file of a stopped cluster, locked against nodes while it is read. */
+import { FIXED_LEASE_MS, leaseOf } from '../../durable/ownership/lease.ts';
 import { pause } from '../../durable/ownership/waits.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver.ts';
@@ -8,8 +9,6 @@ import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { CopyError } from './copy-error.ts';
 
-/** A running node renews its rows every second. One that was killed has left them as they were. */
-const SILENCE_MS = 4_000;
 const LOOK_MS = 200;
 /** A page ends at either limit, so the memory holds a few times its bytes. */
 const PAGE_ROWS = 1_000;
@@ -50,7 +49,11 @@ export class Source {
         const hint = 'Stop all nodes and all programs that post events, and run the command again.';
         throw new CopyError(`the node ${fresh.node} runs on ${path}`, hint);
       };
-      for (let waited = 0; before.length > 0 && waited < SILENCE_MS; waited += LOOK_MS) {
+      // A node whose event loop is blocked gives no sign, and may go on until its lease expires.
+      const leases = before.map(({ serves }) =>
+        serves === null ? FIXED_LEASE_MS : leaseOf({ serves: JSON.parse(serves) }),
+      );
+      for (let waited = 0; waited < Math.max(...leases); waited += LOOK_MS) {
         await pause(clock, LOOK_MS);
         checkSilence();
       }
@@ -146,10 +149,12 @@ function tablesIn(connection: Connection): readonly SourceTable[] {
 function signsOfLife(connection: Connection) {
   const names = tablesIn(connection).map(({ name }) => name);
   const statements = {
-    chartmesh_life: `select name as node, life || ' ' || beat as sign from chartmesh_life where not gone`,
-    chartmesh_node: `select id as node, uid || ' ' || seen as sign from chartmesh_node`,
+    chartmesh_life: `select name as node, life || ' ' || beat as sign, serves from chartmesh_life where not gone`,
+    chartmesh_node: `select id as node, uid || ' ' || seen as sign, null as serves from chartmesh_node`,
   };
   return Object.entries(statements).flatMap(([table, text]) =>
-    names.includes(table) ? connection.all<{ node: string; sign: string }>(text) : [],
+    names.includes(table)
+      ? connection.all<{ node: string; sign: string; serves: string | null }>(text)
+      : [],
   );
 }

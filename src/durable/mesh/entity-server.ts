@@ -25,10 +25,11 @@ import { noState, type ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
 import type { NodeTurns } from '../machine/turns.ts';
+import { fixedLeaseWarning } from '../ownership/lease.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
-import { PATIENCE_SHARE } from '../ownership/timing.ts';
+import { PATIENCE_SHARE, timingFor } from '../ownership/timing.ts';
 import { Alarm, pause } from '../ownership/waits.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventPrint } from '../record/event-print.ts';
@@ -163,6 +164,7 @@ export class EntityServer {
       },
       ownership,
     );
+    const timing = timingFor(life.leaseMs);
     this.ownership = new Ownership({
       node: nodeId,
       store,
@@ -170,9 +172,11 @@ export class EntityServer {
       random,
       host: this.table,
       shards: DURABLE.shards,
+      timing,
       siblings: host.lives,
       mesh: { say: host.say, probe: host.probe },
       unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
+      overridden: (other) => life.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
     });
     this.#sweep = new Alarm(clock, () => {
       this.table.sweep();

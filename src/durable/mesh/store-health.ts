@@ -20,13 +20,12 @@ const REMEMBERED_MS = 30_000;
 const STUCK_MS = 10_000;
 /** So many entities are watched at once. More names would only flood the log. */
 const MAX_STUCK = 100;
-/** Ownership watches these itself, and the errors of the others reach the people who call them. */
+/** Ownership watches `join` itself, and the errors of the others reach the people who call them. */
 const UNWATCHED = new Set([
   'feedLag',
   'firstSteps',
   'endFeed',
   'dropSteps',
-  'renew',
   'join',
   'list',
   'find',

@@ -1,5 +1,6 @@
 import type { Life, LifeRow } from '../store/entity-store.ts';
-import type { OwnershipTiming } from './timing.ts';
+import { hasFixedLease, leaseOf } from './lease.ts';
+import { OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 
 interface Watched {
   readonly row: LifeRow;
@@ -46,12 +47,13 @@ export class LifeTable {
   read(found: readonly LifeRow[], nowMs: number): boolean {
     const rows = found.filter(({ life }) => !this.#ended.has(life));
     this.#ended = new Set(found.map(({ life }) => life).filter((life) => this.#ended.has(life)));
-    const isAfterGap = !this.isFresh(nowMs);
+    const gapMs = nowMs - this.#readAtMs;
     this.#readAtMs = nowMs;
     const before = this.#lives;
     this.#lives = new Map(
       rows.map((row) => {
         const known = before.get(row.life);
+        const isAfterGap = gapMs > this.#maxGapMs(row);
         const hasStoodStill = known !== undefined && known.row.beat === row.beat && !isAfterGap;
         // The lives of the first reply are older than this node.
         const newAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
@@ -88,17 +90,27 @@ export class LifeTable {
     return wasThere;
   }
 
-  /** The other lives whose beat stood still for the whole window. */
+  /** The other lives whose lease has expired. */
   silent(nowMs: number): readonly LifeRow[] {
-    if (!this.isFresh(nowMs)) return [];
     return this.#others()
-      .filter(({ sinceMs }) => nowMs - sinceMs >= this.#timing.silenceMs)
+      .filter(({ row }) => nowMs - this.#readAtMs <= this.#maxGapMs(row))
+      .filter(({ row, sinceMs }) => nowMs - sinceMs >= leaseOf(row))
       .map(({ row }) => row);
   }
 
-  /** The time at which the next window ends if no beat moves; infinite without other lives. */
+  /** The time at which the next lease expires if no beat moves; infinite without other lives. */
   get nextSilenceAtMs(): number {
-    return Math.min(...this.#others().map(({ sinceMs }) => sinceMs + this.#timing.silenceMs));
+    return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseOf(row)));
+  }
+
+  /** A node of a release that does not read lease times, or null. */
+  get withFixedLease(): string | null {
+    return this.rows.find(hasFixedLease)?.name ?? null;
+  }
+
+  /** With a fixed limit, an observer that is often slow would never see a long lease expire. */
+  #maxGapMs(row: LifeRow): number {
+    return this.#timing.gapMs * Math.max(1, leaseOf(row) / OWNERSHIP_TIMING.leaseMs);
   }
 
   #others(): readonly Watched[] {

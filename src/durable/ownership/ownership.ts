@@ -13,6 +13,7 @@ import type { Life, Renewal, StoreSession } from '../store/entity-store.ts';
 import { Balancer } from './balancer.ts';
 import { Conversation } from './conversation.ts';
 import { HandOver } from './hand-over.ts';
+import { FIXED_LEASE_MS } from './lease.ts';
 import { LifeTable } from './life-table.ts';
 import { MissingLinks } from './missing-links.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
@@ -22,6 +23,7 @@ import { Registration } from './registration.ts';
 import { RenewalLoop } from './renewal-loop.ts';
 import type { ShardHost, StoreReach } from './shard-host.ts';
 import { ShardTable } from './shard-table.ts';
+import type { Stall } from './stall-watch.ts';
 import { type StandingEvent, standingMachine } from './standing-chart.ts';
 import { Strangers } from './strangers.ts';
 import { Suspicion } from './suspicion.ts';
@@ -43,6 +45,10 @@ export interface OwnershipOptions {
   readonly siblings?: Set<Life>;
   /** Called once for each living node of the store that this node has not met. */
   readonly unmet?: (node: string) => void;
+  /** Called when a node of an earlier release begins to override the lease time of this node. */
+  readonly overridden?: (node: string) => void;
+  /** Called after the event loop was blocked, with the lease time that applied. */
+  readonly stalled?: (stall: Stall, leaseMs: number) => void;
 }
 
 export interface ShardOwner {
@@ -75,6 +81,7 @@ export class Ownership {
   /** By shard: the last epoch of an asker that has led to a look at the map. */
   readonly #lookedFor = new ByKind<number, number>();
   #isFirstLife = true;
+  #isOverridden = false;
   #tellStarted = () => {};
   #tellLeft = () => {};
 
@@ -92,10 +99,17 @@ export class Ownership {
       (node) => options.unmet?.(node),
     );
     this.strangers = new Strangers(this.#peers);
-    this.#reach = new ReachWatch(clock, timing, (reach) => host.reached(reach));
+    this.#reach = new ReachWatch(clock, timing.leaseMs, {
+      changed: (reach) => host.reached(reach),
+      stalled: (stall) => options.stalled?.(stall, this.#reach.leaseMs),
+    });
     this.#renewals = new RenewalLoop(store, clock, timing, {
       renewed: (renewal, sentAtMs) => this.#renewed(renewal, sentAtMs),
       failed: (error) => this.#reach.fail(error),
+      isUrgent: () => {
+        const { reach } = this;
+        return reach.state === 'away' && !reach.isReplaceable;
+      },
       rewound: () => {
         host.rewound?.();
         this.#balancer.look();
@@ -285,15 +299,20 @@ export class Ownership {
     if (life === null) return;
     this.#lives.own = life;
     this.#shards.live(life);
+    this.#reach.start();
     this.#renewals.start(life);
     this.#conversation.greet(null);
   }
 
   #renewed({ isMine, lives }: Renewal, sentAtMs: number): void {
     const { node, clock } = this.#options;
-    this.#reach.confirm(sentAtMs);
-    if (!isMine) return this.#decide({ type: 'ended' });
+    if (!isMine) {
+      this.#reach.confirm(sentAtMs);
+      return this.#decide({ type: 'ended' });
+    }
     const isChanged = this.#lives.read(lives, clock.now());
+    this.#applyLease();
+    this.#reach.confirm(sentAtMs);
     this.#suspicion.watch();
     this.missingLinks.read(lives, clock.now());
     this.strangers.read(lives, clock.now());
@@ -310,6 +329,15 @@ export class Ownership {
     }
     if (isChanged) this.#balancer.look();
     void this.#register();
+  }
+
+  /** The observer with the least patience decides how long this node keeps its shards. */
+  #applyLease(): void {
+    const { leaseMs } = this.#timing;
+    const older = leaseMs === FIXED_LEASE_MS ? null : this.#lives.withFixedLease;
+    this.#reach.leaseMs = older === null ? leaseMs : Math.min(leaseMs, FIXED_LEASE_MS);
+    if (older !== null && !this.#isOverridden) this.#options.overridden?.(older);
+    this.#isOverridden = older !== null;
   }
 
   /**

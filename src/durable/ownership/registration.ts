@@ -20,7 +20,7 @@ export interface RegistrationNeeds {
   readonly shards: number;
 }
 
-/** Keeps the row of this node's life in the store, which names the kinds that the node serves. */
+/** Keeps the row of this node's life in the store, with its kinds and its lease time. */
 export class Registration {
   readonly #needs: RegistrationNeeds;
   /** By kind. */
@@ -43,10 +43,11 @@ export class Registration {
 
   /** A rank is raised only against a node of format 1, which saves all others a write. */
   get #serves(): readonly Served[] {
+    const { leaseMs } = this.#needs.timing;
     const served = this.#needs.lives.rows.flatMap(({ serves }) => serves);
     return [...this.#versions].map(([kind, version]) => {
       const hasOld = served.some((each) => each.kind === kind && isOld(each.version));
-      return { kind, version: rankOf(version, hasOld && this.#upgraded.has(kind)) };
+      return { kind, version: rankOf(version, hasOld && this.#upgraded.has(kind)), leaseMs };
     });
   }
 

@@ -11,6 +11,8 @@ export interface RenewalEvents {
   failed(error: unknown): void;
   /** The store has a lower beat of this life than it has confirmed before. */
   rewound(): void;
+  /** True while a renewal can still save the work of this node. */
+  isUrgent(): boolean;
 }
 
 /** Renews this node's life: one small statement a second, for any number of shards. */
@@ -34,7 +36,7 @@ export class RenewalLoop {
     this.#alarm = new Alarm(clock, () => void this.#beat());
   }
 
-  /** Renews at once, and then every `renewMs`. */
+  /** Renews at once, and then every `renewMs`. A failed renewal is retried after `retryMs`. */
   start(life: Life): void {
     this.#life = life;
     this.#knownBeat = 0;
@@ -82,11 +84,13 @@ export class RenewalLoop {
     if (this.#isBusy) return;
     this.#isBusy = true;
     const beganAtMs = this.#clock.now();
-    await this.renew();
+    const isRenewed = await this.renew();
     this.#isBusy = false;
     if (this.#life === null) return;
     const nowMs = this.#clock.now();
-    const period = nowMs < this.#hurryUntilMs ? this.#timing.hurryMs : this.#timing.renewMs;
+    const { hurryMs, retryMs, renewMs } = this.#timing;
+    const usualMs = !isRenewed && this.#events.isUrgent() ? retryMs : renewMs;
+    const period = nowMs < this.#hurryUntilMs ? hurryMs : usualMs;
     this.#alarm.setWithin(Math.max(0, beganAtMs + period - nowMs));
   }
 }

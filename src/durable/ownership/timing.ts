@@ -1,15 +1,18 @@
+import { CLUSTER_DEFAULTS } from '../../limits.ts';
+
 /** The part of a time limit for hand-overs that running promises get. */
 export const PATIENCE_SHARE = 0.5;
 
-/** The times of ownership. Only tests change them. */
+/** The times of ownership. `timingFor` applies the option `leaseMs`; only tests change the rest. */
 export interface OwnershipTiming {
   /** Between two renewals of this node's life. */
   readonly renewMs: number;
-  /** A life whose beat stands still for this time is silent, and gets ended. */
-  readonly silenceMs: number;
+  /** Other nodes end this node's life after this time without a renewal. */
+  readonly leaseMs: number;
   /**
    * A longer gap between this node's own renewals means that the store or this node was away. The
-   * `silenceMs` of all other lives then start anew, since older observations prove nothing.
+   * leases of all other lives then start anew, since older observations prove nothing. A lease above
+   * the default tolerates a gap that is longer in proportion.
    */
   readonly gapMs: number;
   /** After a life's address refused connections, its beat must stand still for this time. */
@@ -23,8 +26,6 @@ export interface OwnershipTiming {
    * A free shard waits this long for the node with the highest score. Then any node may claim it.
    */
   readonly heirMs: number;
-  /** After this time without a confirmed renewal, other nodes may soon take the shards. */
-  readonly replaceableMs: number;
   /** Between two looks at the map in an idle cluster, to make up for lost messages. */
   readonly mapMs: number;
   /** Until the next attempt after a failure of the store. */
@@ -46,13 +47,12 @@ export interface OwnershipTiming {
 
 export const OWNERSHIP_TIMING: OwnershipTiming = {
   renewMs: 1_000,
-  silenceMs: 4_000,
+  leaseMs: CLUSTER_DEFAULTS.LEASE_MS,
   gapMs: 1_500,
   graceMs: 200,
   hurryMs: 60,
   hurryForMs: 1_000,
   heirMs: 600,
-  replaceableMs: 3_000,
   mapMs: 30_000,
   retryMs: 200,
   gatherMs: 10,
@@ -60,3 +60,11 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
   warmMs: 500,
   finishMs: 2_500,
 };
+
+const RENEWALS_PER_LEASE = 4;
+
+/** A long lease is renewed as often as the default one: each renewal also reads the other leases. */
+export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
+  const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);
+  return { ...OWNERSHIP_TIMING, leaseMs, renewMs };
+}

@@ -28,6 +28,11 @@ export interface Served {
   readonly kind: string;
   /** Any finite number, which comes back exactly: `ownership/ranks.ts` has its meaning. */
   readonly version: number;
+  /**
+   * The lease time of the life, the same for all its kinds. It needs no column here, and earlier
+   * releases skip it. Their own rows lack it.
+   */
+  readonly leaseMs?: number;
 }
 
 export interface LifeRow {

@@ -3,8 +3,8 @@
  */
 import { EntityError } from '../../errors/durable.ts';
 import type { Clock } from '../../ports.ts';
+import { leaseOf } from '../ownership/lease.ts';
 import { isOld, versionOf } from '../ownership/ranks.ts';
-import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
 import { pause } from '../ownership/waits.ts';
 import type { Life, LifeRow, ShardRow, StoreSession } from '../store/entity-store.ts';
 
@@ -37,9 +37,10 @@ export class Owners {
     const rows = (await this.#session.shards()).filter(({ kind }) => kind === this.#kind.name);
     this.#shards = new Map(rows.map((row) => [row.shard, row]));
     const first = await this.#obstacles();
-    const until = this.#clock.now() + OWNERSHIP_TIMING.silenceMs;
+    const sinceMs = this.#clock.now();
+    const hasLease = (row: LifeRow) => this.#clock.now() - sinceMs < leaseOf(row);
     let present = first;
-    while (present.length > 0 && this.#clock.now() < until) {
+    while (present.some(hasLease)) {
       await pause(this.#clock, LOOK_MS);
       present = await this.#obstacles();
       const running = present.find(({ life, beat }) =>

@@ -33,6 +33,7 @@ export interface NodeConfig {
   readonly isGuest: boolean;
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage: boolean;
+  readonly leaseMs: number;
   /** Whether the node delays the nodeUp of a peer that comes and goes. */
   readonly flapDamping: boolean;
   /** Null: a fixed time of silence decides that a peer is down. */

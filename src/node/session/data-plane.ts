@@ -53,6 +53,8 @@ export interface DataPlaneHost {
   readonly isGuest?: boolean | undefined;
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage?: boolean | undefined;
+  /** How long this node keeps its entities without renewing its lease. */
+  readonly leaseMs?: number | undefined;
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Ports;
   readonly limits: Limits;

@@ -37,6 +37,7 @@ it('fills in every default', () => {
     flapDamping: true,
     phiAccrual: null,
     isGuest: false,
+    leaseMs: 4_000,
     guestsMayManage: false,
     collectGarbage: false,
     store: null,
@@ -344,7 +345,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
+        'leaveTimeoutMs, leaseMs, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
     );
   });
 });

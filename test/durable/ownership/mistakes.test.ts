@@ -136,7 +136,7 @@ function endLivesByDate(clock: TestClock): void {
   vi.spyOn(MemoryTables.prototype, 'renew').mockImplementation(function (this: MemoryTables, life) {
     const now = clock.wallNow();
     for (const [other, at] of renewedAt) {
-      if (other !== life && now - at > OWNERSHIP_TIMING.silenceMs) this.end(other, null);
+      if (other !== life && now - at > OWNERSHIP_TIMING.leaseMs) this.end(other, null);
     }
     renewedAt.set(life, now);
     return renew.call(this, life);

@@ -1,0 +1,31 @@
+/** The lease time of a node: where it is stored, and the margins that follow from it. */
+import type { Warning } from '../../node/charts/node-config.ts';
+import type { LifeRow } from '../store/entity-store.ts';
+
+/** Releases without `leaseMs` store no lease time, and apply this one to every node. */
+export const FIXED_LEASE_MS = 4_000;
+
+/** The holder gives up this part of its lease early, to allow for late timers and clock drift. */
+const MARGIN_SHARE = 1 / 8;
+
+/** The lease time that the holder has stored. */
+export function leaseOf({ serves }: Pick<LifeRow, 'serves'>): number {
+  return serves[0]?.leaseMs ?? FIXED_LEASE_MS;
+}
+
+/** True for a node of a release that does not read the lease times of others. */
+export function hasFixedLease({ serves }: LifeRow): boolean {
+  return serves.some(({ leaseMs }) => leaseMs === undefined);
+}
+
+export function marginOf(leaseMs: number): number {
+  return leaseMs * MARGIN_SHARE;
+}
+
+export function fixedLeaseWarning(other: string, leaseMs: number): Warning {
+  const message =
+    `leaseMs is ${leaseMs}, but ${other} runs an earlier release of chartmesh, which takes over ` +
+    `from any node after ${FIXED_LEASE_MS} ms without a renewal. leaseMs applies once all nodes ` +
+    'of the store are upgraded';
+  return { code: 'CHARTMESH_FIXED_LEASE', message };
+}

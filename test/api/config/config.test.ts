@@ -299,6 +299,8 @@ describe('refuses, naming option, value and rule', () => {
     ],
     [{ joinTimeoutMs: 0 }, `joinTimeoutMs must be an integer from 1 to ${max}, got 0`],
     [{ leaveTimeoutMs: -1 }, `leaveTimeoutMs must be an integer from 0 to ${max}, got -1`],
+    [{ leaseMs: 1_999 }, 'leaseMs must be an integer from 2000 to 600000, got 1999'],
+    [{ leaseMs: 600_001 }, 'leaseMs must be an integer from 2000 to 600000, got 600001'],
     [
       { logger: {} },
       'logger must have the methods debug, info, warn and error, got a value of type object',

@@ -1,0 +1,252 @@
+/** The lease of a node, as its running steps feel it. */
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { setup } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import { step } from '../../../src/machine.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+
+const HOUR_MS = 3_600_000;
+
+/**
+ * One export runs on n1 until the test finishes it. n1 has `leaseMs`. With `hasRival`, a second node
+ * with the default lease serves the kind, too.
+ */
+async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
+  const log: { readonly what: string; readonly atMs: number }[] = [];
+  const reports: string[] = [];
+  let finish = () => {};
+  const note = (what: string) => log.push({ what, atMs: sim.clock.now() });
+  const kindOf = (node: string) => {
+    const render = step(
+      ({ signal }) =>
+        new Promise<void>((resolve) => {
+          if (log.length === 0 && node !== 'n1') return resolve();
+          note(`${node} starts`);
+          const abort = () => note(`${node} aborts`);
+          signal.addEventListener('abort', abort);
+          finish = () => {
+            signal.removeEventListener('abort', abort);
+            resolve();
+          };
+        }),
+      { timeoutMs: HOUR_MS },
+    );
+    const machine = setup({ actors: { render } }).createMachine({
+      initial: 'working',
+      states: { working: { invoke: { src: 'render', onDone: 'done' } }, done: {} },
+    });
+    return defineKind({ name: 'exports', machine });
+  };
+  const sim = createSimulation({
+    config: { clusterSecret: 'the secret of a simulated service' },
+    nodes: [{ name: 'n1', config: { leaseMs } }, ...(hasRival ? [{ name: 'n2' }] : [])],
+    onLife: ({ name, cluster }) => {
+      entities(cluster, kindOf(name));
+      cluster.events$.subscribe((event) => {
+        if (event.type.startsWith('store.')) reports.push(`${name} ${event.type}`);
+        if (event.type === 'warning') reports.push(`${name} ${event.code}: ${event.message}`);
+      });
+    },
+  });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(2_000);
+  const exports = entities(sim.node('n1').cluster, { name: 'exports' });
+  // Exports end at once on n2, until a key falls to n1.
+  let key = '';
+  while (log.length === 0 && key.length < 20) {
+    key += 'a';
+    await sim.settle(exports.create(key));
+    await sim.advance(100);
+  }
+  const events = () => log.map(({ what }) => what);
+  expect(events()).toEqual(['n1 starts']);
+  return {
+    sim,
+    key,
+    reports,
+    events,
+    finish: () => finish(),
+    state: async () => (await sim.settle(exports.get(key).snapshot()))?.value,
+    /** Runs until the event, and returns the seconds that this took. */
+    async secondsUntil(what: string) {
+      const sinceMs = sim.clock.now();
+      await sim.until(() => events().includes(what), { withinMs: 120_000 });
+      return ((log.find((each) => each.what === what)?.atMs ?? 0) - sinceMs) / 1_000;
+    },
+  };
+}
+
+const between = (least: number, most: number) =>
+  expect.toSatisfy((value: number) => value >= least && value <= most, `${least} to ${most}`);
+
+describe('other nodes honour the lease time of the holder', () => {
+  test.each([
+    [2_000, 1.5, 3.1],
+    [4_000, 3, 5.1],
+    [20_000, 19, 21.1],
+  ])(
+    'a machine with %i ms loses power, and is taken over after %d to %d s',
+    async (leaseMs, least, most) => {
+      const { sim, secondsUntil } = await startExport({ leaseMs });
+      sim.kill('n1', { power: false });
+      expect(await secondsUntil('n2 starts')).toEqual(between(least, most));
+    },
+  );
+
+  test('a killed process is taken over at once, however long its lease', async () => {
+    const { sim, secondsUntil } = await startExport({ leaseMs: 60_000 });
+    sim.kill('n1');
+    expect(await secondsUntil('n2 starts')).toBeLessThan(1);
+  });
+
+  test('a stall within the lease keeps the step, although the links time out', async () => {
+    const { sim, events, finish, state } = await startExport({ leaseMs: 40_000 });
+    sim.freeze('n1');
+    await sim.advance(25_000);
+    sim.thaw();
+    await sim.advance(5_000);
+    finish();
+    await sim.advance(100);
+    expect([events(), await state()]).toEqual([['n1 starts'], 'done']);
+  });
+
+  test('an observer that often stalls for two seconds still sees a long lease expire', async () => {
+    const { sim, events } = await startExport({ leaseMs: 12_000 });
+    sim.kill('n1', { power: false });
+    for (let round = 0; round < 6; round += 1) {
+      sim.freeze('n2');
+      await sim.advance(2_000);
+      sim.thaw('n2');
+      await sim.advance(1_000);
+    }
+    expect(events()).toEqual(['n1 starts', 'n2 starts']);
+  });
+});
+
+describe('a node without the store', () => {
+  test.each([
+    [2_000, 1.25, 1.75],
+    [4_000, 2.5, 3.5],
+    [20_000, 16.5, 17.5],
+  ])(
+    'with %i ms aborts its step after %d to %d s, before another node starts it',
+    async (leaseMs, least, most) => {
+      const { sim, events, secondsUntil } = await startExport({ leaseMs });
+      sim.store.cut('n1');
+      expect(await secondsUntil('n1 aborts')).toEqual(between(least, most));
+      await secondsUntil('n2 starts');
+      expect(events()).toEqual(['n1 starts', 'n1 aborts', 'n2 starts']);
+    },
+  );
+
+  test('reports the failure long before a long lease ends', async () => {
+    const { sim, events, reports } = await startExport({ leaseMs: 60_000, hasRival: false });
+    sim.store.cut();
+    await sim.advance(5_500);
+    expect(reports).toEqual(['n1 store.failed']);
+    sim.store.heal();
+    await sim.advance(3_000);
+    expect([events(), reports]).toEqual([['n1 starts'], ['n1 store.failed', 'n1 store.recovered']]);
+  });
+
+  // Each round begins 200 ms later between two renewals.
+  test('keeps its step through silent outages of 1.9 s', async () => {
+    const { sim, events } = await startExport();
+    for (let round = 0; round < 5; round += 1) {
+      sim.store.cut();
+      await sim.advance(1_900);
+      sim.store.heal();
+      await sim.advance(2_300);
+    }
+    expect(events()).toEqual(['n1 starts']);
+  });
+
+  test('keeps its step through restarts of 2.2 s', async () => {
+    const { sim, events } = await startExport();
+    for (let round = 0; round < 10; round += 1) {
+      sim.store.restart({ downMs: 2_200 });
+      await sim.advance(3_500 + round * 100);
+    }
+    expect(events()).toEqual(['n1 starts']);
+  });
+});
+
+describe('after a stall that was longer than the lease', () => {
+  async function stalled(hasRival: boolean) {
+    const started = await startExport({ hasRival });
+    started.sim.freeze('n1');
+    await started.sim.advance(6_000);
+    return started;
+  }
+
+  test('the step goes on if nobody has taken the lease', async () => {
+    const { sim, events, finish, state } = await stalled(false);
+    sim.thaw();
+    await sim.advance(2_000);
+    finish();
+    await sim.advance(100);
+    expect([events(), await state()]).toEqual([['n1 starts'], 'done']);
+  });
+
+  test('the step is aborted at once if another node has taken over', async () => {
+    const { sim, events, secondsUntil } = await stalled(true);
+    sim.thaw();
+    expect(await secondsUntil('n1 aborts')).toBeLessThan(0.01);
+    expect(events()).toEqual(['n1 starts', 'n2 starts', 'n1 aborts']);
+  });
+
+  test('the step is aborted within the margin if the store does not answer', async () => {
+    const { sim, secondsUntil } = await stalled(false);
+    sim.store.cut();
+    sim.thaw();
+    expect(await secondsUntil('n1 aborts')).toEqual(between(0.499, 0.502));
+  });
+
+  test('further stalls do not put off the abort while the store fails', async () => {
+    const { sim, events } = await stalled(false);
+    sim.store.restart({ downMs: 10_000 });
+    for (let round = 0; round < 2; round += 1) {
+      sim.thaw();
+      await sim.advance(100);
+      sim.freeze('n1');
+      await sim.advance(1_000);
+    }
+    sim.thaw();
+    expect(events()).toEqual(['n1 starts', 'n1 aborts']);
+  });
+});
+
+describe('beside a node that stores no lease time', () => {
+  async function besideOlder(leaseMs: number) {
+    const started = await startExport({ leaseMs, hasRival: false });
+    const { sim } = started;
+    const older = await sim.store.open('default', sim.clock);
+    await sim.settle(older.join(7, 'old@10.0.0.9:4369', [{ kind: 'other', version: 1 }], 256));
+    await sim.advance(2_100);
+    return { ...started, leave: () => sim.settle(older.end(7, null)) };
+  }
+
+  test('4 s apply, with one warning', async () => {
+    const { sim, reports, secondsUntil } = await besideOlder(20_000);
+    expect(reports).toEqual([
+      'n1 CHARTMESH_FIXED_LEASE: leaseMs is 20000, but old@10.0.0.9:4369 runs an earlier release of ' +
+        'chartmesh, which takes over from any node after 4000 ms without a renewal. leaseMs applies ' +
+        'once all nodes of the store are upgraded',
+    ]);
+    sim.store.cut('n1');
+    expect(await secondsUntil('n1 aborts')).toEqual(between(2.5, 3.5));
+  });
+
+  test('leaseMs applies again when that node has left', async () => {
+    const { sim, leave, secondsUntil } = await besideOlder(20_000);
+    await leave();
+    await sim.advance(1_100);
+    sim.store.cut('n1');
+    expect(await secondsUntil('n1 aborts')).toEqual(between(16.5, 17.5));
+  });
+
+  test('the default lease needs no warning', async () => {
+    expect((await besideOlder(4_000)).reports).toEqual([]);
+  });
+});

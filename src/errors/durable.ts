@@ -67,14 +67,15 @@ export class EntityHaltedError extends ClusterError {
   }
 }
 
-/** The work of an entity has ended its process again and again. */
+/** The work of an entity has ended or blocked its process again and again. */
 export class PoisonError extends ClusterError {
   readonly code = 'POISON_WORK';
   readonly hint =
-    'Look for an action, invocation or guard that exits, hangs or runs out of memory; then call retry(key), or send the message again.';
+    'Look for an action, invocation or guard that exits, hangs or runs out of memory; then call retry(key), or send the message again. Move work that blocks the event loop to a worker thread, or raise leaseMs.';
 
   constructor(attempts: number) {
-    super(`The work was begun ${attempts} times in a row, and each time its process ended`);
+    const cause = 'its process ended, or its event loop was blocked for longer than leaseMs';
+    super(`The work was begun ${attempts} times in a row, and each time ${cause}`);
   }
 }
 
@@ -121,7 +122,7 @@ export class ProbationError extends ClusterError {
 
   constructor() {
     super(
-      'Processes have died during its work, so this entity and others wait to run on probation',
+      'Processes have died or lost their lease during its work, so this entity and others wait to run on probation',
     );
   }
 }

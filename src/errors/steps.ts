@@ -5,7 +5,7 @@ const STEP_ADVICE = {
   hints: {
     timeout: 'The attempt may have succeeded all the same: look under its key, or raise timeoutMs.',
     interrupted:
-      'An attempt may have succeeded all the same. Look for code that exits, hangs or runs out of memory.',
+      'An attempt may have succeeded all the same. Look for code that exits, blocks the event loop or runs out of memory.',
     unsettled: 'Pass `signal` on to all that the step waits for, so that an aborted attempt ends.',
   },
   retryable: ['timeout'],

@@ -11,8 +11,8 @@ export interface OwnershipTiming {
   readonly leaseMs: number;
   /**
    * A longer gap between this node's own renewals means that the store or this node was away. The
-   * leases of all other lives then start anew, since older observations prove nothing. A lease above
-   * the default tolerates a gap that is longer in proportion.
+   * leases of all other lives then start anew, since older observations prove nothing. A lease
+   * above the default tolerates a gap that is longer in proportion.
    */
   readonly gapMs: number;
   /** After a life's address refused connections, its beat must stand still for this time. */
@@ -63,7 +63,7 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
 
 const RENEWALS_PER_LEASE = 4;
 
-/** A long lease is renewed as often as the default one: each renewal also reads the other leases. */
+/** A long lease is renewed as often as the default one: renewals also read the other leases. */
 export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
   const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);
   return { ...OWNERSHIP_TIMING, leaseMs, renewMs };

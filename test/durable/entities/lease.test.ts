@@ -51,7 +51,7 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
   onTestFinished(() => sim.dispose());
   sim.start();
   await sim.advance(2_000);
-  const exports = entities(sim.node('n1').cluster, { name: 'exports' });
+  const exports = entities<ReturnType<typeof kindOf>>(sim.node('n1').cluster, { name: 'exports' });
   // Exports end at once on n2, until a key falls to n1.
   let key = '';
   while (log.length === 0 && key.length < 20) {

@@ -12,7 +12,7 @@ import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions, text, whole } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
 import { Load } from './load.mjs';
-import { NODES, pause, withService } from './service.mjs';
+import { createOrder, NODES, pause, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';
 
 const SOCKET = '.s.PGSQL.5432';
@@ -42,7 +42,7 @@ async function sql(server, statement) {
 
 /** Runs the fault in the midst of a load, whose events must all be answered and kept. */
 async function underLoad({ orders, customers }, run) {
-  const load = new Load(orders, customers);
+  const load = await Load.start(orders, customers);
   await pause(2_000);
   const from = timeNow();
   const own = await run();
@@ -175,10 +175,10 @@ async function full(service) {
         if (error.code !== 'ENOSPC') throw error;
       }
       // More new entities than fit into the free parts of the table.
-      const asks = Array.from({ length: 300 }, (_, index) =>
-        orders.get(`o${1_000 + index}`).ask({ type: 'add', number: 1 }, { timeoutMs: 5_000 }),
+      const creations = Array.from({ length: 300 }, (_, index) =>
+        createOrder(orders, `o${1_000 + index}`, { timeoutMs: 5_000 }),
       );
-      const named = (await Promise.allSettled(asks)).filter(({ reason }) =>
+      const named = (await Promise.allSettled(creations)).filter(({ reason }) =>
         /No space left/.test(reason?.cause?.message),
       );
       rmSync(`${disk}/ballast`);
@@ -197,6 +197,7 @@ async function restore({ server, orders, nodes, start }) {
     Promise.allSettled(
       keys.map((key) => orders.get(key).ask({ type: 'add', number }, { timeoutMs: RECOVERY_MS })),
     );
+  await Promise.all(keys.map((key) => createOrder(orders, key)));
   await askAll(1);
   await server.tool('pg_dump', ['--format=custom', '--file=backup']);
   // The backup then has owners and epochs that the nodes have left behind.

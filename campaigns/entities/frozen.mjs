@@ -3,7 +3,7 @@
 import { exactly } from '../support/goals.mjs';
 import { flag, readOptions } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
-import { NODES, pause, withService } from './service.mjs';
+import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };
 /** After the process goes on, it might still run what another one has run. */
@@ -12,7 +12,7 @@ const LATE_MS = 2_000;
 readOptions({ record: flag });
 
 await withService({}, async ({ nodes, orders, effects }) => {
-  const order = orders.get('o1');
+  const order = await createOrder(orders, 'o1');
   await order.ask({ type: 'add', number: 1 }, PATIENCE);
   await Promise.all(NODES.map((name) => nodes[name].ask('stopAfterWrite', 'o1')));
   const first = order.ask({ type: 'mail' }, PATIENCE);

@@ -4,13 +4,15 @@ import pg from 'pg';
 import { atMost, exactly } from '../support/goals.mjs';
 import { flag, readOptions, whole } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
-import { NODES, pause, withService } from './service.mjs';
+import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 30_000 };
 const TOGETHER = 100;
 const MONTH_MS = 30 * 86_400_000;
 /** Until all entities sleep, and the server has counted their last writes. */
 const SLEEP_MS = 15_000;
+/** Each second a node renews its address and reads the others. The asking node does only that. */
+const DISCOVERY_PER_SECOND = 2;
 
 const { sleepers, seconds } = readOptions({
   sleepers: whole(1_000, { max: 1_000_000 }),
@@ -27,10 +29,14 @@ await withService({}, async ({ server, orders }) => {
   await client.query('select pg_reload_conf()');
 
   const moments = [Date.now() + MONTH_MS];
+  const plan = async (key) => {
+    const order = await createOrder(orders, key);
+    await order.ask({ type: 'plan', moments }, PATIENCE);
+  };
   for (let first = 0; first < sleepers; first += TOGETHER) {
     const count = Math.min(TOGETHER, sleepers - first);
     const keys = Array.from({ length: count }, (_, index) => `s${first + index}`);
-    await Promise.all(keys.map((key) => orders.get(key).ask({ type: 'plan', moments }, PATIENCE)));
+    await Promise.all(keys.map(plan));
   }
   await pause(SLEEP_MS);
   const transactions = () =>
@@ -38,7 +44,8 @@ await withService({}, async ({ server, orders }) => {
       where datname = current_database()`);
   const before = await transactions();
   await pause(seconds * 1_000);
-  const perSecond = ((await transactions()) - before) / NODES.length / seconds;
+  const ofAll = ((await transactions()) - before) / seconds;
+  const perSecond = (ofAll - DISCOVERY_PER_SECOND) / NODES.length;
   const planned = await numberIn(`select count(*) as number from chartmesh_entity
     where due > extract(epoch from now()) * 1000`);
   await client.end();
@@ -49,8 +56,8 @@ await withService({}, async ({ server, orders }) => {
     seeds: null,
     rows: [
       exactly('sleeping entities with a delay', sleepers, planned),
-      // A renewal each second, and a few looks at what is due each minute.
-      atMost('transactions of a node per second', 1.2, perSecond),
+      // Discovery, a renewal of the lease each second, and a few looks at what is due each minute.
+      atMost('transactions of a node per second', DISCOVERY_PER_SECOND + 1.2, perSecond),
     ],
   });
 });

@@ -1,12 +1,15 @@
 // Callers of orders, each of which must get every answer, and the check of all orders at the end.
 import { timeNow } from '../support/fleet.mjs';
 import { exactly } from '../support/goals.mjs';
-import { logOf } from './machines.mjs';
+import { CUSTOMERS, logOf } from './machines.mjs';
+import { createOrder, pause } from './service.mjs';
 
 const ORDERS = 24;
 /** So many of them also take rounds with a promise, a delay, a child and a message. */
 const ROUNDERS = 12;
 const TICK_MS = 2;
+/** Between two new orders, so that faults also meet creations. */
+const CREATE_GAP_MS = 100;
 /** Events that must fail alone among good ones, and the reasons of their errors. */
 const BAD_EVENTS = { bad: 'threw', unstorable: 'not_storable', unknown: 'no_transition' };
 const PATIENCE = { timeoutMs: 30_000 };
@@ -19,6 +22,7 @@ export class Load {
   #isOver = false;
   #sent = new Map();
   #rounds = new Map();
+  #created = [];
   #acknowledged = 0;
   #failed = [];
   #badEvents = 0;
@@ -28,19 +32,25 @@ export class Load {
   #work;
 
   /**
-   * `perSecond`: the rate of all events; null: each order waits for its answers. `badShare`: of the
-   * groups of events, those with a bad one.
+   * Creates the orders, and starts their callers. `perSecond`: the rate of all events; null: each
+   * order waits for its answers. `badShare`: of the groups of events, those with a bad one.
    */
-  constructor(orders, customers, { count = ORDERS, perSecond = null, badShare = 0.5 } = {}) {
+  static async start(orders, customers, { count = ORDERS, ...options } = {}) {
+    const keys = Array.from({ length: count }, (_, index) => `o${index}`);
+    await Promise.all(keys.map((key) => createOrder(orders, key)));
+    return new Load(orders, customers, keys, options);
+  }
+
+  constructor(orders, customers, keys, { perSecond = null, badShare = 0.5 }) {
     this.#orders = orders;
     this.#customers = customers;
     this.#badShare = badShare;
-    const keys = Array.from({ length: count }, (_, index) => `o${index}`);
     this.#work = [
       ...(perSecond === null
         ? keys.map((key) => this.#add(key))
         : [this.#addSteadily(keys, perSecond)]),
       ...keys.slice(0, ROUNDERS).map((key) => this.#takeRounds(key)),
+      this.#createSteadily(),
     ];
   }
 
@@ -73,6 +83,10 @@ export class Load {
       if (count !== sent || !isWhole) this.#problems.push(`${key}: ${count} of ${sent}, ${log}`);
       bought.set(key, context.rounds);
     }
+    for (const key of this.#created) {
+      const state = await this.#orders.get(key).snapshot(PATIENCE);
+      if (state?.context.key !== key) this.#problems.push(`${key} was created, and is missing`);
+    }
     await this.#checkCustomers(bought);
     return {
       acknowledged: this.#acknowledged,
@@ -89,6 +103,19 @@ export class Load {
       /** Of the events of each order. */
       counts: this.#sent,
     };
+  }
+
+  async #createSteadily() {
+    for (let number = 0; !this.#isOver; number += 1) {
+      const key = `n${number}`;
+      try {
+        await createOrder(this.#orders, key);
+        this.#created.push(key);
+      } catch (error) {
+        this.#failed.push(`${key}: create: ${error}`);
+      }
+      await pause(CREATE_GAP_MS);
+    }
   }
 
   async #add(key) {
@@ -177,7 +204,7 @@ export class Load {
     const wanted = [...bought.values()].reduce((sum, rounds) => sum + rounds, 0);
     for (let attempt = 0; ; attempt += 1) {
       const states = await Promise.all(
-        Array.from({ length: 5 }, (_, index) =>
+        Array.from({ length: CUSTOMERS }, (_, index) =>
           this.#customers.get(`c${index}`).snapshot(PATIENCE),
         ),
       );

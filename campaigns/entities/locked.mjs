@@ -4,19 +4,22 @@ import pg from 'pg';
 import { atMost, exactly } from '../support/goals.mjs';
 import { flag, readOptions } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
-import { NODES, pause, withService } from './service.mjs';
+import { createOrder, NODES, pause, withService } from './service.mjs';
 
 const PATIENCE = { timeoutMs: 40_000 };
 const LOCKED_MS = 6_000;
 const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
 /** See `Connections`: one for the life of a node, one for its polls, and three for the rest. */
 const PER_NODE = 5;
+/** The node that only asks renews its address in the store. */
+const OF_ASKER = 1;
 
 readOptions({ record: flag });
 
 await withService({}, async ({ server, orders }) => {
   const askAll = (number) =>
     Promise.allSettled(KEYS.map((key) => orders.get(key).ask({ type: 'add', number }, PATIENCE)));
+  await Promise.all(KEYS.map((key) => createOrder(orders, key)));
   await askAll(1);
   const client = new pg.Client(server.options);
   await client.connect();
@@ -44,7 +47,7 @@ await withService({}, async ({ server, orders }) => {
     title: 'The table of all records is locked for a while',
     seeds: null,
     rows: [
-      atMost('connections to the server', PER_NODE * NODES.length, most),
+      atMost('connections to the server', PER_NODE * NODES.length + OF_ASKER, most),
       exactly('events without their answer', 0, wrong.length),
     ],
     notes: wrong.slice(0, 3).map(({ reason, value }) => String(reason ?? value)),

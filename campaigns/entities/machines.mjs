@@ -11,8 +11,9 @@ import {
   stopChild,
 } from 'xstate';
 import { invocationKey } from '../../dist/durable/index.js';
-import { reply } from '../../dist/index.js';
+import { entity, reply } from '../../dist/machine.js';
 
+export const CUSTOMERS = 5;
 /** The last events that an order remembers: enough to see each gap and each repetition. */
 const MAX_LOG = 400;
 const CHARGE_MS = 80;
@@ -38,7 +39,7 @@ export const logOf = (context) => context[LOGS[1]] ?? context[LOGS[2]];
  * and a message to a customer, which is an entity, too. It can also plan reminders of certain
  * moments. `ledger`: the file that each effect is noted in.
  */
-export function orderMachine(customerOf, ledger, version) {
+export function orderMachine(ledger, version) {
   const logName = LOGS[version];
   const note = (entry) =>
     appendFileSync(ledger, `${JSON.stringify({ ...entry, at: Date.now() })}\n`);
@@ -73,7 +74,7 @@ export function orderMachine(customerOf, ledger, version) {
       remind: ({ context, event, key }) =>
         note({ what: 'remind', key, order: context.key, lateMs: Date.now() - event.at }),
       tellCustomer: sendTo(
-        ({ context }) => customerOf(context.key),
+        ({ context }) => entity('customers', `c${Number(context.key.slice(1)) % CUSTOMERS}`),
         ({ context }) => ({ type: 'bought', order: context.key, round: context.round }),
       ),
     },

@@ -1,10 +1,9 @@
 // One node that serves entities, in a child process. Runs the commands of its parent.
-import { entities } from '../../dist/durable/index.js';
+import { defineKind, entities } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { customerMachine, orderMachine, WAY_DOWN, WAY_UP } from './machines.mjs';
-import { storeOf } from './stores.mjs';
+import { FaultyStore, storeOf } from './stores.mjs';
 
-const CUSTOMERS = 5;
 const ports = systemPorts();
 const links = new Set();
 const cluster = new LocalCluster({ ...ports, network: noting(ports.network), allowPortZero: true });
@@ -22,20 +21,24 @@ cluster.events$.subscribe((event) => {
 
 const commands = {
   async start(config, { ledger, idleMs, version = 1, hasWayDown = false, ...options }) {
-    store = storeOf(options);
-    const customers = entities(cluster, {
+    store = new FaultyStore(storeOf(options), options.lossRate);
+    await cluster.start({ ...config, store });
+    const customerKind = defineKind({
       name: 'customers',
       machine: customerMachine,
-      store,
+      // The first message of an order creates its customer.
+      input: () => undefined,
       idleMs,
     });
-    const customerOf = (order) => customers.get(`c${Number(order.slice(1)) % CUSTOMERS}`);
-    const orders = entities(cluster, {
-      ...{ name: 'orders', store, idleMs, version },
-      machine: orderMachine(customerOf, ledger, version),
+    const orderKind = defineKind({
+      name: 'orders',
+      machine: orderMachine(ledger, version),
+      version,
       migrate: hasWayDown ? WAY_DOWN : WAY_UP,
+      idleMs,
     });
-    await cluster.start(config);
+    const customers = entities(cluster, customerKind);
+    const orders = entities(cluster, orderKind);
     await orders.started;
     await customers.started;
     return cluster.getLocalNodeId();

@@ -1,7 +1,7 @@
 // Delays of orders that nobody asks, and that sleep until then. Each delay must come once, in
 // order, and at its time.
 import { exactly } from '../support/goals.mjs';
-import { pause } from './service.mjs';
+import { createOrder, pause } from './service.mjs';
 
 const KEYS = Array.from({ length: 120 }, (_, index) => `r${index}`);
 /**
@@ -29,9 +29,10 @@ export class Reminders {
 
   async plan() {
     await Promise.all(
-      this.#planned.map(({ key, moments }) => {
+      this.#planned.map(async ({ key, moments }) => {
         const inTurn = [...moments.slice(-1), ...moments.slice(0, -1)];
-        return this.#orders.get(key).ask({ type: 'plan', moments: inTurn });
+        const order = await createOrder(this.#orders, key);
+        await order.ask({ type: 'plan', moments: inTurn });
       }),
     );
   }

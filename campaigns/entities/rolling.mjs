@@ -32,7 +32,7 @@ await withService({ serving: SERVING }, async ({ nodes, start, server, ...servic
   const unevenBefore = await untilEven(client, SERVING);
   await pause(READY_MS);
   const movesBefore = await moves();
-  const load = new Load(service.orders, service.customers, LOAD);
+  const load = await Load.start(service.orders, service.customers, LOAD);
   let slowestStopMs = 0;
   const hung = [];
   /** When each new process began, and when it knew all owners. */

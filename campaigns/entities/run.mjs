@@ -69,7 +69,9 @@ await withService({ store: values.store, lossRate: kinds.includes('loss') ? LOSS
 async function run(service) {
   const reminders = new Reminders(service.orders, values.seconds * 1_000);
   await reminders.plan();
-  const load = new Load(service.orders, service.customers, { badShare: isPlanned ? 0 : 0.5 });
+  const load = await Load.start(service.orders, service.customers, {
+    badShare: isPlanned ? 0 : 0.5,
+  });
   const until = timeNow() + values.seconds * 1_000;
   const waits = new Map();
   for (let step = 0; step < kinds.length || timeNow() < until; step += 1) {

@@ -1,5 +1,5 @@
 // A service of entities in real processes: three nodes that serve, and one in this process that
-// asks.
+// asks. All of them find each other through the store.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { LocalCluster, openDatabase, systemPorts } from '../../dist/parts.js';
 import { withProcesses } from '../support/fleet.mjs';
 import { freePort } from '../support/free-port.mjs';
 import { PostgresServer } from '../support/postgres-server.mjs';
+import { storeOf } from './stores.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);
 export const NODES = ['n0', 'n1', 'n2'];
@@ -21,6 +22,10 @@ const SETTINGS = {
   reconnectBaseDelayMs: 50,
   reconnectMaxDelayMs: 500,
 };
+
+/** Creates an order. Its machine notes each effect under the key in its input. */
+export const createOrder = (orders, key, options = { timeoutMs: 30_000 }) =>
+  orders.create(key, { key }, options);
 
 export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -42,19 +47,16 @@ export async function withService({ store = 'postgres', lossRate = 0, serving = 
       const ports = Object.fromEntries(
         await Promise.all(names.map(async (name) => [name, await freePort()])),
       );
-      const configOf = (name) => ({
-        ...{ ...SETTINGS, nodeName: name, port: ports[name] },
-        seeds: serving.filter((each) => each !== name).map((each) => `127.0.0.1:${ports[each]}`),
-      });
+      const configOf = (name) => ({ ...SETTINGS, nodeName: name, port: ports[name] });
       const nodes = {};
       const start = async (name, release = {}) => {
         nodes[name] = boot(name, PROGRAM);
         await nodes[name].start(configOf(name), { ...options, ...release });
       };
       await Promise.all(serving.map((name) => start(name)));
+      await cluster.start({ ...configOf('asker'), store: storeOf(options) });
       const orders = entities(cluster, { name: 'orders' });
       const customers = entities(cluster, { name: 'customers' });
-      await cluster.start(configOf('asker'));
       await orders.started;
       const interruptStore = () => (server ? crash(server) : lockFile(options.sqlite));
       const effects = () => readFileSync(options.ledger, 'utf8').trim().split('\n').map(JSON.parse);

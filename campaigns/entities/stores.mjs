@@ -2,9 +2,8 @@
 import pg from 'pg';
 import { postgresStore, StoreError, sqliteStore } from '../../dist/durable/index.js';
 
-export function storeOf({ postgres, sqlite, lossRate = 0 }) {
-  const store = sqlite === undefined ? postgresStore(new pg.Pool(postgres)) : sqliteStore(sqlite);
-  return new FaultyStore(store, lossRate);
+export function storeOf({ postgres, sqlite }) {
+  return sqlite === undefined ? postgresStore(new pg.Pool(postgres)) : sqliteStore(sqlite);
 }
 
 /** Loses the replies to some reads and writes, and can stop the process right after a write. */
@@ -14,7 +13,7 @@ export class FaultyStore {
   #store;
   #lossRate;
 
-  constructor(store, lossRate) {
+  constructor(store, lossRate = 0) {
     this.#store = store;
     this.#lossRate = lossRate;
   }
@@ -23,8 +22,12 @@ export class FaultyStore {
     return this.#store.name;
   }
 
-  async open(cluster, clock) {
-    const session = await this.#store.open(cluster, clock);
+  get spansMachines() {
+    return this.#store.spansMachines;
+  }
+
+  async open(cluster, clock, options) {
+    const session = await this.#store.open(cluster, clock, options);
     const lossy = (method) => async (request) => {
       const answer = await session[method](request);
       if (Math.random() < this.#lossRate) throw new StoreError(this.name, 'timeout', 'unknown');

@@ -24,7 +24,7 @@ await withService({}, async ({ nodes, start, orders, customers }) => {
     await pause(STEP_MS);
   };
 
-  const load = new Load(orders, customers);
+  const load = await Load.start(orders, customers);
   await pause(STEP_MS);
   await replace(first, NEW);
   await replace(second, NEW);

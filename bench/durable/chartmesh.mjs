@@ -2,7 +2,7 @@
 import { Session } from 'node:inspector/promises';
 import pg from 'pg';
 import * as xstate from 'xstate';
-import { entities, postgresStore } from '../../dist/durable/index.js';
+import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { runCommands } from './commands.mjs';
@@ -19,9 +19,10 @@ const load = new Load((key, cents) => orders.get(key).ask({ type: 'pay', cents }
 
 runCommands({
   async start(config, { postgres, idleMs }) {
-    const store = postgresStore(new pg.Pool(postgres));
-    orders = entities(cluster, { name: 'orders', machine: order, store, idleMs });
-    await cluster.start(config);
+    await cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
+    // With `input`, the first event creates an order, as it does in the compared programs.
+    const kind = defineKind({ name: 'orders', machine: order, input: () => undefined, idleMs });
+    orders = entities(cluster, kind);
     await orders.started;
     return cluster.getLocalNodeId();
   },
@@ -37,7 +38,7 @@ runCommands({
       while (next < to && performance.now() < until) {
         const number = next;
         next += 1;
-        await orders.get(`s${number}`).ask({ type: 'pay', cents: 1 }, PATIENCE);
+        await orders.create(`s${number}`, undefined, PATIENCE);
       }
     };
     await Promise.all(Array.from({ length: FILLERS }, create));

@@ -4,7 +4,7 @@
 import pg from 'pg';
 import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { freePort } from '../../campaigns/support/free-port.mjs';
-import { entities } from '../../dist/durable/index.js';
+import { entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { median } from '../support/rounds.mjs';
 import { Load, PATIENCE } from './load.mjs';
@@ -28,6 +28,8 @@ const CHANGE_MS = 500;
 const REST_MS = 8_000;
 /** PostgreSQL counts the last statements of a connection up to 10 s later. */
 const COUNTED_MS = 11_000;
+/** The asking node renews its address each second, and reads the others. */
+const ASKER_STATEMENTS_PER_SECOND = 2;
 
 const mebibytes = (bytes) => bytes / 2 ** 20;
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -42,18 +44,15 @@ export async function measureCluster({ server, sleepers, rounds, parts }) {
     return await withProcesses(async (boot) => {
       const ports = { asks: await freePort() };
       for (const name of NODES) ports[name] = await freePort();
-      const configOf = (name) => ({
-        ...{ ...SETTINGS, nodeName: name, port: ports[name] },
-        seeds: NODES.filter((each) => each !== name).map((each) => `127.0.0.1:${ports[each]}`),
-      });
+      const configOf = (name) => ({ ...SETTINGS, nodeName: name, port: ports[name] });
       const nodes = {};
       const start = async (name) => {
         nodes[name] = boot(name, PROGRAM);
         await nodes[name].start(configOf(name), { postgres: server.options, idleMs: IDLE_MS });
       };
       await Promise.all(NODES.map(start));
+      await cluster.start({ ...configOf('asks'), store: postgresStore(pool) });
       const orders = entities(cluster, { name: 'orders' });
-      await cluster.start(configOf('asks'));
       await orders.started;
       await shared(pool);
 
@@ -172,7 +171,8 @@ async function idleCost(pool, nodes) {
   const seconds = (to.at - from.at) / 1_000;
   return {
     // One of them is the look itself.
-    statementsPerSecond: (to.count - from.count - 1) / seconds / nodes.length,
+    statementsPerSecond:
+      ((to.count - from.count - 1) / seconds - ASKER_STATEMENTS_PER_SECOND) / nodes.length,
     cpuPercent: (to.usedMs - from.usedMs) / seconds / nodes.length / 10,
   };
 }

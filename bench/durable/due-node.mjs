@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { fromPromise, setup } from 'xstate';
-import { entities, postgresStore } from '../../dist/durable/index.js';
+import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { runCommands } from './commands.mjs';
 import { PATIENCE } from './load.mjs';
@@ -26,7 +26,7 @@ const count = () => {
 const machine = setup({ actors: { service }, actions: { count } }).createMachine({
   initial: 'waiting',
   states: {
-    waiting: { on: { begin: {} }, after: { [DAY_MS]: 'calling' } },
+    waiting: { after: { [DAY_MS]: 'calling' } },
     calling: { invoke: { id: 'service', src: 'service', onDone: 'reminded' } },
     reminded: { entry: 'count' },
   },
@@ -45,17 +45,16 @@ runCommands({
       clock: { ...ports.clock, wallNow },
       allowPortZero: true,
     });
-    const store = postgresStore(new pg.Pool(postgres));
+    await cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
     const idle = isLate ? {} : { idleMs: 100 };
-    reminders = entities(cluster, { name: 'reminders', machine, store, ...idle });
-    await cluster.start(config);
+    reminders = entities(cluster, defineKind({ name: 'reminders', machine, ...idle }));
     await reminders.started;
     return cluster.getLocalNodeId();
   },
   stop: () => cluster.stop(),
   async fill(from, to) {
-    const begin = (_, n) => reminders.get(`r${from + n}`).ask({ type: 'begin' }, PATIENCE);
-    await Promise.all(Array.from({ length: to - from }, begin));
+    const create = (_, n) => reminders.create(`r${from + n}`, undefined, PATIENCE);
+    await Promise.all(Array.from({ length: to - from }, create));
   },
   figures: () => ({ done, mostCalls, peakRssMiB: process.resourceUsage().maxRSS / 1_024 }),
 });

@@ -3,7 +3,7 @@
 //   action  answers in a plain action, which runs after the record: the answer needs a second one
 import { setTimeout as wait } from 'node:timers/promises';
 import { assign, setup } from 'xstate';
-import { entities, memoryStore } from '../../dist/durable/index.js';
+import { defineKind, entities, memoryStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { duel } from './duel.mjs';
@@ -30,23 +30,25 @@ function machineOf(target, hit) {
   });
 }
 
-async function startNode(nodeName, seeds) {
+async function startNode(nodeName, options) {
   const ports = { ...systemPorts(), allowPortZero: true };
   const cluster = new LocalCluster(ports);
-  await cluster.start({ nodeName, host: '127.0.0.1', port: 0, seeds });
+  await cluster.start({ nodeName, host: '127.0.0.1', port: 0, ...options });
   return cluster;
 }
 
 await duel({
   async serve({ target }, hit) {
-    const cluster = await startNode('server', []);
+    const cluster = await startNode('server', { store: memoryStore() });
     const machine = machineOf(target, hit);
-    await entities(cluster, { name: 'orders', machine, store: memoryStore() }).started;
+    const orders = entities(cluster, defineKind({ name: 'orders', machine }));
+    await Promise.all(KEYS.map((key) => orders.create(key)));
     return cluster.getLocalNodeId();
   },
 
   async connect(id) {
-    const cluster = await startNode('client', [id]);
+    // The store is in the memory of the other process, so this node needs a seed.
+    const cluster = await startNode('client', { seeds: [id] });
     while (!cluster.isNodeConnected(id)) await wait(5);
     const orders = entities(cluster, { name: 'orders' });
     const refs = KEYS.map((key) => orders.get(key));

@@ -1,7 +1,7 @@
 // Two nodes in this process talk over TCP. Prints the processor time of a small ask and of a stored
 // event, in microseconds. Argument: `none`, or what is done with OpenTelemetry before.
 import { setup } from 'xstate';
-import { entities, memoryStore } from '../../dist/durable/index.js';
+import { defineKind, entities, memoryStore } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 
@@ -17,14 +17,17 @@ const machine = setup({ actions: { tell: reply(({ event }) => event.id) } }).cre
   on: { ask: { actions: 'tell' } },
 });
 
-async function start(nodeName, ...seeds) {
+// The store takes no time, which would hide that of the measurement.
+const store = memoryStore();
+
+async function start(nodeName) {
   const cluster = new LocalCluster({ ...systemPorts(), allowPortZero: true });
-  await cluster.start({ nodeName, host: '127.0.0.1', port: 0, seeds });
+  await cluster.start({ nodeName, host: '127.0.0.1', port: 0, store });
   return cluster;
 }
 
 const server = await start('server');
-const client = await start('client', server.getLocalNodeId());
+const client = await start('client');
 if (use !== 'none') {
   const { metrics, trace } = await import('@opentelemetry/api');
   const { MeterProvider } = await import('@opentelemetry/sdk-metrics');
@@ -39,10 +42,9 @@ if (use === 'measured') {
 
 server.actors.behaviors.register('echo', ({ id }) => id);
 const echo = await client.actors.spawn('echo', { on: server.getLocalNodeId() });
-// The store takes no time, which would hide that of the measurement.
-await entities(server, { name: 'echoes', machine, store: memoryStore() }).started;
+await entities(server, defineKind({ name: 'echoes', machine })).started;
 const echoes = entities(client, { name: 'echoes' });
-await echoes.started;
+await Promise.all(Array.from({ length: KEYS }, (_, id) => echoes.create(`key ${id}`)));
 const targets = { message: () => echo, event: (id) => echoes.get(`key ${id % KEYS}`) };
 
 async function block(name) {

@@ -1,15 +1,21 @@
 // A state chart for each order, stored in a SQLite file. The service is killed while a bank is
 // asked for money and a parcel waits for its delivery; the next process goes on with both.
-import { type ChildProcess, fork } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { createCluster, type MessageOf, type Ref } from 'chartmesh';
-import { entities, invocationKey, MissingPackageError, sqliteStore } from 'chartmesh/durable';
+import {
+  defineKind,
+  entities,
+  invocationKey,
+  MissingPackageError,
+  sqliteStore,
+} from 'chartmesh/durable';
 import { firstValueFrom, lastValueFrom, map, ReplaySubject, Subject, tap } from 'rxjs';
-import { assign, fromPromise, setup } from 'xstate';
+import { fromPromise, setup } from 'xstate';
 import { freePort } from './support/free-port.ts';
 
 interface Payment {
@@ -21,40 +27,31 @@ type Bank = Ref<MessageOf<(payment: Payment) => Promise<string>>>;
 
 /** References are stored like other data, and lead to the same actor afterwards. */
 interface Bill {
-  readonly bank: Bank | null;
+  readonly bank: Bank;
   readonly cents: number;
 }
 
 const DELIVERY_MS = 2_500;
 
-// This program starts itself again as the service, with a port, the first node and the file.
-const [port = await freePort(), seed, file = ''] = process.argv.slice(2);
+// This program starts itself again as the service, with the file of the store and a port.
+const [givenFile, port = await freePort()] = process.argv.slice(2);
+const isService = givenFile !== undefined;
+const file = givenFile ?? join(mkdtempSync(join(tmpdir(), 'orders-')), 'orders.db');
 const cluster = createCluster();
 
 const order = setup({
-  types: {
-    context: {} as Bill,
-    events: {} as Bill & { readonly type: 'place' },
-  },
+  types: { context: {} as Bill, input: {} as Bill },
   delays: { delivery: DELIVERY_MS },
   actors: {
     // After a crash this starts again with the same key, so that the bank takes the money once.
     charge: fromPromise<unknown, Bill>(async ({ input: { bank, cents }, self }) =>
-      bank?.ask({ key: invocationKey(self), cents }),
+      bank.ask({ key: invocationKey(self), cents }),
     ),
   },
 }).createMachine({
-  context: { bank: null, cents: 0 },
-  initial: 'empty',
+  context: ({ input }) => input,
+  initial: 'placed',
   states: {
-    empty: {
-      on: {
-        place: {
-          target: 'placed',
-          actions: assign(({ event: { bank, cents } }) => ({ bank, cents })),
-        },
-      },
-    },
     placed: {
       type: 'parallel',
       states: {
@@ -85,41 +82,38 @@ const order = setup({
   },
 });
 
-await cluster.start({
-  ...{ host: '127.0.0.1', port: Number(port), nodeName: seed ? 'service' : 'shop' },
-  seeds: seed ? [seed] : [],
-  clusterSecret: 'all nodes of a cluster share one secret',
-});
-if (seed) await serve();
-else await useIt();
-await cluster.stop();
+const orderKind = defineKind({ name: 'orders', machine: order });
+
+try {
+  // The nodes find each other through the store.
+  await cluster.start({
+    nodeName: isService ? 'service' : 'shop',
+    port: Number(port),
+    store: sqliteStore(file),
+  });
+  await (isService ? serve() : useIt());
+} catch (error) {
+  if (!(error instanceof Error && error.cause instanceof MissingPackageError)) throw error;
+  console.log(`This Node.js has no SQLite. ${error.cause.hint}`);
+} finally {
+  await cluster.stop();
+  if (!isService) rmSync(dirname(file), { recursive: true });
+}
 
 /** Serves orders until the parent process disconnects. */
 async function serve(): Promise<void> {
-  const orders = entities(cluster, { name: 'orders', machine: order, store: sqliteStore(file) });
-  try {
-    await orders.started;
-    process.send?.('started');
-  } catch (error) {
-    if (!(error instanceof MissingPackageError)) throw error;
-    process.send?.(`This Node.js has no SQLite. ${error.hint}`);
-  }
+  await entities(cluster, orderKind).started;
+  process.send?.('started');
   await once(process, 'disconnect');
 }
 
 async function useIt(): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'orders-'));
   // With the port of the dead process the next one takes over at once, else after some seconds.
-  const args = [`${await freePort()}`, cluster.getLocalNodeId(), join(folder, 'orders.db')];
+  const args = [file, `${await freePort()}`];
   const start = async () => {
     const service = fork(fileURLToPath(import.meta.url), args);
-    const [message] = await once(service, 'message');
-    return { service, message };
-  };
-  const end = async ({ service }: { readonly service: ChildProcess }) => {
-    service.disconnect();
-    await once(service, 'exit');
-    rmSync(folder, { recursive: true });
+    await once(service, 'message');
+    return service;
   };
 
   const asked$ = new Subject<void>();
@@ -135,24 +129,19 @@ async function useIt(): Promise<void> {
   const bank: Bank = await cluster.actors.spawn('bank');
 
   const first = await start();
-  if (first.message !== 'started') {
-    console.log(first.message);
-    return end(first);
-  }
-  // This node gives neither machine nor store: it only asks.
-  const orders = entities<typeof order>(cluster, { name: 'orders' });
-  const tea = orders.get('o-17');
+  // This node gives only the name of the kind, so it asks and does not serve.
+  const orders = entities<typeof orderKind>(cluster, { name: 'orders' });
+  const asked = firstValueFrom(asked$);
+  const tea = await orders.create('o-17', { bank, cents: 420 });
+  const placedAtMs = Date.now();
   const states$ = tea.snapshots$.pipe(
     map(({ value }) => JSON.stringify(value)),
     tap((state) => console.log(`order o-17 is ${state}`)),
   );
-  const asked = firstValueFrom(asked$);
-  await tea.ask({ type: 'place', bank, cents: 420 });
-  const placedAtMs = Date.now();
   await asked;
   await firstValueFrom(states$);
-  first.service.kill('SIGKILL');
-  await once(first.service, 'exit');
+  first.kill('SIGKILL');
+  await once(first, 'exit');
   console.log('the service was killed');
 
   const second = await start();
@@ -164,5 +153,6 @@ async function useIt(): Promise<void> {
     `the order took ${seconds.toFixed(1)} s, its delivery alone ${DELIVERY_MS / 1_000} s`,
   );
   console.log(`the bank has taken ${[...payments.values()].join(' and ')} cents`);
-  await end(second);
+  second.disconnect();
+  await once(second, 'exit');
 }

@@ -1,8 +1,8 @@
 // Tests a service over a year, in some seconds: a subscriber pays every thirty days. Each time the
 // store loses a reply, and the node that asks the bank dies. The bank still takes the money once a
 // month.
-import { entities, invocationKey } from 'chartmesh/durable';
-import { createSimulation, type SimulatedNode, type Simulation } from 'chartmesh/testing';
+import { defineKind, entities, invocationKey } from 'chartmesh/durable';
+import { createSimulation, type SimulatedNode } from 'chartmesh/testing';
 import { type AnyActorRef, fromPromise, setup } from 'xstate';
 
 const DAY_MS = 86_400_000;
@@ -22,29 +22,28 @@ const bankOf = ({ name, clock }: SimulatedNode) =>
   });
 
 const subscription = setup({
-  types: { events: {} as { readonly type: 'subscribe' } },
   delays: { month: 30 * DAY_MS },
   actors: { pay: fromPromise(async () => {}) },
 }).createMachine({
-  initial: 'new',
+  initial: 'paying',
   states: {
-    new: { on: { subscribe: 'paying' } },
     paying: { invoke: { src: 'pay', onDone: 'paid' } },
     paid: { after: { month: 'paying' } },
   },
 });
 
-const sim: Simulation = createSimulation({
+const subscriptionKind = defineKind({ name: 'subscriptions', machine: subscription });
+
+const sim = createSimulation({
   seed: Number(process.env.SEED ?? 1),
   onLife: (node) => {
-    const machine = subscription.provide({ actors: { pay: bankOf(node) } });
-    entities(node.cluster, { name: 'subscriptions', machine, store: sim.store });
+    entities(node.cluster, subscriptionKind.provide({ actors: { pay: bankOf(node) } }));
   },
 });
-const ann = () =>
-  entities<typeof subscription>(sim.node('n1').cluster, { name: 'subscriptions' }).get('ann');
+const subscriptions = () =>
+  entities<typeof subscriptionKind>(sim.node('n1').cluster, { name: 'subscriptions' });
 sim.start();
-await sim.settle(ann().ask({ type: 'subscribe' }));
+await sim.settle(subscriptions().create('ann'));
 
 for (let month = 1; month <= 12; month += 1) {
   await sim.skip(30 * DAY_MS - 120_000);
@@ -55,10 +54,10 @@ for (let month = 1; month <= 12; month += 1) {
   await sim.advance(60_000);
   sim.start();
 }
-const state = await sim.settle(ann().snapshot());
+const state = await sim.settle(subscriptions().get('ann').snapshot());
 await sim.dispose();
 
-console.log(`ann is ${Object(state).value}`);
+console.log(`ann is ${state?.value}`);
 console.log(`the bank was asked ${requests.length} times`);
 console.log(`it has taken the money ${payments.size} times`);
 const times = [...payments.values()];

@@ -73,7 +73,7 @@ async function show() {
 
   chapter('b is started again: the same name and port, a new life');
   const { port } = new URL(`tcp://${b.id}`);
-  const newB = await stage.start('b', port, [a.id]);
+  const newB = await stage.start('b', port, []);
   const backAtMs = await stage.until('b is up everywhere', () => meshedAtMs([a, newB, c]));
   const backMs = backAtMs - newB.startedAtMs;
   const newLife = a.peers.get('b').uid;
@@ -130,13 +130,18 @@ async function stay() {
   }
 }
 
-/** Starts three processes. Each knows only one seed, and all find each other. */
+/** Starts three processes. They find each other through the store, or by one seed each. */
 async function meet() {
   const ports = await Promise.all([freePort(), freePort(), freePort()]);
-  chapter('a starts alone, b is told of a, c is told of b');
+  const seedsFor = ({ id }) => (options.stay ? [id] : []);
+  chapter(
+    options.stay
+      ? 'a starts alone, b is told of a, c is told of b'
+      : 'a, b and c start with the same SQLite file, and find each other through it',
+  );
   const a = await stage.start('a', ports[0], []);
-  const b = await stage.start('b', ports[1], [a.id]);
-  const c = await stage.start('c', ports[2], [b.id]);
+  const b = await stage.start('b', ports[1], seedsFor(a));
+  const c = await stage.start('c', ports[2], seedsFor(b));
   const atMs = await stage.until('all three see each other', () => meshedAtMs([a, b, c]));
   const meetingMs = atMs - c.startedAtMs;
   await result(`all three see each other, ${whole(meetingMs)} after the process of c began`, atMs);

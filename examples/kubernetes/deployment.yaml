@@ -17,7 +17,7 @@ spec:
       labels:
         app: shop
     spec:
-      # Nodes find each other by DNS, and need no rights.
+      # Nodes find each other through the database, and need no rights.
       automountServiceAccountToken: false
       # 5 s until no request comes, then `handOverMs` and `leaveTimeoutMs` (5 s and 2 s), and a
       # reserve.

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http';
 import { setTimeout } from 'node:timers/promises';
 import { Cluster, healthHandler, reply } from 'chartmesh';
-import { entities, postgresStore } from 'chartmesh/durable';
+import { defineKind, entities, postgresStore } from 'chartmesh/durable';
 import pg from 'pg';
 import { assign, setup } from 'xstate';
 
@@ -20,7 +20,9 @@ const order = setup({
     tell: reply(({ context }) => context.cents),
   },
 }).createMachine({ context: { cents: 0 }, on: { pay: { actions: ['add', 'tell'] } } });
-const orders = entities(Cluster, { name: 'orders', machine: order, store: postgresStore(pool) });
+// With `input`, the first payment creates its order.
+const orderKind = defineKind({ name: 'orders', machine: order, input: () => undefined });
+const orders = entities(Cluster, orderKind);
 
 async function pay({ url }, response) {
   const { pathname, searchParams } = new URL(url, 'http://shop');
@@ -51,7 +53,7 @@ process.once('SIGTERM', async () => {
 await Cluster.start({
   nodeName: POD_NAME,
   advertiseHost: POD_IP,
-  seeds: 'shop-nodes:4369',
+  store: postgresStore(pool),
   clusterSecret: CLUSTER_SECRET,
 });
 console.log(`${Cluster.getLocalNodeId()} runs`);

@@ -6,6 +6,7 @@
 // Every node may run orders, and the parent chooses the one that takes them.
 import { parseArgs } from 'node:util';
 import { freePort } from '../../campaigns/support/free-port.mjs';
+import { sqliteStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
 import { watchCharts } from './charts.mjs';
 import { MOVE_HEADER, moveLine } from './lines.mjs';
@@ -31,8 +32,7 @@ const isChild = process.send !== undefined;
 const cluster = createCluster();
 cluster.actors.behaviors.register('order', order);
 const payHere =
-  options.store &&
-  serveOrders(cluster, options.store, options.name, (move) => tell({ type: 'move', ...move }));
+  options.store && serveOrders(cluster, options.name, (move) => tell({ type: 'move', ...move }));
 
 // All events for the parent or the reader.
 cluster.onNodeUp(({ id }) => tell({ type: 'up', id }));
@@ -59,7 +59,7 @@ try {
     nodeName: options.name,
     host: '127.0.0.1',
     port: options.port === undefined ? await freePort() : Number(options.port),
-    seeds: options.seed,
+    ...(options.store ? { store: sqliteStore(options.store) } : { seeds: options.seed }),
     clusterSecret: SECRET,
     heartbeatIntervalMs: 1_000,
     inspect: watchCharts((move) => tell({ type: 'move', ...move })),

@@ -1,14 +1,14 @@
 // The durable order of the demo: it is paid on one node, and ships some seconds later.
 import { setTimeout as pause } from 'node:timers/promises';
 import { setup } from 'xstate';
-import { entities, sqliteStore } from '../../dist/durable/index.js';
+import { defineKind, entities } from '../../dist/durable/index.js';
 import { reply } from '../../dist/index.js';
 
 export const PACKING_MS = 3_000;
 const MAX_ORDERS = 500;
 
 /** `moved` hears each move of an order that runs on this node, after the store has it. */
-export function serveOrders(cluster, file, node, moved) {
+export function serveOrders(cluster, node, moved) {
   const tell =
     (from, to) =>
     ({ context }) =>
@@ -25,12 +25,13 @@ export function serveOrders(cluster, file, node, moved) {
       shipped: { entry: 'shipped', type: 'final' },
     },
   });
-  const orders = entities(cluster, { name: 'orders', machine, store: sqliteStore(file) });
+  const orders = entities(cluster, defineKind({ name: 'orders', machine }));
 
   /** The key decides where an order runs, so this tries keys until one runs on this node. */
   return async function payHere() {
     for (let number = 1; number <= MAX_ORDERS; number += 1) {
-      const order = orders.get(`o-${number}`);
+      const key = `o-${number}`;
+      const order = await orders.create(key, { key });
       if ((await order.ask({ type: 'where' })) === node) return order.ask({ type: 'pay' });
       await pause(20);
     }

@@ -39,7 +39,6 @@ describeUnless(kubernetesProblem(release) ?? namespaceProblem(), 'docs/kubernete
     expect(typed.stdout.match(/^\S+ created$/gm)).toEqual([
       'secret/shop created',
       'service/shop created',
-      'service/shop-nodes created',
       'deployment.apps/shop created',
     ]);
     // The pods meet the strictest standard of security, and use nothing deprecated.

@@ -39,13 +39,10 @@ const problem = hasKubectl() ? null : 'kubectl is not installed';
 describeUnless(problem, 'the manifests for Kubernetes', () => {
   const rendered = () => kubectl(['kustomize', FOLDER]);
 
-  test('are a deployment and two services', () => {
+  test('are a deployment and a service', () => {
     const found = asJson(rendered(), 'label', 'seen=yes');
     const names = found.map(({ kind, metadata }) => `${kind} ${metadata.name}`);
-    expect(names).toEqual(['Service shop', 'Service shop-nodes', 'Deployment shop']);
-    const [, nodes] = found;
-    expect(nodes.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
-    expect(PROGRAM).toContain(`seeds: '${nodes.metadata.name}:${nodes.spec.ports[0].port}'`);
+    expect(names).toEqual(['Service shop', 'Deployment shop']);
   });
 
   test('have no field that Kubernetes does not know', () => {

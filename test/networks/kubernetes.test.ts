@@ -1,7 +1,4 @@
-/**
- * `examples/kubernetes`, played through: each pod is a host of its own, and the headless name of
- * the pods changes as Kubernetes changes it.
- */
+/** `examples/kubernetes`, played through: each pod is a host of its own. */
 import type { ChildProcess, Serializable } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -67,20 +64,12 @@ describeNetworks('a service in Kubernetes', () => {
   });
 
   test('a rolling update fails no request', async () => {
-    const lab = await Lab.open(2 * PODS + 2);
-    const [door, away, ...machines] = lab.hosts;
-    if (!door || !away) throw new Error('there are no hosts');
-    /** The name also leads to a pod that does not run, as it may for a while. */
-    const present = new Set([away.address]);
-    const tell = () => {
-      for (const { names } of lab.hosts) names.write({ 'shop-nodes': [...present] });
-    };
-    tell();
+    const lab = await Lab.open(2 * PODS + 1);
+    const [door, ...machines] = lab.hosts;
+    if (!door) throw new Error('there are no hosts');
     const customers = new Customers(door);
 
     const start = (host: Host) => {
-      present.add(host.address);
-      tell();
       const [program = '', ...args] = container.command;
       const [command, before] = inside(host, program);
       const pod = spawn(command, [...before, ...args], {
@@ -125,8 +114,6 @@ describeNetworks('a service in Kubernetes', () => {
       ends.push(
         old.exited.then(([code]) => {
           expect(code, old.log.join('')).toBe(0);
-          present.delete(old.host.address);
-          tell();
         }),
       );
       await pause(TOLD_MS);

@@ -38,6 +38,19 @@ export interface DeadLetterEvent extends DeadLetter {
   readonly suppressed: number;
 }
 
+/** An attempt of a `step` that has thrown, rejected or reached its time limit. */
+export interface FailedAttempt {
+  /** The name of the step in `setup({ actors })`, or the id of its `invoke`. */
+  readonly step: string;
+  /** The idempotency key of the step, which all its attempts share. */
+  readonly key: string;
+  /** From 1. */
+  readonly attempt: number;
+  readonly error: unknown;
+  /** When the next attempt is due, in milliseconds since 1970. Null if none follows. */
+  readonly retryAt: number | null;
+}
+
 export type ClusterEvent =
   | { readonly type: 'node.up'; readonly nodeId: NodeId }
   | { readonly type: 'node.down'; readonly nodeId: NodeId; readonly reason: NodeDownReason }
@@ -168,6 +181,8 @@ export type ClusterEvent =
       readonly entity: string;
       readonly error: unknown;
     }
+  /** Each failed attempt of a step. `entity` is kind and key, like `orders/o-17`. */
+  | ({ readonly type: 'step.failed'; readonly entity: string } & FailedAttempt)
   /**
    * Entities wait for their store, or cannot use it before something is changed. Comes once, until
    * the store answers again.

@@ -4,7 +4,7 @@ import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
 import type { DeadLetter } from './dead-letter.ts';
-import type { ClusterEvent } from './events.ts';
+import type { ClusterEvent, FailedAttempt } from './events.ts';
 
 type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
 
@@ -148,6 +148,10 @@ export class Reporter {
 
   entityTroubled(entity: string, error: unknown): void {
     this.#emit({ type: 'entity.troubled', entity, error });
+  }
+
+  attemptFailed(entity: string, failure: FailedAttempt): void {
+    this.#emit({ type: 'step.failed', entity, ...failure });
   }
 
   storeFailed(store: string, error: unknown): void {

@@ -129,6 +129,7 @@ test('docs/observability.md has every event, with its level in the log', () => {
     'store.rewound': true,
     'entity.halted': true,
     'entity.troubled': true,
+    'step.failed': true,
     'letter.dead': true,
     'timer.late': true,
     'observer.failed': true,

@@ -71,6 +71,8 @@ const TEXTS: Texts = {
     `actor ${number} (${behavior}) ended with ${textOf(error)}`,
   'entity.halted': ({ entity, error }) => `entity ${entity} stands still: ${withRemedy(error)}`,
   'entity.troubled': ({ entity, error }) => `entity ${entity}: ${withRemedy(error)}`,
+  'step.failed': ({ entity, step, attempt, error }) =>
+    `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${withRemedy(error)}`,
   'store.failed': ({ store, error }) =>
     `entities wait for the ${store} store: ${withRemedy(error)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,

@@ -1,5 +1,6 @@
 /** What an entity needs of its node. */
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { FailedAttempt } from '../../inspect/events.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
@@ -47,6 +48,7 @@ export interface EntityHost {
   halted(entity: string, error: unknown): void;
   /** A part of its work has failed, and the entity goes on. */
   troubled(entity: string, error: unknown): void;
+  attemptFailed(entity: string, failure: FailedAttempt): void;
   /** Nothing comes of the event, and no caller hears of that. */
   dead(entity: string, event: unknown, error: unknown): void;
 }

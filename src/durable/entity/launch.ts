@@ -59,6 +59,7 @@ export function launch(
     trace: () => counters.probe?.trace(),
     delayed: (lateMs) => counters.probe?.delay(lateMs, kind.name),
     warn,
+    attemptFailed: (failure) => host.attemptFailed(id, failure),
     steps: isCounted ? new StepLog(readers, clock, warn) : null,
     created: (root, stored) => {
       const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };

@@ -6,6 +6,7 @@
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { preview } from '../../errors.ts';
+import type { FailedAttempt } from '../../inspect/events.ts';
 import { left } from '../../inventory/tap.ts';
 import { STEPS } from '../../limits.ts';
 import type { Clock, Random } from '../../ports.ts';
@@ -50,6 +51,8 @@ export interface ActorsHost {
   created?(root: AnyActorRef, stored: Pick<EntityRecord, 'at'> | null): void;
   /** A part of the work has failed, and the entity goes on. */
   warn(error: unknown): void;
+  /** See `EffectHost`. */
+  attemptFailed(failure: FailedAttempt): void;
   /** The entity has work: something has changed by itself, or delays are due. */
   wake(): void;
 }
@@ -232,6 +235,10 @@ export class EntityActors implements EffectHost {
 
   warn(error: unknown): void {
     this.#host.warn(error);
+  }
+
+  attemptFailed(failure: FailedAttempt): void {
+    this.#host.attemptFailed(failure);
   }
 
   refuses(error: unknown): boolean {

@@ -147,6 +147,7 @@ export class EntityServer {
         refTo,
         troubled,
         halted: (entity, error) => reporter.entityHalted(entity, error),
+        attemptFailed: (entity, failure) => reporter.attemptFailed(entity, failure),
         dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
         posted,
         waiting: (kinds, packed) => {

@@ -72,6 +72,7 @@ export class Rehearsal {
       lent: ignore,
       answered: ignore,
       warn: ignore,
+      attemptFailed: ignore,
     };
   }
 

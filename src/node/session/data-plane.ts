@@ -66,6 +66,7 @@ export interface DataPlaneHost {
     | 'deadLetter'
     | 'entityHalted'
     | 'entityTroubled'
+    | 'attemptFailed'
     | 'storeFailed'
     | 'storeRecovered'
     | 'storeRewound'

@@ -26,7 +26,7 @@ export class Site {
   readonly sim: Simulation;
   /** As `target type reason`. */
   readonly letters: string[] = [];
-  /** Events of entities and stores, as `type entity: error`. */
+  /** Events of entities and stores, without failed attempts, as `type entity: error`. */
   readonly told: string[] = [];
 
   private constructor(nodes: number, kinds: (life: Life) => readonly EntityOptions[]) {
@@ -44,6 +44,7 @@ export class Site {
           this.letters.push(`${target} ${message} ${Reflect.get(error ?? {}, 'reason')}`);
         });
         cluster.events$.subscribe((event) => {
+          if (event.type === 'step.failed') return;
           if ('entity' in event) this.told.push(`${event.type} ${event.entity}: ${event.error}`);
           else if (event.type.startsWith('store.')) this.told.push(event.type);
         });

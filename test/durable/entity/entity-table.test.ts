@@ -99,6 +99,7 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
       rewound: ignore,
       halted: ignore,
       troubled: ignore,
+      attemptFailed: ignore,
       dead: ignore,
       moved: ignore,
       reached: ignore,

@@ -285,6 +285,7 @@ export class Shop {
       rewound: () => {},
       halted: (_, error) => void this.halts.push(error),
       troubled: (_, error) => void this.warnings.push(error),
+      attemptFailed: () => {},
       dead: (_, event, error) => void this.letters.push({ event, error }),
     };
   }

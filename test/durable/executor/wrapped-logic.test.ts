@@ -51,6 +51,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     sendOut: note('sendOut'),
     refuses: () => calls.push('refuses') > 0,
     warn: (error) => void warnings.push(String(error)),
+    attemptFailed: () => {},
     hold: (effect) => void effects.push(effect),
     pathOf: () => [],
   };

@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { NodeTurns } from '../../machine/turns.ts';
@@ -80,6 +81,8 @@ export interface EffectHost {
   moved(): void;
   /** Tells of a fault that stops nothing, and of which no caller hears. */
   warn(error: unknown): void;
+  /** Reports a failed attempt of a step to the node. */
+  attemptFailed(failure: FailedAttempt): void;
   /**
    * The root has thrown for an event of `root.send`, before the event had any effect. With true the
    * root keeps its snapshot and goes on; with false it fails.

@@ -56,9 +56,15 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
 
   const fail = (state: CodeState, scope: AnyActorScope, error: unknown): CodeState => {
     const { attempt } = state.step ?? UNBEGUN;
-    if (isLastError(rules, attempt, error)) return ended(state, { error });
     const host = hostOf(scope);
-    const retryAt = host.clock.wallNow() + Math.round(pauseMs(rules, attempt, host.chance()));
+    const retryAt = isLastError(rules, attempt, error)
+      ? null
+      : host.clock.wallNow() + Math.round(pauseMs(rules, attempt, host.chance()));
+    const { src, id } = scope.self;
+    // XState gives an inline actor a generated `src`.
+    const step = typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
+    host.attemptFailed({ step, key: state.key, attempt, error, retryAt });
+    if (retryAt === null) return ended(state, { error });
     host.goOnAt(scope.self, retryAt);
     const lastError = explainedText(error, isError(error) ? textOf(error) : '');
     return { ...state, step: { status: 'paused', attempt, lastError, retryAt } };

@@ -206,6 +206,8 @@ export interface Probe {
   heartbeat(roundTripMs: number): void;
   /** A delay of an entity has passed, so much too late. */
   delay(lateMs: number, kind: string): void;
+  /** An attempt of a step has failed. `isRetried`: another attempt follows. */
+  attemptFailed(kind: string, step: string, isRetried: boolean): void;
   /** `outcome`: `ok`, or the reason of the failure. */
   store(operation: string, outcome: string, tookMs: number): void;
 }

@@ -55,6 +55,7 @@ export class LocalCluster {
   constructor(ports: ClusterPorts) {
     this.#actors = ports.actors;
     this.#reports = new Reports(ports, () => this.#lifecycle.node?.nodes);
+    ports.actors.deadLetters.add((letter) => this.#reports.deadLetter(letter));
     this.actors = new ClusterActors(ports, this.#reports.failureOf('monitor'));
     const { streams } = this.#reports;
     this.status$ = streams.status$;

@@ -13,6 +13,7 @@ export interface KindTrouble {
     | 'halted'
     | 'unreadable'
     | 'dead_letters'
+    | 'failed_attempts'
     | 'late'
     | 'stuck'
     | 'feed'
@@ -85,6 +86,12 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
     const remedy = `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
     return one('stuck', count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
   });
+  const failing = (total.failing ?? []).map(({ step, attempts, since, at, key, error }) => {
+    const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
+    const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
+    const remedy = `The step is retried. If it keeps failing, fix the cause; see: chartmesh show ${quoted(`${kind}/${key}`)}`;
+    return one('failed_attempts', attempts, `${what}; ${latest}`, remedy);
+  });
   const lagging = feeds.flatMap(({ name: feed, waiting, since }) => {
     if (since === null || now - since < LAGGING_MS) return [];
     const what = `steps wait for the feed ${feed}, the oldest for ${durationText(now - since)}`;
@@ -110,6 +117,7 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
       'in the dead letters',
       `See them with: chartmesh ls letters ${name}`,
     ),
+    ...failing,
     one(
       'late',
       late,

@@ -10,7 +10,9 @@ export interface VisitConfig extends GuestConfig {
 
 /** Joins the cluster. The error of a refused guest says what the warnings would. */
 export async function visit({ secretAsSaved, ...config }: VisitConfig): Promise<LocalCluster> {
-  const guest = new LocalCluster({ ...systemPorts(), isGuest: true, warn: () => {} });
+  // A command prints its own errors.
+  const silent = { warn: () => {}, print: undefined };
+  const guest = new LocalCluster({ ...systemPorts(), ...silent, isGuest: true });
   try {
     return await joinAsGuest(guest, config);
   } catch (error) {

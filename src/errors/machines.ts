@@ -21,7 +21,7 @@ export class EndlessLoopError extends ClusterError {
 /** An async action has rejected. As in XState, the machine has not waited for it. */
 export class ActionRejectedError extends ClusterError {
   readonly code = 'ACTION_REJECTED';
-  readonly hint = 'See `cause`. Work that may fail belongs into an invoked promise with onError.';
+  readonly hint = 'Invoke work that may fail as a `step`, which is retried and has `onError`.';
   readonly action: string;
 
   constructor(action: string, cause: unknown) {

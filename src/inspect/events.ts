@@ -177,6 +177,8 @@ export type ClusterEvent =
        * that. `error` has the cause and the remedy.
        */
       readonly type: 'entity.troubled';
+      /** Names the cause, like `NO_PLACE`, and stays the same in later releases. */
+      readonly code: string;
       /** Kind and key, like `orders/o-17`; the kind alone when all its entities are meant. */
       readonly entity: string;
       readonly error: unknown;

@@ -1,10 +1,12 @@
 /** Turns failures at the edge of the node into events. Limits how often each kind is reported. */
+import { NotDurableError } from '../errors/machines.ts';
 import { textOf } from '../errors/short-text.ts';
 import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
 import type { DeadLetter } from './dead-letter.ts';
 import type { ClusterEvent, FailedAttempt } from './events.ts';
+import { troubleCodeOf } from './trouble-code.ts';
 
 type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
 
@@ -77,17 +79,29 @@ export class ReportLimiter {
     this.#seen.set(key, { at: now, variants: new Set([variant]), suppressed: 0 });
     return seen?.suppressed ?? 0;
   }
+
+  /** Returns the reports left out so far, by key. `admit` does not count them again. */
+  takeSuppressed(): ReadonlyMap<string, number> {
+    const counts = new Map<string, number>();
+    for (const [key, seen] of this.#seen) {
+      if (seen.suppressed > 0) counts.set(key, seen.suppressed);
+      seen.suppressed = 0;
+    }
+    return counts;
+  }
 }
 
 export class Reporter {
   readonly #limiter: ReportLimiter;
   /** A limiter of its own: messages to ended actors must not use up the reports about intruders. */
   readonly #letters: ReportLimiter;
+  readonly #flaws: ReportLimiter;
   readonly #emit: (event: ClusterEvent) => void;
 
   constructor(clock: Clock, intervalMs: number, emit: (event: ClusterEvent) => void) {
     this.#limiter = new ReportLimiter(clock, intervalMs);
     this.#letters = new ReportLimiter(clock, intervalMs);
+    this.#flaws = new ReportLimiter(clock, intervalMs);
     this.#emit = emit;
   }
 
@@ -146,8 +160,11 @@ export class Reporter {
     this.#emit({ type: 'entity.halted', entity, error });
   }
 
+  /** A flaw of a machine may be hit in a loop, and its repetition says nothing new. */
   entityTroubled(entity: string, error: unknown): void {
-    this.#emit({ type: 'entity.troubled', entity, error });
+    if (NotDurableError.is(error) && this.#flaws.admit(`${entity} ${error.message}`) === null)
+      return;
+    this.#emit({ type: 'entity.troubled', code: troubleCodeOf(error), entity, error });
   }
 
   attemptFailed(entity: string, failure: FailedAttempt): void {

@@ -5,14 +5,17 @@ import {
   type AnyStateMachine,
   isMachineSnapshot,
 } from 'xstate';
+import { explainedText } from '../errors/short-text.ts';
 import type { Clock } from '../ports.ts';
 import { isPlanning } from '../xstate/systems.ts';
 import { type Chart, chartOf } from './chart.ts';
+import type { FailingStep } from './failing-steps.ts';
 import { findInstance, Instance, instanceOf, searchInstance } from './instance.ts';
 import { type InstanceFilter, type InstanceRows, listInstances } from './instances.ts';
 import { isStored } from './machine-id.ts';
 import { MachineRecord, type RecordHost } from './machine-record.ts';
 import { stuckAfterMs } from './patience.ts';
+import { redactedText } from './redacted-text.ts';
 import { isSecretName } from './redaction.ts';
 import type { StateRecord } from './stays.ts';
 import { PLAIN_CHART, type StoredInstances } from './stored.ts';
@@ -44,6 +47,8 @@ export interface MachineCounts {
   readonly states: Readonly<Record<string, StateCounts>>;
   /** How often each edge was taken, by its place in `Chart.edges`. */
   readonly edges: Readonly<Record<number, number>>;
+  /** Missing without failing steps, and in the answers of releases up to 1e0283a1. */
+  readonly failing?: readonly FailingStep[] | undefined;
 }
 
 /** A program may make a machine for each actor. */
@@ -87,6 +92,19 @@ export class Inventory implements RecordHost {
     const instance = new Instance(actor, record, key, times);
     tap(actor, instance);
     return instance;
+  }
+
+  /** Notes an attempt that is retried. The error of a last attempt goes to the machine instead. */
+  attemptFailed(
+    machine: string,
+    key: string,
+    failure: { readonly step: string; readonly error: unknown; readonly retryAt: number | null },
+  ): void {
+    const { step, retryAt } = failure;
+    if (retryAt === null) return;
+    const error = redactedText(explainedText(failure.error), this.isSecret);
+    const at = this.#clock.wallNow();
+    this.#machines.get(machine)?.failing.add({ step, key, error, at }, retryAt);
   }
 
   now(): number {
@@ -163,14 +181,18 @@ export class Inventory implements RecordHost {
   }
 
   counts(): readonly MachineCounts[] {
-    return [...this.#machines.values()].map((record) => ({
-      machine: record.id,
-      chart: record.chart.hash,
-      running: record.running,
-      ended: record.ended,
-      states: this.#statesOf(record),
-      edges: Object.fromEntries([...record.taken.entries()].filter(([, count]) => count > 0)),
-    }));
+    return [...this.#machines.values()].map((record) => {
+      const failing = record.failing.list(this.#clock.wallNow());
+      return {
+        machine: record.id,
+        chart: record.chart.hash,
+        running: record.running,
+        ended: record.ended,
+        states: this.#statesOf(record),
+        edges: Object.fromEntries([...record.taken.entries()].filter(([, count]) => count > 0)),
+        ...(failing.length > 0 && { failing }),
+      };
+    });
   }
 
   #statesOf({ id, states }: MachineRecord): MachineCounts['states'] {

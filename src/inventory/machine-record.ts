@@ -1,6 +1,7 @@
 /** One machine on this node: its states, and how often its edges were taken. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyStateMachine, StateValue } from 'xstate';
 import { type Chart, chartOf } from './chart.ts';
+import { FailingSteps } from './failing-steps.ts';
 import { logicName } from './labels.ts';
 import { OWN } from './machine-id.ts';
 import { patienceOf } from './patience.ts';
@@ -25,6 +26,7 @@ export interface RecordHost {
 const MAX_POSITIONS = 10_000;
 
 export class MachineRecord {
+  readonly failing = new FailingSteps();
   readonly id: string;
   readonly chart: Chart;
   readonly states = new Map<string, StateRecord>();

@@ -47,6 +47,10 @@ export class Metrics {
   readonly #inside: ActorInternals;
   readonly #meter = metrics.getMeter('chartmesh');
   readonly #durations: Readonly<Record<Duration, Histogram>>;
+  readonly #failedAttempts = this.#meter.createCounter('chartmesh.step.failures', {
+    description: 'Failed attempts of steps on this node',
+    unit: '{attempt}',
+  });
   readonly #ends: (() => void)[] = [];
 
   constructor(cluster: MeasuredCluster, inside: ActorInternals) {
@@ -65,6 +69,10 @@ export class Metrics {
 
   took(what: Duration, ms: number, attributes?: Attributes): void {
     this.#durations[what].record(ms / MS_PER_SECOND, attributes);
+  }
+
+  attemptFailed(attributes: Attributes): void {
+    this.#failedAttempts.add(1, attributes);
   }
 
   stop(): void {

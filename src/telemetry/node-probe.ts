@@ -85,6 +85,10 @@ export class NodeProbe implements Probe {
     this.#metrics.took('delay', lateMs, { entity: kind });
   }
 
+  attemptFailed(kind: string, step: string, isRetried: boolean): void {
+    this.#metrics.attemptFailed({ entity: kind, step, outcome: isRetried ? 'retried' : 'final' });
+  }
+
   store(operation: string, outcome: string, tookMs: number): void {
     this.#metrics.took('store', tookMs, { operation, ...endedAs(outcome) });
   }

@@ -124,7 +124,7 @@ test('a key and an error write no lines into the log', async () => {
   await expect
     .poll(() => texts)
     .toEqual([
-      'chartmesh entity orders/o-1\\nsecond \\u001b[31m\\u202e stands still: Error: down\\u000d\\nforged',
+      'chartmesh entity orders/o-1\\nsecond \\u001b[31m\\u202e is halted: Error: down\\u000d\\nforged. Fix the cause, then call retry(key) or run `chartmesh retry`.',
     ]);
 });
 

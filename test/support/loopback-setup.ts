@@ -1,6 +1,7 @@
 /** Runs before each test file. A test fails if the guard has refused it or one of its processes. */
 import { createRequire } from 'node:module';
 import { afterAll, afterEach } from 'vitest';
+import './quiet-setup.ts';
 
 interface Guard {
   collectRefusals(): void;

@@ -5,6 +5,7 @@ import { setup } from 'xstate';
 import { ActorsOwner } from '../../src/actors/actor-owners.ts';
 import { entities, memoryStore } from '../../src/durable/index.ts';
 import type { LocalCluster, Ref } from '../../src/index.ts';
+import { step } from '../../src/machine.ts';
 import { meshTransport, Node } from '../../src/sharding/index.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
@@ -19,6 +20,11 @@ const bell = setup({ delays: { soon: 20 } }).createMachine({
   states: { silent: { after: { soon: 'rung' } }, rung: { meta: { stuckAfterMs: 60_000 } } },
   on: { touch: { actions: () => {} } },
 });
+
+/** Fails twice, and gives up. */
+const mail = setup({
+  actors: { send: step(() => Promise.reject(new Error('down')), { retries: 1, minDelayMs: 0 }) },
+}).createMachine({ invoke: { src: 'send', onError: {} }, on: { begin: { actions: () => {} } } });
 
 async function startPair() {
   const a = await LocalNode.start({ nodeName: 'a', ...PACE });
@@ -46,6 +52,8 @@ test('a node tells what it does, in seconds and without keys', async () => {
   const bells = entities(a.cluster, { name: 'bells', machine: bell, store: memoryStore() });
   await bells.started;
   await bells.get('a secret key').ask({ type: 'touch' });
+  const mails = entities(a.cluster, { name: 'mails', machine: mail, store: memoryStore() });
+  await mails.get('a secret key').ask({ type: 'begin' });
   const transport = meshTransport(a.cluster);
   const shards = new Node({ transport, numShards: 8, handler: () => undefined });
   void shards.run();
@@ -89,6 +97,10 @@ test('a node tells what it does, in seconds and without keys', async () => {
   expect(steps.map(({ attributes }) => attributes.to)).toContain('connected');
   expect(await measured('chartmesh.link.bytes', { direction: 'out' })).toBeGreaterThan(100);
   expect(await measured('chartmesh.message.unknown')).toBe(0);
+  for (const outcome of ['retried', 'final']) {
+    const attributes = { entity: 'mails', step: 'send', outcome };
+    await expect.poll(() => measured('chartmesh.step.failures', attributes)).toBe(1);
+  }
 
   const all = await collected.metrics();
   expect(JSON.stringify([...all])).not.toContain('a secret key');

@@ -22,6 +22,15 @@ const stateCounts = v.object({
   declaredMs: v.optional(v.number()),
 });
 
+const failingStep = v.object({
+  step: v.string(),
+  attempts: v.number(),
+  since: v.number(),
+  at: v.number(),
+  key: v.string(),
+  error: v.string(),
+});
+
 const machineCounts = v.object({
   machine: v.string(),
   chart: v.string(),
@@ -29,6 +38,7 @@ const machineCounts = v.object({
   ended: v.number(),
   states: v.record(v.string(), stateCounts),
   edges: numbers,
+  failing: v.optional(v.array(failingStep)),
 });
 
 const chart = v.object({

@@ -18,6 +18,7 @@ import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
 import { runtimeOf, tlsProblem } from '../../system/runtime.ts';
+import { printToStderr } from '../../system/stderr.ts';
 import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
 import { tcpNetwork } from '../../transport/tcp.ts';
@@ -33,6 +34,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly advertise: Advertise;
   /** Prints a warning of the process. The same warnings are also in `events$`. */
   readonly warn: (message: string, code: string) => void;
+  /** Prints a line of the log of a node without a `logger`. Undefined: nothing is printed. */
+  readonly print?: ((line: string) => void) | undefined;
   /** Whether `port: 0`, for any free port, is accepted. It is meant for tests. */
   readonly allowPortZero: boolean;
   /** Whether the object is a guest, which does not listen. Default false. */
@@ -106,6 +109,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     collector: canCollect() ? collector : undefined,
     advertise: systemAdvertise,
     warn: (message, code) => process.emitWarning(message, { code }),
+    print: printToStderr,
     allowPortZero: false,
     defaultHost: () => defaultBindHost(systemSources.interfaces()),
   };

@@ -124,8 +124,8 @@ const clusterName = text('must be a string', (value) =>
     : `must have 1 to ${FIXED.maxClusterNameBytes} printable ASCII characters`,
 );
 
-const logger = v.custom<Logger>(
-  (value) => hasMethods(value, 'debug', 'info', 'warn', 'error'),
+const logger = v.custom<Logger | false>(
+  (value) => value === false || hasMethods(value, 'debug', 'info', 'warn', 'error'),
   'must have the methods debug, info, warn and error',
 );
 

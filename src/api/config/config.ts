@@ -101,8 +101,11 @@ export interface ClusterConfig {
    * such as `password`, `token` and `email` are included.
    */
   readonly secretNames?: readonly string[] | undefined;
-  /** Gets each event of `events$` as a line of text. Default: no log. */
-  readonly logger?: Logger | undefined;
+  /**
+   * Gets each event of `events$` as a line of text. By default only the failures of entities and
+   * their stores are printed, to stderr. `false` turns that off.
+   */
+  readonly logger?: Logger | false | undefined;
   /**
    * Receives the inspection events of the node's charts, and of the XState actors of `spawn` and
    * `actorHandler` with their children, like the option `inspect` of XState.
@@ -132,7 +135,7 @@ export interface ResolvedConfig extends NodeConfig {
   /** Null: plain TCP. */
   readonly tls: TlsSettings | null;
   readonly secretNames: readonly string[];
-  readonly logger: Logger | undefined;
+  readonly logger: Logger | false | undefined;
   readonly inspect: Inspector | undefined;
 }
 

@@ -40,7 +40,10 @@ function statesLater<T extends { readonly oldest: number }>(
 }
 
 export function countsLater(counts: MachineCounts, offset: number): MachineCounts {
-  return { ...counts, states: statesLater(counts.states, offset) };
+  const failing = counts.failing?.map((each) => {
+    return { ...each, since: each.since + offset, at: each.at + offset };
+  });
+  return { ...counts, states: statesLater(counts.states, offset), ...(failing && { failing }) };
 }
 
 export function totalsLater(totals: StoredTotals, offset: number): StoredTotals {

@@ -1,4 +1,5 @@
 /** The counts of all nodes together. */
+import { mergedFailing } from '../../inventory/failing-steps.ts';
 import type { MachineCounts, StateCounts } from '../../inventory/inventory.ts';
 import {
   type StoredState,
@@ -87,8 +88,10 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
 }
 
 function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
+  const failing = mergedFailing([...(total.failing ?? []), ...(counts.failing ?? [])]);
   return {
     ...total,
+    ...(failing.length > 0 && { failing }),
     running: total.running + counts.running,
     ended: total.ended + counts.ended,
     states: joined(total.states, counts.states, statesTogether),

@@ -1,4 +1,5 @@
-import { textOf } from '../../errors/short-text.ts';
+import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
+import { explainedText, isError, textOf } from '../../errors/short-text.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import type { Logger } from '../../ports.ts';
@@ -40,9 +41,14 @@ export const logEvent = guarded(
   () => {},
 );
 
-type Texts = {
-  readonly [T in ClusterEvent['type']]?: (event: Extract<ClusterEvent, { type: T }>) => string;
-};
+/** Hides the secrets in the text of an error. */
+export type Redact = (text: string) => string;
+
+type Text<TEvent> = (event: TEvent, redact: Redact) => string;
+type Texts = { readonly [T in ClusterEvent['type']]?: Text<Extract<ClusterEvent, { type: T }>> };
+
+const HALT_REMEDY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
+const UNEXPECTED_REMEDY = 'chartmesh tries again. If this repeats, please report it as a bug.';
 
 /** Fields of the structured log are left out where the text is clear. */
 const TEXTS: Texts = {
@@ -65,29 +71,35 @@ const TEXTS: Texts = {
     `another running node has the id ${nodeId} (${address})`,
   'address.unreachable': ({ nodeId, advertised, failure, observed }) =>
     `${nodeId} advertises ${advertised}, where ${answerThere(failure)}; it connects from ${observed}`,
-  'actor.restarted': ({ behavior, number, error }) =>
-    `actor ${number} (${behavior}) is started again after ${error === undefined ? 'its end' : String(error)}`,
-  'actor.failed': ({ behavior, number, error }) =>
-    `actor ${number} (${behavior}) ended with ${textOf(error)}`,
-  'entity.halted': ({ entity, error }) => `entity ${entity} stands still: ${withRemedy(error)}`,
-  'entity.troubled': ({ entity, error }) => `entity ${entity}: ${withRemedy(error)}`,
-  'step.failed': ({ entity, step, attempt, error }) =>
-    `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${withRemedy(error)}`,
-  'store.failed': ({ store, error }) =>
-    `entities wait for the ${store} store: ${withRemedy(error)}`,
+  'actor.restarted': ({ behavior, number, error }, redact) =>
+    `actor ${number} (${behavior}) is started again after ${error === undefined ? 'its end' : redact(textOf(error))}`,
+  'actor.failed': ({ behavior, number, error }, redact) =>
+    `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
+  'entity.halted': ({ entity, error }, redact) =>
+    `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error))}`,
+  'entity.troubled': ({ entity, error }, redact) =>
+    `entity ${entity}: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
+  'step.failed': describeAttempt,
+  'store.failed': ({ store, error }, redact) =>
+    `entities wait for the ${store} store: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
   'store.rewound': ({ store }) =>
-    `the ${store} store has lost commits, as after a restore or a fail-over: answered events may be missing, and work may run again`,
+    `the ${store} store has lost commits, as after a restore or a fail-over: answered events may be missing, and work may run again. Compare recent entities with your other systems.`,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
-  'observer.failed': ({ observer, error }) => `${observer} threw: ${String(error)}`,
+  'observer.failed': ({ observer, error }, redact) => `${observer} threw: ${redact(textOf(error))}`,
   warning: ({ message }) => message,
 };
 
-/** The event as one line for people. Keys and errors come from users, and must forge no line. */
-export function describe<T extends ClusterEvent>(event: T): string {
-  const text = TEXTS[event.type] as ((event: ClusterEvent) => string) | undefined;
-  return (text?.(event) ?? event.type).replace(CONTROLS, escaped);
+/** The event as one line for people. */
+export function describe(event: ClusterEvent, redact: Redact = (text) => text): string {
+  const text = TEXTS[event.type] as Text<ClusterEvent> | undefined;
+  return singleLine(text?.(event, redact) ?? event.type);
+}
+
+/** Escapes control characters: keys and errors come from users, and must forge no line. */
+export function singleLine(text: string): string {
+  return text.replace(CONTROLS, escaped);
 }
 
 const CONTROLS = /[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/gu;
@@ -101,12 +113,52 @@ function answerThere(failure: string): string {
   return `it does not answer (${failure})`;
 }
 
-function describeLetter(event: DeadLetterEvent): string {
+function describeAttempt(
+  { entity, step, attempt, error, retryAt }: Extract<ClusterEvent, { type: 'step.failed' }>,
+  redact: Redact,
+): string {
+  const next =
+    retryAt === null
+      ? 'No attempt follows: `onError` gets the error, or the entity halts.'
+      : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
+  const cause = explained(error, redact, [hintOf(error), next].join(' ').trim());
+  return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;
+}
+
+/** `toISOString` throws for a date that a very long pause has put out of range. */
+function dateText(at: number): string {
+  return new Date(at).toJSON() ?? String(at);
+}
+
+function describeLetter(event: DeadLetterEvent, redact: Redact): string {
   const { target, from, reason, message, count, error } = event;
   if (message === null) return `${count} messages from ${from} to ${target} were lost with it`;
+  if (reason === 'entity') {
+    const cause = explained(error, redact, hintOf(error) ?? 'Fix the cause, and send it again.');
+    return `entity ${target}: dead letter ${preview(message)} from ${from}: ${cause}`;
+  }
   // The text of a schema names the refused value, and logs must not show the content of messages.
-  const cause = error === undefined || reason === 'invalid' ? '' : `: ${textOf(error)}`;
+  const cause = error === undefined || reason === 'invalid' ? '' : `: ${redact(textOf(error))}`;
   return `a message (${preview(message)}) from ${from} to ${target} failed (${reason})${cause}`;
+}
+
+/** The error with its causes, followed by the remedy. */
+function explained(error: unknown, redact: Redact, remedy: string): string {
+  // The cause of this error quotes the refused value, and logs must not show the content of events.
+  const isQuoting = EntityError.is(error) && error.reason === 'invalid';
+  const own = isError(error) ? textOf(error) : '';
+  const text = redact(isQuoting ? own : explainedText(error, own));
+  return text.includes(remedy) ? text : `${text.replace(/\.$/, '')}. ${remedy}`;
+}
+
+function hintOf(error: unknown): string | undefined {
+  return ClusterError.is(error) ? error.hint : undefined;
+}
+
+/** Whatever its error advises, a halted entity waits for `retry`. An unreadable one does not. */
+function haltRemedy(error: unknown): string {
+  if (UnreadableRecordError.is(error) || PoisonError.is(error)) return error.hint;
+  return [hintOf(error), HALT_REMEDY].join(' ').trim();
 }
 
 /** Lasting refusals, with a remedy where the detail of the event has none. */

@@ -4,7 +4,7 @@ import type { NewsItem } from '../../inventory/news.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import type { Clock } from '../../ports.ts';
-import { describe, levelOf, withRemedy } from './log.ts';
+import { describe, levelOf } from './log.ts';
 
 interface Kept {
   readonly at: number;
@@ -39,21 +39,16 @@ export class News {
       at,
       type: event.type,
       about: subjectOf(event),
-      text: describe(withoutSecrets(event, isSecret)),
+      text: describe(event, (text) => redactedText(text, isSecret)),
       times,
     }));
   }
 }
 
-function withoutSecrets(event: ClusterEvent, isSecret: (name: string) => boolean): ClusterEvent {
-  if (!('error' in event) || event.error === undefined) return event;
-  const text = withRemedy(event.error);
-  const error = redactedText(text, isSecret);
-  return error === text ? event : { ...event, error };
-}
-
 /** Events of a type with an equal result are told together. */
 function matterOf(event: ClusterEvent): string {
+  // During an outage the attempts of many entities would push out all other news.
+  if (event.type === 'step.failed') return `${event.entity.split('/', 1)[0]} ${event.step}`;
   const subject = subjectOf(event);
   if (subject === null) return describe(event);
   // Each attempt of a stranger comes from another port.

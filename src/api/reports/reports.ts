@@ -9,7 +9,10 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { oncePerTurn } from '../../actors/association/planned.ts';
+import type { DeadLetter } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
+import { redactedText } from '../../inventory/redacted-text.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/node-info.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
@@ -18,13 +21,15 @@ import type { Logger } from '../../ports.ts';
 import type { ClusterPorts } from '../config/cluster-ports.ts';
 import type { ResolvedConfig } from '../config/config.ts';
 import { Callbacks } from './callbacks.ts';
+import { DefaultLog } from './default-log.ts';
 import { InspectorBridge } from './inspector.ts';
 import { Alarms, logEvent } from './log.ts';
 import { News } from './news.ts';
 import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
 
-type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn'>;
+type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'>;
+type ReportConfig = Pick<ResolvedConfig, 'inspect' | 'logger' | 'limits' | 'secretNames'>;
 
 export class Reports implements CoreOwner {
   readonly onUp = new Callbacks<[NodeInfo]>(this.failureOf('onNodeUp'));
@@ -40,6 +45,8 @@ export class Reports implements CoreOwner {
   readonly #ports: ReportPorts;
   #alarms: Alarms;
   #logger: Logger | undefined;
+  /** Null with the option `logger`, and in a simulation. */
+  #defaultLog: DefaultLog | null = null;
   /** Waiting announcements, in order. */
   #queue: (() => void)[] = [];
   #isHeld = false;
@@ -58,8 +65,15 @@ export class Reports implements CoreOwner {
   }
 
   /** Begins a life of the node: announcements wait until `release`. The inspector sees `chart`. */
-  begin(chart: AnyActorRef, { logger, inspect }: Pick<ResolvedConfig, 'inspect' | 'logger'>): void {
-    this.#logger = logger;
+  begin(chart: AnyActorRef, { logger, inspect, limits, secretNames }: ReportConfig): void {
+    const { clock, print } = this.#ports;
+    const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
+    const redact = (text: string) => redactedText(text, isSecret);
+    this.#logger = logger || undefined;
+    this.#defaultLog =
+      logger === undefined && print
+        ? new DefaultLog({ clock, print, redact, intervalMs: limits.reportIntervalMs })
+        : null;
     this.inspector.attach(chart, inspect);
     this.#alarms = new Alarms(this.#ports.warn);
     this.troubles.clear();
@@ -76,6 +90,7 @@ export class Reports implements CoreOwner {
 
   /** The life of the node is over: waiting and later announcements are dropped. */
   mute(): void {
+    this.#defaultLog?.stop();
     this.#isMuted = true;
     this.#isHeld = false;
     this.#queue = [];
@@ -108,10 +123,15 @@ export class Reports implements CoreOwner {
 
   event(event: ClusterEvent): void {
     logEvent(this.#logger, event);
+    this.#defaultLog?.event(event);
     this.#alarms.check(event);
     this.troubles.note(event);
     this.news.add(event);
     this.streams.events.next(event);
+  }
+
+  deadLetter(letter: DeadLetter): void {
+    this.#defaultLog?.deadLetter(letter);
   }
 
   /** Reports each warning as an event, and as a warning of the process. */

@@ -27,6 +27,7 @@ export function brokenIn(machines: readonly MachineTotal[], now: number): readon
     ...unservedOf(machines).map(withoutNode),
     ...stopped.map(([, finding]) => finding),
     ...machines.flatMap(uncountedOf),
+    ...machines.flatMap(failingOf),
     ...machines.flatMap(({ machine, trouble }) => (trouble ? behindOf(machine, trouble, now) : [])),
   ];
 }
@@ -74,6 +75,16 @@ function uncountedOf({ machine, total }: MachineTotal): readonly PageFinding[] {
   const title = `The store of ${titleOf(machine)} does not answer in time`;
   const detail = 'Only awake entities are counted, and trouble may be hidden';
   return [{ kind: 'mute', title, detail, since: null, place: { machine } }];
+}
+
+function failingOf({ machine, failing = [] }: MachineTotal): readonly PageFinding[] {
+  return failing.map(({ step, attempts, since, key, error }) => ({
+    kind: 'failing',
+    title: `${several(attempts, 'failed attempt')} of the step ${step} in ${titleOf(machine)}`,
+    detail: `The latest: ${shortened(error, MAX_CAUSE_LENGTH)}`,
+    since,
+    place: { machine, key },
+  }));
 }
 
 function behindOf(machine: string, trouble: StoredTrouble, now: number): readonly PageFinding[] {

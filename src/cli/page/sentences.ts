@@ -1,7 +1,7 @@
 /** The form of a finding, and the words that all findings share. */
 import type { Place } from './place.ts';
 
-type OfEntities = 'halted' | 'dead' | 'late' | 'pile';
+type OfEntities = 'halted' | 'dead' | 'failing' | 'late' | 'pile';
 type OfNodes = 'silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed';
 
 export interface PageFinding {

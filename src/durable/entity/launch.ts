@@ -59,7 +59,11 @@ export function launch(
     trace: () => counters.probe?.trace(),
     delayed: (lateMs) => counters.probe?.delay(lateMs, kind.name),
     warn,
-    attemptFailed: (failure) => host.attemptFailed(id, failure),
+    attemptFailed: (failure) => {
+      counters.probe?.attemptFailed(kind.name, failure.step, failure.retryAt !== null);
+      inventory?.attemptFailed(`entity:${kind.name}`, key, failure);
+      host.attemptFailed(id, failure);
+    },
     steps: isCounted ? new StepLog(readers, clock, warn) : null,
     created: (root, stored) => {
       const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createActor } from 'xstate';
+import { parseConfig } from '../../../src/api/config/config.ts';
 import { Reports } from '../../../src/api/reports/reports.ts';
 import { clusterMachine } from '../../../src/machines/cluster.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
@@ -31,7 +32,7 @@ function announcer() {
     others: () => nodes,
     connected: () => nodes,
   }));
-  const hold = () => all.begin(chart, { inspect: undefined, logger: undefined });
+  const hold = () => all.begin(chart, parseConfig({ nodeName: 'a' }));
   hold();
   all.streams.nodes$.subscribe((list) => seen.push(`nodes ${list.length}`));
   all.streams.connectedNodes$.subscribe((list) => seen.push(`connected ${list.length}`));

@@ -303,7 +303,10 @@ describe('actions', () => {
     const { ask, sleep, state, troubles } = await entityOf(machine);
     await ask(GO);
     await sleep();
-    expect(troubles).toEqual([expect.stringMatching(/async action 'shop:invoice'.*deadlock/)]);
+    expect(troubles).toEqual([
+      expect.stringMatching(/action 'shop:invoice' returns a promise.*`step`/),
+      expect.stringMatching(/async action 'shop:invoice'.*deadlock/),
+    ]);
     expect((await state()).context).toEqual({ n: 1 });
   });
 

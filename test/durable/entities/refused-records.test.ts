@@ -88,7 +88,7 @@ test.each<[string, refusing: Partial<EntityOptions>, next: Partial<EntityOptions
   expect(halts).toEqual(['orders/o-17']);
   expect(lines).toEqual([
     expect.stringMatching(
-      /^error: chartmesh entity orders\/o-17 stands still: UnreadableRecordError: /,
+      /^error: chartmesh entity orders\/o-17 is halted: UnreadableRecordError: /,
     ),
   ]);
   expect(await record()).toEqual(stored);

@@ -9,6 +9,7 @@ const SIGNS = {
   pile: 'silent',
   halted: 'silent',
   dead: 'refused',
+  failing: 'silent',
   late: 'silent',
   silent: 'silent',
   mute: 'silent',

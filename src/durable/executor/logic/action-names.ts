@@ -119,6 +119,7 @@ export class ActionNames {
       look();
       // Other objects with `then`, such as query builders, would begin their work at this call.
       if (!types.isPromise(result)) return;
+      this.#warnOfPromise(host, labelOf(exec, name));
       result.then(look, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
     };
     const store = (): StoredAction | null => {
@@ -147,6 +148,14 @@ export class ActionNames {
       host,
       `The enqueued action ${labelOf(exec, undefined)} has no name, so a crash may keep it from running`,
       "Put it into setup({ actions: { name } }), and write enqueue({ type: 'name', params }).",
+    );
+  }
+
+  #warnOfPromise(host: EffectHost, label: string): void {
+    this.#warnOnce(
+      host,
+      `The action ${label} returns a promise that nothing awaits, so its work is lost if it fails or the process ends`,
+      "Invoke the work as a `step` of 'chartmesh/machine', which is stored and retried.",
     );
   }
 

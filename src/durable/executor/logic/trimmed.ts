@@ -28,7 +28,7 @@ export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
 }
 
-/** The snapshot for the machine's code: a marked field gives its trimmed value, and warns once. */
+/** The snapshot for the machine's code: a marked field gives its trimmed value, and warns. */
 export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn): T {
   const view = { ...snapshot };
   for (const [key, field] of Object.entries(snapshot)) {
@@ -62,10 +62,8 @@ export function repeatedWithout(effect: string, fault: string): NotDurableError 
 }
 
 function warning(value: unknown, what: string, warn: Warn): () => unknown {
-  let isTold = false;
   return () => {
-    if (!isTold) warn(new NotDurableError(what, REMEDY));
-    isTold = true;
+    warn(new NotDurableError(what, REMEDY));
     return value;
   };
 }

@@ -1,0 +1,111 @@
+/** What a node without a `logger` prints: the failures of entities that no caller hears of. */
+import { NotDurableError } from '../../errors/machines.ts';
+import type { DeadLetter } from '../../inspect/dead-letter.ts';
+import type { ClusterEvent } from '../../inspect/events.ts';
+import { ReportLimiter } from '../../inspect/reporter.ts';
+import { troubleCodeOf } from '../../inspect/trouble-code.ts';
+import type { Clock, Timer } from '../../ports.ts';
+import { describe, type Redact, singleLine } from './log.ts';
+
+export interface DefaultLogHost {
+  readonly clock: Clock;
+  /** `limits.reportIntervalMs`. */
+  readonly intervalMs: number;
+  readonly redact: Redact;
+  print(line: string): void;
+}
+
+interface Topic {
+  readonly code: string;
+  /** The kind or the store. Each code has a limit for each scope, so no flood hides another. */
+  readonly scope: string;
+  /** A subject gets one line in an interval. */
+  readonly subject: string;
+}
+
+export class DefaultLog {
+  readonly #host: DefaultLogHost;
+  readonly #limiter: ReportLimiter;
+  #summaryTimer: Timer = null;
+  #isStopped = false;
+
+  constructor(host: DefaultLogHost) {
+    this.#host = host;
+    this.#limiter = new ReportLimiter(host.clock, host.intervalMs);
+  }
+
+  event(event: ClusterEvent): void {
+    const topic = topicOf(event);
+    if (topic !== null) this.#report(topic, event);
+  }
+
+  /** Takes each letter, since `letter.dead` is limited by kind and would hide a second cause. */
+  deadLetter(letter: DeadLetter): void {
+    if (letter.reason !== 'entity') return;
+    const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
+    this.#report(topic, { type: 'letter.dead', suppressed: 0, ...letter });
+  }
+
+  /** Prints the pending counts. Later reports set no timer, which would keep the process alive. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#summarize();
+  }
+
+  #report({ code, scope, subject }: Topic, event: ClusterEvent): void {
+    const { clock, intervalMs, print, redact } = this.#host;
+    const key = `${code} ${scope}`;
+    const suppressed = this.#limiter.admit(key, subject);
+    if (suppressed === null) {
+      if (this.#isStopped) return;
+      this.#summaryTimer ??= clock.setTimeout(() => this.#summarize(), intervalMs);
+      return;
+    }
+    if (suppressed > 0) this.#printSuppressed(key, suppressed);
+    print(`chartmesh [${code}] ${describe(event, redact)}`);
+  }
+
+  #summarize(): void {
+    this.#host.clock.clearTimeout(this.#summaryTimer);
+    this.#summaryTimer = null;
+    for (const [key, count] of this.#limiter.takeSuppressed()) this.#printSuppressed(key, count);
+  }
+
+  #printSuppressed(key: string, count: number): void {
+    const end = key.indexOf(' ');
+    const [code, scope] = [key.slice(0, end), singleLine(key.slice(end + 1))];
+    const reports = count === 1 ? 'report' : 'reports';
+    this.#host.print(`chartmesh [${code}] ${scope}: ${count} more ${reports} suppressed`);
+  }
+}
+
+/** Null for an event that is not printed. */
+function topicOf(event: ClusterEvent): Topic | null {
+  switch (event.type) {
+    case 'entity.halted':
+      return ofEntity('ENTITY_HALTED', event.entity);
+    case 'step.failed': {
+      // Retries must not hide the attempt with which a step gives up.
+      const code = event.retryAt === null ? 'LAST_ATTEMPT_FAILED' : 'ATTEMPT_FAILED';
+      return ofEntity(code, event.entity, event.step);
+    }
+    case 'entity.troubled': {
+      const topic = ofEntity(event.code, event.entity);
+      // This error is about a place in the machine, whichever entity has run into it.
+      return NotDurableError.is(event.error) ? { ...topic, subject: event.error.message } : topic;
+    }
+    case 'store.failed':
+      return { code: troubleCodeOf(event.error), scope: event.store, subject: '' };
+    case 'store.recovered':
+      return { code: 'STORE_RECOVERED', scope: event.store, subject: '' };
+    case 'store.rewound':
+      return { code: 'STORE_REWOUND', scope: event.store, subject: '' };
+    default:
+      return null;
+  }
+}
+
+function ofEntity(code: string, entity: string, detail: string | null = null): Topic {
+  const [kind = entity] = entity.split('/', 1);
+  return { code, scope: kind, subject: `${entity} ${detail}` };
+}

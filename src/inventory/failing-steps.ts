@@ -1,0 +1,62 @@
+/** The steps whose attempts fail and are retried on this node, for `doctor` and the page. */
+
+/** The recent failures of one step of a kind. All times are in milliseconds since 1970. */
+export interface FailingStep {
+  readonly step: string;
+  /** Failed attempts since `since`. */
+  readonly attempts: number;
+  readonly since: number;
+  /** When the last of them failed. */
+  readonly at: number;
+  /** The key of the entity of the last failure. */
+  readonly key: string;
+  /** The error of the last failure, redacted. */
+  readonly error: string;
+}
+
+/** A step is listed for so long after its retry is due: twice the default time limit of a step. */
+const LISTED_MS = 120_000;
+/** The steps of one kind. Inline steps of spawned machines may have any number of names. */
+const MAX_STEPS = 32;
+
+interface Listed {
+  readonly failing: FailingStep;
+  readonly until: number;
+}
+
+export class FailingSteps {
+  /** By step, the latest failure last. */
+  readonly #listed = new Map<string, Listed>();
+
+  add(failure: Pick<FailingStep, 'step' | 'at' | 'key' | 'error'>, retryAt: number): void {
+    const { step, at } = failure;
+    const last = this.#listed.get(step);
+    const earlier = last && last.until > at ? last : undefined;
+    this.#listed.delete(step);
+    const [oldest] = this.#listed.keys();
+    if (this.#listed.size >= MAX_STEPS && oldest !== undefined) this.#listed.delete(oldest);
+    const { attempts = 0, since = at } = earlier?.failing ?? {};
+    this.#listed.set(step, {
+      failing: { ...failure, attempts: attempts + 1, since },
+      until: Math.max(earlier?.until ?? 0, retryAt + LISTED_MS),
+    });
+  }
+
+  list(now: number): readonly FailingStep[] {
+    return [...this.#listed.values()].flatMap(({ failing, until }) => (until > now ? failing : []));
+  }
+}
+
+/** Adds up the lists of several nodes. */
+export function mergedFailing(all: readonly FailingStep[]): readonly FailingStep[] {
+  const merged = new Map<string, FailingStep>();
+  for (const each of all) {
+    const other = merged.get(each.step);
+    merged.set(each.step, {
+      ...(other && other.at > each.at ? other : each),
+      attempts: each.attempts + (other?.attempts ?? 0),
+      since: Math.min(each.since, other?.since ?? each.since),
+    });
+  }
+  return [...merged.values()];
+}

@@ -1,0 +1,223 @@
+/** What a node without a `logger` prints. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type AnyEventObject, type AnyStateMachine, assign, fromPromise, setup } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import type { ClusterEvent } from '../../../src/index.ts';
+import { step } from '../../../src/machine.ts';
+import { createSimulation, type SimulationOptions } from '../../../src/testing/index.ts';
+
+const reject = ({ input }: { input: unknown }) => Promise.reject(input);
+const error = ({ event }: { event: Record<string, unknown> }) =>
+  new Error(String(event.message ?? 'bank down'), { cause: event.cause });
+
+const order: AnyStateMachine = setup({
+  actors: {
+    charge: fromPromise(reject),
+    call: step(reject, { retries: 1, minDelayMs: 1_000, maxDelayMs: 1_000 }),
+    work: step(async () => {}),
+  },
+  actions: { mail: async () => {}, text: async () => {} },
+}).createMachine({
+  initial: 'open',
+  states: {
+    open: {
+      on: {
+        pay: 'charging',
+        call: 'calling',
+        work: 'working',
+        mail: { actions: 'mail' },
+        text: { actions: 'text' },
+        bad: { actions: assign(() => JSON.parse('')) },
+      },
+    },
+    charging: { invoke: { src: 'charge', input: error } },
+    calling: { invoke: { src: 'call', input: error, onError: 'open' } },
+    working: { invoke: { src: 'work', onDone: 'open' } },
+  },
+});
+
+async function shop(options: SimulationOptions = {}) {
+  const lines: string[] = [];
+  const events: ClusterEvent[] = [];
+  const kinds = ['orders', 'refunds'].map((name) => defineKind({ name, machine: order }));
+  const served = new Map<
+    string,
+    { create(key: string): Promise<{ send(event: AnyEventObject): void }> }
+  >();
+  const sim = createSimulation({
+    nodes: 1,
+    ports: () => ({ print: (line) => void lines.push(line) }),
+    onLife: ({ name, cluster }) => {
+      for (const kind of kinds) served.set(`${name} ${kind.name}`, entities(cluster, kind));
+      cluster.events$.subscribe((event) => events.push(event));
+    },
+    ...options,
+  });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(3_000);
+  /** Creates the entities, and sends the event to each. */
+  const send = async (ids: readonly string[], event: AnyEventObject) => {
+    for (const id of ids) {
+      const [name = '', key = ''] = id.split('/');
+      const created = served.get(`n1 ${name}`)?.create(key) ?? Promise.reject(new Error(id));
+      (await sim.settle(created)).send(event);
+    }
+    await sim.advance(100);
+  };
+  return { sim, lines, events, send };
+}
+
+const orders = (count: number) => Array.from({ length: count }, (_, n) => `orders/o-${n}`);
+const RETRY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
+
+describe('one line has the entity, the cause and the remedy', () => {
+  test('of a halt', async () => {
+    const { lines, send } = await shop();
+    await send(['orders/o-1'], { type: 'pay', message: 'fetch failed', cause: 'ECONNRESET' });
+    expect(lines).toEqual([
+      `chartmesh [ENTITY_HALTED] entity orders/o-1 is halted: Error: fetch failed: ECONNRESET. ${RETRY}`,
+    ]);
+  });
+
+  test('of each dead letter, though `letter.dead` comes once for the kind', async () => {
+    const { lines, send } = await shop();
+    await send(['orders/o-1'], { type: 'settled' });
+    await send(['orders/o-2'], { type: 'bad' });
+    expect(lines).toEqual([
+      expect.stringMatching(
+        /^chartmesh \[ENTITY_FAILED_NO_TRANSITION] entity orders\/o-1: dead letter "settled" from n1@.*open.*ask again/,
+      ),
+      expect.stringMatching(
+        /^chartmesh \[ENTITY_FAILED_THREW] entity orders\/o-2: dead letter "bad" .*end of JSON input/,
+      ),
+    ]);
+  });
+
+  test('of a failed attempt, which is an event as well', async () => {
+    const { sim, lines, events, send } = await shop();
+    await send(['orders/o-1'], { type: 'call' });
+    await sim.advance(1_000);
+    expect(lines).toEqual([
+      expect.stringMatching(
+        /^chartmesh \[ATTEMPT_FAILED] entity orders\/o-1: attempt 1 of the step call failed: Error: bank down\. The next attempt is at \d{4}-.*Z; if it keeps failing, fix the cause\.$/,
+      ),
+      'chartmesh [LAST_ATTEMPT_FAILED] entity orders/o-1: attempt 2 of the step call failed: Error: bank down. No attempt follows: `onError` gets the error, or the entity halts.',
+    ]);
+    const key = expect.stringMatching(/^orders\/o-1\//);
+    const failed = { type: 'step.failed', entity: 'orders/o-1', step: 'call', key };
+    expect(events.filter(({ type }) => type === 'step.failed')).toEqual([
+      { ...failed, attempt: 1, error: new Error('bank down'), retryAt: expect.any(Number) },
+      { ...failed, attempt: 2, error: new Error('bank down'), retryAt: null },
+    ]);
+  });
+
+  test('of a store that fails, and a second line says that it is back', async () => {
+    const { sim, lines } = await shop();
+    sim.store.cut('n1');
+    await sim.advance(15_000);
+    sim.store.heal('n1');
+    await sim.advance(15_000);
+    expect(lines).toEqual([
+      expect.stringMatching(
+        /^chartmesh \[STORE_FAILED_TIMEOUT] entities wait for the memory store: .*The store is slow/,
+      ),
+      'chartmesh [STORE_RECOVERED] the memory store answers again: its entities go on',
+    ]);
+  });
+
+  test('of an action that returns a promise, once for each kind and action', async () => {
+    const { sim, lines, events, send } = await shop();
+    await send(['orders/o-1', 'orders/o-2', 'refunds/r-1'], { type: 'mail' });
+    await sim.advance(11_000);
+    await send(['orders/o-3'], { type: 'mail' });
+    await send(['orders/o-4'], { type: 'text' });
+    const line = (entity: string, action: string) =>
+      `chartmesh [NOT_DURABLE] entity ${entity}: NotDurableError: The action '${action}' returns a promise that nothing awaits, so its work is lost if it fails or the process ends. Invoke the work as a \`step\` of 'chartmesh/machine', which is stored and retried.`;
+    expect(lines).toEqual([
+      line('orders/o-1', 'orders:mail'),
+      line('refunds/r-1', 'refunds:mail'),
+      line('orders/o-4', 'orders:text'),
+    ]);
+    expect(events.filter(({ type }) => type === 'entity.troubled')).toMatchObject([
+      { code: 'NOT_DURABLE', entity: 'orders/o-1' },
+      { code: 'NOT_DURABLE', entity: 'refunds/r-1' },
+      { code: 'NOT_DURABLE', entity: 'orders/o-4' },
+    ]);
+  });
+});
+
+test('secrets are hidden, and control characters are escaped', async () => {
+  const { lines, send } = await shop({ config: { secretNames: ['voucher'] } });
+  const cause = 'postgres://app:hunter2@db\r\nforged';
+  await send(['orders/o\n\u001b[31m'], { type: 'pay', message: 'token=abc voucher=XMAS', cause });
+  expect(lines).toEqual([
+    `chartmesh [ENTITY_HALTED] entity orders/o\\n\\u001b[31m is halted: Error: token=[hidden] voucher=[hidden] postgres://app:[hidden]@db\\u000d\\nforged. ${RETRY}`,
+  ]);
+});
+
+describe('a flood', () => {
+  const heads = (lines: readonly string[]) => lines.map((line) => line.split(/:| is /, 1)[0]);
+
+  test('is cut after 8 entities, hides no other code or kind, and is counted', async () => {
+    const { sim, lines, send } = await shop();
+    await send(orders(20), { type: 'pay' });
+    expect(lines.splice(0)).toHaveLength(8);
+    await send(['refunds/r-1'], { type: 'pay' });
+    await send(['orders/other'], { type: 'settled' });
+    expect(heads(lines.splice(0))).toEqual([
+      'chartmesh [ENTITY_HALTED] entity refunds/r-1',
+      'chartmesh [ENTITY_FAILED_NO_TRANSITION] entity orders/other',
+    ]);
+    await sim.advance(10_000);
+    expect(lines.splice(0)).toEqual([
+      'chartmesh [ENTITY_HALTED] orders: 12 more reports suppressed',
+    ]);
+    await send(['orders/later'], { type: 'pay' });
+    expect(heads(lines)).toEqual(['chartmesh [ENTITY_HALTED] entity orders/later']);
+  });
+
+  test('of one entity gets one line, and a stop prints the count', async () => {
+    const { sim, lines, send } = await shop();
+    await send(['orders/o-1', 'orders/o-1'], { type: 'settled' });
+    expect(lines.splice(0)).toHaveLength(1);
+    await sim.settle(sim.node('n1').cluster.stop());
+    expect(lines).toEqual([
+      'chartmesh [ENTITY_FAILED_NO_TRANSITION] orders: 1 more report suppressed',
+    ]);
+  });
+});
+
+describe('nothing is printed', () => {
+  test('by healthy nodes through a start, a rolling deploy and a stop', async () => {
+    const { sim, lines, send } = await shop({ nodes: 2 });
+    for (const name of ['n1', 'n2']) {
+      await send(orders(4), { type: 'work' });
+      await sim.settle(sim.node(name).cluster.stop());
+      sim.kill(name);
+      sim.start(name);
+      await sim.advance(3_000);
+    }
+    await sim.settle(Promise.all(['n1', 'n2'].map((name) => sim.node(name).cluster.stop())));
+    expect(lines).toEqual([]);
+  });
+
+  const ignore = () => {};
+  const logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+
+  test.each([false, logger] as const)('with the logger %j', async (given) => {
+    const { lines, events, send } = await shop({ config: { logger: given } });
+    await send(['orders/o-1'], { type: 'pay' });
+    expect(events.at(-1)).toMatchObject({ type: 'entity.halted' });
+    expect(lines).toEqual([]);
+  });
+
+  test('by a simulation', async () => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    const { events, send } = await shop({ ports: () => ({}) });
+    await send(['orders/o-1'], { type: 'pay' });
+    expect(events.at(-1)).toMatchObject({ type: 'entity.halted' });
+    expect(write).not.toHaveBeenCalled();
+  });
+});

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { totalsOf } from '../../src/api/inventory/totals.ts';
+import { brokenIn } from '../../src/cli/page/broken.ts';
+import { FailingSteps } from '../../src/inventory/failing-steps.ts';
+import { A, B, machine } from '../cli/page/stand-in.ts';
+
+const failure = (at: number, step = 'send') => ({ step, at, key: `m-${at}`, error: `error ${at}` });
+
+test('a step is listed until two minutes after its last retry is due, and then counts anew', () => {
+  const steps = new FailingSteps();
+  steps.add(failure(1_000), 300_000);
+  steps.add(failure(2_000), 3_000);
+  expect(steps.list(419_999)).toEqual([{ ...failure(2_000), attempts: 2, since: 1_000 }]);
+  expect(steps.list(420_000)).toEqual([]);
+  steps.add(failure(420_000), 421_000);
+  expect(steps.list(420_000)).toEqual([{ ...failure(420_000), attempts: 1, since: 420_000 }]);
+});
+
+test('the 32 steps that failed last are kept', () => {
+  const steps = new FailingSteps();
+  for (let n = 0; n < 40; n += 1) steps.add(failure(n, `step ${n}`), 1_000);
+  expect(steps.list(100)).toHaveLength(32);
+  expect(steps.list(100)[0]?.step).toBe('step 8');
+});
+
+test('the page adds up the attempts of all nodes, and leads to the latest entity', () => {
+  const mails = (at: number, attempts: number, since: number) => [
+    machine('entity:mails', {}, { failing: [{ ...failure(at), attempts, since }] }),
+  ];
+  const totals = totalsOf([
+    { node: A, machines: mails(9_000, 3, 2_000) },
+    { node: B, machines: mails(5_000, 4, 1_000) },
+  ]);
+  expect(brokenIn(totals, 10_000)).toEqual([
+    {
+      kind: 'failing',
+      title: '7 failed attempts of the step send in mails',
+      detail: 'The latest: error 9000',
+      since: 1_000,
+      place: { machine: 'entity:mails', key: 'm-9000' },
+    },
+  ]);
+});

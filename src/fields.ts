@@ -4,9 +4,15 @@ export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return hasFields ? (value as Readonly<Record<string, unknown>>) : {};
 }
 
-/** An object as JSON makes it: no array, and no instance of a class. */
-export function isPlain(value: unknown): value is Readonly<Record<string, unknown>> {
+/** Whether the prototype belongs to plain objects, of this realm or of another such as Jest's. */
+export function isPlainPrototype(prototype: object | null): boolean {
+  if (prototype === Object.prototype || prototype === null) return true;
+  return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'isPrototypeOf');
+}
+
+/** An object literal, or an object without a prototype: no array, and no instance of a class. */
+export function isPlain(value: unknown): value is Readonly<Record<PropertyKey, unknown>> {
   return (
-    typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype
+    typeof value === 'object' && value !== null && isPlainPrototype(Object.getPrototypeOf(value))
   );
 }

@@ -1,8 +1,14 @@
-/** Values for people who look at a service: short, and without its secrets. */
-import { shortened } from '../errors/short-text.ts';
+/** Finds and hides the secrets in users' values, for views, commands, history and dead letters. */
+import { isError, shortened, textOf } from '../errors/short-text.ts';
+import { isPlain } from '../fields.ts';
+import { FIXED } from '../limits.ts';
+import { isDate, isMap, isSet } from '../wire/payload/realm.ts';
+import { isCollection, Walk } from '../wire/payload/walk.ts';
 import { HIDDEN, redactedText } from './redacted-text.ts';
 
 export { HIDDEN };
+
+export type IsSecret = (name: string) => boolean;
 
 const SECRET =
   /password|passwd|passphrase|passcode|secret|token|authorization|credential|cookie|sessionid|apikey|privatekey|accesskey|card|cvv|cvc|iban|email|phone/;
@@ -19,52 +25,138 @@ export function isErrorName(name: string): boolean {
   return /^halted$|error(message|text)?$/i.test(name);
 }
 
-const MAX_VALUES = 2_000;
-const MAX_DEPTH = 8;
-const MAX_LIST = 100;
+/** Copies a container with redacted parts, as `Walk.into` does. */
+export type Enter = (container: object, contents?: object) => unknown;
 
-/** A copy of plain data, cut where it is long. Actors and references become their ids. */
-export function shown(value: unknown, isSecret: (name: string) => boolean): unknown {
-  let left = MAX_VALUES;
-  const errorText = (text: string) => redactedText(shortened(text), isSecret);
-  // A stored error is plain data, with its text in a field such as `message`.
-  const copy = (part: unknown, depth: number, isInError = false): unknown => {
-    left -= 1;
-    if (typeof part === 'string') return isInError ? errorText(part) : shortened(part);
+/** The output format of a redacted copy. Which values are secret is not up to the format. */
+export interface Format {
+  readonly walk: Walk;
+  /** Returns the copy of a value that is not hidden, by calling `enter` for a container. */
+  convert(value: unknown, enter: Enter): unknown;
+  /** Returns the replacement for the value of a secret field. Default: `HIDDEN`. */
+  hide?(value: unknown): unknown;
+  /** Strings are shortened before they are searched. Default: false. */
+  readonly shortensStrings?: boolean;
+}
+
+/**
+ * Copies a value without its secrets: the values of secret fields, and whatever `redactedText`
+ * finds in the strings of an error. A stored error is plain data, so a field name such as
+ * `lastError` marks an error, too.
+ */
+export function redacted(value: unknown, isSecret: IsSecret, format: Format): unknown {
+  const { walk, convert, hide = () => HIDDEN } = format;
+  const copy = (part: unknown, isInError: boolean): unknown => {
+    const enter: Enter = (container, contents = container) => {
+      const isErrorPart = isInError || isError(container);
+      const isList = Array.isArray(contents) || isSet(contents);
+      const visit = (each: unknown, key: unknown) => {
+        if (isList || key === undefined) return copy(each, isErrorPart);
+        const name = typeof key === 'string' ? key : textOf(key);
+        if (each != null && isSecret(name)) return hide(each);
+        return copy(each, isErrorPart || isErrorName(name));
+      };
+      return walk.into(container, visit, contents);
+    };
+    if (typeof part !== 'string') return convert(part, enter);
+    const text = format.shortensStrings ? shortened(part) : part;
+    return convert(isInError ? redactedText(text, isSecret) : text, enter);
+  };
+  return copy(value, false);
+}
+
+const MAX_SHOWN_VALUES = 2_000;
+const MAX_SHOWN_DEPTH = 8;
+const MAX_SHOWN_PARTS = 100;
+
+/** A redacted copy as JSON data, cut where it is long. Actors and references become their ids. */
+export function shown(value: unknown, isSecret: IsSecret): unknown {
+  const walk = new Walk({ maxDepth: MAX_SHOWN_DEPTH, maxValues: MAX_SHOWN_VALUES, cut: sizeText });
+  const convert = (part: unknown, enter: Enter): unknown => {
     if (typeof part === 'bigint' || typeof part === 'symbol') return String(part);
     if (typeof part === 'function') return undefined;
     if (typeof part === 'number') return Number.isFinite(part) ? part : String(part);
     if (typeof part !== 'object' || part === null) return part;
-    if (part instanceof Date) return Number.isNaN(part.getTime()) ? 'no date' : part.toISOString();
+    if (isDate(part)) return Number.isNaN(part.getTime()) ? 'no date' : part.toISOString();
     if (ArrayBuffer.isView(part)) return `${part.byteLength} bytes`;
-    if (part instanceof Map) return fields([...part], depth, isInError);
-    if (Array.isArray(part) || part instanceof Set) return list([...part], depth, isInError);
-    if (part instanceof Error) return `${part.name}: ${errorText(part.message)}`;
+    if (isMap(part)) return shownFields(part, [...part], enter);
+    if (Array.isArray(part) || isSet(part)) return shownList(part, [...part], enter);
+    if (isError(part)) return `${part.name}: ${redactedText(shortened(part.message), isSecret)}`;
     const id: unknown = isPlain(part) ? undefined : Reflect.get(part, 'id');
-    return typeof id === 'string' ? id : fields(Object.entries(part), depth, isInError);
+    return typeof id === 'string' ? id : shownFields(part, Object.entries(part), enter);
   };
-  const list = (parts: readonly unknown[], depth: number, isInError: boolean): unknown => {
-    if (depth >= MAX_DEPTH || left <= 0) return `${parts.length} values`;
-    const copies = parts.slice(0, MAX_LIST).map((part) => copy(part, depth + 1, isInError) ?? null);
-    return parts.length > MAX_LIST ? [...copies, `${parts.length - MAX_LIST} more`] : copies;
-  };
-  const fields = (
-    entries: readonly (readonly [unknown, unknown])[],
-    depth: number,
-    isInError: boolean,
-  ): unknown => {
-    if (depth >= MAX_DEPTH || left <= 0) return `${entries.length} fields`;
-    const copies = entries.slice(0, MAX_LIST).map(([key, part]) => {
-      const name = shortened(String(key));
-      if (isSecret(name) && part != null) return [name, HIDDEN];
-      return [name, copy(part, depth + 1, isInError || isErrorName(name))];
-    });
-    return Object.fromEntries(copies.filter(([, part]) => part !== undefined));
-  };
-  return copy(value, 0);
+  return redacted(value, isSecret, { walk, convert, shortensStrings: true });
 }
 
-function isPlain(value: object): boolean {
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+function shownList(list: object, parts: readonly unknown[], enter: Enter): unknown {
+  const copy = enter(list, parts.slice(0, MAX_SHOWN_PARTS));
+  if (!Array.isArray(copy)) return copy;
+  const more = parts.length > MAX_SHOWN_PARTS ? [`${parts.length - MAX_SHOWN_PARTS} more`] : [];
+  return [...copy.map((part) => part ?? null), ...more];
+}
+
+function shownFields(
+  container: object,
+  entries: readonly (readonly [unknown, unknown])[],
+  enter: Enter,
+): unknown {
+  const first = entries.slice(0, MAX_SHOWN_PARTS).map(([key, part]) => [textOf(key), part]);
+  const copy = enter(container, Object.fromEntries(first));
+  if (!isPlain(copy)) return copy;
+  return Object.fromEntries(Object.entries(copy).filter(([, part]) => part !== undefined));
+}
+
+function sizeText(container: object): string {
+  if (Array.isArray(container)) return `${container.length} values`;
+  if (isSet(container)) return `${container.size} values`;
+  return `${isMap(container) ? container.size : Object.keys(container).length} fields`;
+}
+
+/** Shorter secrets would also match parts of other words in the text of an error. */
+const MIN_QUOTED_LENGTH = 3;
+
+/** Redacts an error about this event. Schemas and guards often quote the value that they refuse. */
+export function redactedError(error: string, event: unknown, isSecret: IsSecret): string {
+  const secrets = secretsIn(event, isSecret)
+    .filter((secret) => secret.length >= MIN_QUOTED_LENGTH)
+    .sort((a, b) => b.length - a.length);
+  const unquoted = secrets.reduce((text, secret) => text.replaceAll(secret, HIDDEN), error);
+  return redactedText(unquoted, isSecret);
+}
+
+/** The strings and numbers in the secret fields of a decoded value, at any depth. */
+function secretsIn(value: unknown, isSecret: IsSecret): string[] {
+  const secrets: string[] = [];
+  const walk = decodedWalk(() => undefined);
+  const hide = (part: unknown): unknown => {
+    if (typeof part === 'string' || typeof part === 'number') secrets.push(`${part}`);
+    return isData(part) ? walk.into(part, hide) : undefined;
+  };
+  const convert = (part: unknown, enter: Enter) => (isData(part) ? enter(part) : undefined);
+  redacted(value, isSecret, { walk, convert, hide });
+  return secrets;
+}
+
+function isData(value: unknown): value is object {
+  if (typeof value !== 'object' || value === null) return false;
+  return isPlain(value) || isCollection(value) || isError(value);
+}
+
+/** A redacted copy of a decoded value. Unlike `shown`, it shortens nothing and keeps the types. */
+export function hidden(value: unknown, isSecret: IsSecret): unknown {
+  const convert = (part: unknown, enter: Enter): unknown => {
+    if (!isError(part)) return isData(part) ? enter(part) : part;
+    const { name, message, cause } = part;
+    return enter(part, { ...{ name }, ...part, message, ...(cause !== undefined && { cause }) });
+  };
+  return redacted(value, isSecret, { walk: decodedWalk(() => HIDDEN), convert });
+}
+
+/**
+ * A decoded value shares no parts, so its message or row bounds its size. Only JSON that was posted
+ * by plain SQL can be deeper than a decoder allows.
+ */
+function decodedWalk(cut: () => unknown): Walk {
+  const limits = { maxDepth: FIXED.maxDecodeDepth, maxValues: Number.POSITIVE_INFINITY };
+  return new Walk({ ...limits, cut, visitsMapKeys: true });
 }

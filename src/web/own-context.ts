@@ -3,7 +3,11 @@
  * a field for one caller, would change what other callers and other rules see. So each run of a
  * rule gets a copy, and the guards behind `can` get one for each state and type of event.
  */
+import { isError } from '../errors/short-text.ts';
 import { isPlain } from '../fields.ts';
+import { FIXED } from '../limits.ts';
+import { isBytes, isDate } from '../wire/payload/realm.ts';
+import { isCollection, Walk } from '../wire/payload/walk.ts';
 
 /** A field is copied when it is first read, so large fields that no rule reads cost nothing. */
 export function ownContext(shared: unknown): unknown {
@@ -40,27 +44,39 @@ export function quickContext(shared: unknown): unknown {
   return new Proxy({ ...shared }, { get });
 }
 
-/** A stored state has no cycles, and neither has an event or an input that can be stored. */
+/** No state, event or input that can be stored goes beyond these limits, or has a cycle. */
+const WALK = {
+  maxDepth: FIXED.maxDecodeDepth,
+  maxValues: Number.POSITIVE_INFINITY,
+  cut: (container: object) => container,
+};
+
 export function copyOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map(copyOf);
-  if (value instanceof Date) return new Date(value);
-  if (value instanceof Set) return new Set([...value].map(copyOf));
-  if (value instanceof Map) return new Map([...value].map(([key, part]) => [key, copyOf(part)]));
-  // The own `slice` of a Buffer shares its memory.
-  if (value instanceof Uint8Array) return Uint8Array.prototype.slice.call(value);
-  if (value instanceof Error) return copyOfError(value);
-  if (!isPlain(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, copyOf(part)]));
+  const walk = new Walk(WALK);
+  const copy = (part: unknown): unknown => {
+    if (typeof part !== 'object' || part === null) return part;
+    if (isPlain(part) || isCollection(part)) return walk.into(part, copy);
+    if (isDate(part)) return new Date(part);
+    // The own `slice` of a Buffer shares its memory.
+    if (isBytes(part)) return Uint8Array.prototype.slice.call(part);
+    if (!isError(part)) return part;
+    const names = Object.getOwnPropertyNames(part);
+    const values = walk.into(
+      part,
+      copy,
+      names.map((name) => Reflect.get(part, name)),
+    );
+    return Array.isArray(values) ? errorWith(part, names, values) : part;
+  };
+  return copy(value);
 }
 
-function copyOfError(error: Error): Error {
-  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(error));
-  for (const [name, { enumerable = false }] of Object.entries(
-    Object.getOwnPropertyDescriptors(error),
-  )) {
-    const value = copyOf(Reflect.get(error, name));
-    Object.defineProperty(copy, name, { value, enumerable, writable: true, configurable: true });
+function errorWith(original: Error, names: readonly string[], values: readonly unknown[]): Error {
+  const copy: Error = Object.setPrototypeOf(new Error(), Object.getPrototypeOf(original));
+  for (const [at, name] of names.entries()) {
+    const enumerable = Object.prototype.propertyIsEnumerable.call(original, name);
+    const field = { value: values[at], enumerable, writable: true, configurable: true };
+    Object.defineProperty(copy, name, field);
   }
   return copy;
 }

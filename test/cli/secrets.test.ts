@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest';
 import { createMachine, fromPromise } from 'xstate';
 import { run } from '../../src/cli/run.ts';
-import { hidden } from '../../src/cli/secrets.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
-import { isSecretName, shown } from '../../src/inventory/redaction.ts';
+import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { openShop } from './shop.ts';
 

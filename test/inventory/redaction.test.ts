@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isSecretName, shown } from '../../src/inventory/redaction.ts';
+import { hidden, isSecretName, redactedError, shown } from '../../src/inventory/redaction.ts';
 
 test('usual names of secrets are known, however they are written', () => {
   const secret = ['password', 'apiKey', 'API_KEY', 'x-access-token', 'cardNumber', 'eMail', 'pin'];
@@ -34,4 +34,26 @@ test('long, deep and circular values are cut', () => {
   expect(JSON.stringify(copy)).toContain('"self":"3 fields"');
   const wide = Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => ['deep']));
   expect(JSON.stringify(shown(wide, isSecretName)).length).toBeLessThan(50_000);
+});
+
+const dictionary = (fields: object) => Object.assign(Object.create(null), fields);
+
+test('a whole copy hides secrets in dictionaries and in the keys of maps, and ends at a cycle', () => {
+  const error = new Error('failed');
+  error.cause = error;
+  const value = { user: dictionary({ pin: 1 }), seats: new Map([[{ email: 'a' }, 2]]), error };
+  expect(hidden(value, isSecretName)).toEqual({
+    user: { pin: '[hidden]' },
+    seats: new Map([[{ email: '[hidden]' }, 2]]),
+    error: { name: 'Error', message: 'failed', cause: '[hidden]' },
+  });
+});
+
+test.each([
+  ['a set', { tokens: new Set(['s3cr3t']) }],
+  ['a dictionary', dictionary({ token: 's3cr3t' })],
+  ['an error', { failure: Object.assign(new Error(), { token: 's3cr3t' }) }],
+  ['40 arrays', JSON.parse(`${'['.repeat(40)}{"token":"s3cr3t"}${']'.repeat(40)}`)],
+])('an error does not quote a secret that its event holds in %s', (_, event) => {
+  expect(redactedError('got s3cr3t', event, isSecretName)).toBe('got [hidden]');
 });

@@ -2,8 +2,7 @@
  * Numbers the steps of a write, and makes its rows for the history and the feeds. The last number
  * is part of the record, so the tag that fences the record also rules out gaps and doubles.
  */
-import { isSecretName } from '../../inventory/redaction.ts';
-import type { IsSecret } from '../executor/step-facts.ts';
+import { type IsSecret, isSecretName } from '../../inventory/redaction.ts';
 import type { StepReaders, Steps } from '../executor/step-log.ts';
 import type { LastStep } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';

@@ -6,14 +6,13 @@
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { isError, shortened, thrownText } from '../../errors/short-text.ts';
-import { fieldsOf } from '../../fields.ts';
-import { HIDDEN } from '../../inventory/redaction.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
+import { type Enter, type IsSecret, redacted } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits.ts';
-import { isBytes, isDate, isMap, isPlainPrototype, isSet } from '../../wire/payload/realm.ts';
+import { isBytes, isDate } from '../../wire/payload/realm.ts';
 import { MAX_PAYLOAD_DEPTH } from '../../wire/payload/refusal.ts';
+import { isCollection, Walk } from '../../wire/payload/walk.ts';
 import { type Facts, isReference, writeFacts } from '../record/step-entry.ts';
-
-export type IsSecret = (name: string) => boolean;
 
 export interface WrittenFacts extends Pick<Facts, 'omitted'> {
   readonly bytes: Uint8Array;
@@ -40,7 +39,7 @@ export function openFacts(event: EventObject, emitted: readonly unknown[]): Writ
   try {
     return { bytes: writeFacts({ event: plain, emitted }, HISTORY.maxFeedEntryBytes) };
   } catch {
-    return copiedFacts(plain, emitted, () => false, HISTORY.maxFeedEntryBytes);
+    return copiedFacts(plain, emitted, null, HISTORY.maxFeedEntryBytes);
   }
 }
 
@@ -54,7 +53,7 @@ function withoutReplyTo(event: EventObject): unknown {
 function copiedFacts(
   event: unknown,
   emitted: readonly unknown[],
-  isSecret: IsSecret,
+  isSecret: IsSecret | null,
   maxBytes: number,
 ): WrittenFacts {
   const attempt = (facts: Facts): WrittenFacts => {
@@ -101,61 +100,62 @@ const TOO_LARGE = Symbol('too large');
 
 class Copier {
   omitted: string | undefined;
-  readonly #isSecret: IsSecret;
-  /** Each value takes a byte at least. Shared parts could make a small object an endless copy. */
-  #valuesLeft: number;
-  readonly #above = new Set<object>();
+  /** Null for a feed, which gets all secrets. */
+  readonly #isSecret: IsSecret | null;
+  readonly #walk: Walk;
 
-  constructor(isSecret: IsSecret, maxValues: number) {
+  constructor(isSecret: IsSecret | null, maxBytes: number) {
     this.#isSecret = isSecret;
-    this.#valuesLeft = Math.min(maxValues, HISTORY.maxCopiedValues);
+    this.#walk = new Walk({
+      // The entry, its list of events and a reference take some levels, too.
+      maxDepth: MAX_PAYLOAD_DEPTH - 3,
+      // Each value takes at least one byte. Shared parts could make a small object an endless copy.
+      maxValues: Math.min(maxBytes, HISTORY.maxCopiedValues),
+      cut: (_, limit) => {
+        if (limit === 'size') throw TOO_LARGE;
+        return this.#leaveOut();
+      },
+      visitsMapKeys: true,
+    });
   }
 
   /** An event may be an instance of a class, and keeps its `type` whatever names are secret. */
   readonly event = (event: unknown): unknown => {
     if (typeof event !== 'object' || event === null) return this.#copy(event);
-    return { ...this.#fields(event), type: this.#copy(fieldsOf(event).type) };
+    const fields = this.#copy(isPlain(event) ? event : { ...event });
+    return { ...fieldsOf(fields), type: this.#copy(fieldsOf(event).type) };
   };
 
   readonly #copy = (value: unknown): unknown => {
-    this.#valuesLeft -= 1;
-    if (this.#valuesLeft < 0) throw TOO_LARGE;
+    const walk = this.#walk;
+    if (this.#isSecret) return redacted(value, this.#isSecret, { walk, convert: this.#convert });
+    return this.#convert(value, (container, contents) =>
+      walk.into(container, this.#copy, contents),
+    );
+  };
+
+  readonly #convert = (value: unknown, enter: Enter): unknown => {
+    if (this.#walk.valuesLeft < (Array.isArray(value) ? value.length : 0)) throw TOO_LARGE;
     if (typeof value === 'function' || typeof value === 'symbol') return this.#leaveOut();
     if (typeof value !== 'object' || value === null || isBytes(value) || isDate(value))
       return value;
-    // The entry, its events and a reference take some levels, too.
-    if (this.#above.has(value) || this.#above.size >= MAX_PAYLOAD_DEPTH - 4)
-      return this.#leaveOut();
-    this.#above.add(value);
-    const copy = this.#inside(value);
-    this.#above.delete(value);
-    return copy;
+    if (isPlain(value)) return enter(value, this.#withoutProto(value));
+    if (isCollection(value)) return enter(value);
+    // The fields of an error may hold a whole request with its secrets.
+    if (isError(value)) {
+      return enter(
+        value,
+        this.#withoutProto({ ...value, name: value.name, message: value.message }),
+      );
+    }
+    return isReference(value) ? value : this.#leaveOut();
   };
 
-  #inside(value: object): unknown {
-    if (Array.isArray(value)) return Array.from(value, this.#copy);
-    if (isPlainPrototype(Object.getPrototypeOf(value))) return this.#fields(value);
-    if (isSet(value)) return new Set(Array.from(value, this.#copy));
-    if (isMap(value)) {
-      return new Map(Array.from(value, ([key, part]) => [this.#copy(key), this.#named(key, part)]));
-    }
-    // The fields of an error may hold a whole request with its secrets.
-    if (isError(value)) return this.#fields({ ...value, name: value.name, message: value.message });
-    return isReference(value) ? value : this.#leaveOut();
-  }
-
-  #fields(value: object): Record<string, unknown> {
-    const copy: Record<string, unknown> = {};
-    for (const [name, part] of Object.entries(value)) {
-      if (name === '__proto__') this.#leaveOut();
-      else copy[name] = this.#named(name, part);
-    }
-    return copy;
-  }
-
-  #named(name: unknown, value: unknown): unknown {
-    const isHidden = typeof name === 'string' && value != null && this.#isSecret(name);
-    return isHidden ? HIDDEN : this.#copy(value);
+  /** The codec refuses a field of this name. */
+  #withoutProto(fields: object): object {
+    if (!Object.hasOwn(fields, '__proto__')) return fields;
+    this.#leaveOut();
+    return Object.fromEntries(Object.entries(fields).filter(([name]) => name !== '__proto__'));
   }
 
   #leaveOut(): string {

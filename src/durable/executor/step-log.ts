@@ -6,11 +6,12 @@ import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
+import type { IsSecret } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { writeContext } from '../record/step-entry.ts';
 import type { RootState, StepWatch } from './logic/effects.ts';
-import { hiddenFacts, type IsSecret, openFacts } from './step-facts.ts';
+import { hiddenFacts, openFacts } from './step-facts.ts';
 
 /** Who gets the steps. */
 export interface StepReaders {

@@ -6,7 +6,11 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { isError } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 import { errorFields, plainFieldsOf } from '../../wire/payload/error-fields.ts';
+import { isBytes, isDate, isMap, isSet } from '../../wire/payload/realm.ts';
+import { Walk } from '../../wire/payload/walk.ts';
 import { sourcesOf } from '../../xstate/actors.ts';
 import { liveFieldsOf } from '../../xstate/snapshots.ts';
 import type { StoredActor, StoredEffect } from '../record/entity-record.ts';
@@ -83,55 +87,47 @@ function kept(value: unknown, storage: Storage): unknown {
 }
 
 function storableCopy(value: unknown, storage: Storage): unknown {
-  let left = MAX_VALUES;
-  const copy = (part: unknown, above: readonly object[]): unknown => {
-    if (typeof part === 'string' || part instanceof Uint8Array) {
-      const cost = 1 + part.length / BYTES_PER_VALUE;
-      if (cost > left) return undefined;
-      left -= cost;
+  const limits = { maxDepth: MAX_DEPTH, maxValues: MAX_VALUES };
+  const walk = new Walk({ ...limits, cut: () => undefined, visitsMapKeys: true });
+  const copy = (part: unknown): unknown => {
+    if (typeof part === 'string' || isBytes(part)) {
+      const cost = part.length / BYTES_PER_VALUE;
+      if (cost > walk.valuesLeft) return undefined;
+      walk.valuesLeft -= cost;
       return part;
     }
-    left -= 1;
     if (typeof part === 'function' || typeof part === 'symbol') return undefined;
     if (typeof part !== 'object' || part === null) return part;
-    if (left <= 0 || above.length >= MAX_DEPTH || above.includes(part)) return undefined;
-    if (part instanceof Date || storage.isKnown(part)) return part;
+    if (walk.limitAt(part) !== null) return undefined;
+    if (isDate(part) || storage.isKnown(part)) return part;
     if (isActor(part) || part instanceof ActorRefBase) return undefined;
-    const inside = (each: unknown) => copy(each, [...above, part]);
-    if (Array.isArray(part)) return part.slice(0, left).map(inside);
-    if (part instanceof Set) return new Set([...part].slice(0, left).map(inside));
-    if (part instanceof Map) {
-      return new Map([...part].slice(0, left).map(([key, each]) => [inside(key), inside(each)]));
-    }
-    if (part instanceof Error) return errorCopy(part, inside);
-    return copiedFields(fieldsOf(part).slice(0, left), inside);
+    if (isError(part)) return errorFrom(part, walk.into(part, copy, partsOfError(part)));
+    return walk.into(part, copy, firstParts(part, walk.valuesLeft));
   };
-  return copy(value, []);
+  return copy(value);
 }
 
-type Fields = readonly (readonly [string, unknown])[];
-
-function fieldsOf(value: object): Fields {
+function firstParts(container: object, count: number): object {
+  if (Array.isArray(container)) return container.slice(0, count);
+  if (isSet(container)) return new Set([...container].slice(0, count));
+  if (isMap(container)) return new Map([...container].slice(0, count));
   // `onSnapshot` events hold whole snapshots.
-  const hidden = ['__proto__', ...liveFieldsOf(value)];
-  return Object.entries(value).filter(
-    ([key, each]) => !hidden.includes(key) && typeof each !== 'function',
+  const skipped = ['__proto__', ...liveFieldsOf(container)];
+  const fields = Object.entries(container).filter(
+    ([key, each]) => !skipped.includes(key) && typeof each !== 'function',
   );
+  return Object.fromEntries(fields.slice(0, count));
 }
 
-function copiedFields(fields: Fields, inside: (each: unknown) => unknown): object {
-  return Object.fromEntries(fields.map(([key, each]) => [key, inside(each)]));
+function partsOfError(error: Error): object {
+  const { message, cause } = errorFields(error);
+  return { message, cause, ...Object.fromEntries(plainFieldsOf(error)) };
 }
 
-function errorCopy(error: Error, inside: (each: unknown) => unknown): Error {
-  const copy = new Error(String(inside(String(error.message)) ?? ''), {
-    cause: inside(error.cause),
-  });
-  const { name, code } = errorFields(error);
-  return Object.assign(
-    copy,
-    { name },
-    code === undefined ? {} : { code },
-    copiedFields(plainFieldsOf(error), inside),
-  );
+/** `parts` is the copy of `partsOfError(original)`. */
+function errorFrom(original: Error, parts: unknown): Error {
+  const { message = '', cause, ...fields } = fieldsOf(parts);
+  const { name, code } = errorFields(original);
+  const copy = new Error(String(message), { cause });
+  return Object.assign(copy, { name }, code === undefined ? {} : { code }, fields);
 }

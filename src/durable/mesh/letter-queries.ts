@@ -2,12 +2,10 @@
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { redactedText } from '../../inventory/redacted-text.ts';
-import { HIDDEN, shown } from '../../inventory/redaction.ts';
+import { type IsSecret, redactedError, shown } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits.ts';
 import { checkKey } from '../entity/checked-texts.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import type { IsSecret } from '../executor/step-facts.ts';
 import { readMessage } from '../record/message.ts';
 import type { DeadRow, StoreSession } from '../store/entity-store.ts';
 import type { DeadPlace } from '../store/letters.ts';
@@ -40,10 +38,6 @@ interface Served {
   readonly isSecret: IsSecret;
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
 }
-
-/** Shorter values would also hide parts of other words in the text of an error. */
-const MIN_SECRET_LENGTH = 3;
-const MAX_DEPTH = 32;
 
 /** A part of a page, which fits into a message. Only an empty one is the last. */
 export async function listLetters(served: Served, args: unknown) {
@@ -105,7 +99,7 @@ function placeOf(text: unknown): DeadPlace {
 function letterOf(row: DeadRow, { form, isSecret }: Served): EntityDeadLetter {
   const { key, at, id, reason } = row;
   const { by, event } = contentOf(row, form);
-  const error = redactedText(withoutSecrets(row.error, event, isSecret), isSecret);
+  const error = redactedError(row.error, event, isSecret);
   return {
     id: `${at}-${id}`,
     key,
@@ -126,31 +120,5 @@ function contentOf({ body, event }: DeadRow, form: RecordForm) {
   } catch {
     // The letter was refused because it cannot be read, and its error says so.
     return { by: null, event: null };
-  }
-}
-
-/** Schemas and guards like to quote the value that they refuse. */
-function withoutSecrets(error: string, event: unknown, isSecret: IsSecret): string {
-  const secrets = [...secretsIn(event, isSecret, false)]
-    .filter((secret) => secret.length >= MIN_SECRET_LENGTH)
-    .sort((a, b) => b.length - a.length);
-  return secrets.reduce((text, secret) => text.replaceAll(secret, HIDDEN), error);
-}
-
-/** Plain SQL may post JSON of any depth. */
-function* secretsIn(
-  value: unknown,
-  isSecret: IsSecret,
-  isHidden: boolean,
-  depth = 0,
-): Generator<string> {
-  if (depth > MAX_DEPTH) return;
-  if (typeof value !== 'object' || value === null) {
-    if (isHidden && (typeof value === 'string' || typeof value === 'number')) yield `${value}`;
-    return;
-  }
-  const isData = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype;
-  for (const [name, part] of value instanceof Map ? value : isData ? Object.entries(value) : []) {
-    yield* secretsIn(part, isSecret, isHidden || isSecret(String(name)), depth + 1);
   }
 }

@@ -1,11 +1,7 @@
 /** Recognises plain data, also from a `vm` context such as Jest's, where `instanceof` fails. */
 import { types } from 'node:util';
 
-/** Whether the prototype belongs to plain objects, of this realm or of another. */
-export function isPlainPrototype(prototype: object | null): boolean {
-  if (prototype === Object.prototype || prototype === null) return true;
-  return Object.getPrototypeOf(prototype) === null && Object.hasOwn(prototype, 'isPrototypeOf');
-}
+export { isPlainPrototype } from '../../fields.ts';
 
 export const isBytes = (value: unknown): value is Uint8Array =>
   value instanceof Uint8Array || types.isUint8Array(value);

@@ -4,8 +4,9 @@
  * mark lose their `replyTo`, so only a `replyTo` that was taken by name keeps its ask open.
  */
 import type { EventObject } from 'xstate';
+import { fieldsOf, isPlain } from '../../../fields.ts';
 import { FIXED } from '../../../limits.ts';
-import { isPlainPrototype } from '../../../wire/payload/realm.ts';
+import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /** Its value is the `replyTo`, since a copy may get another one under that name. */
@@ -23,7 +24,7 @@ export function markedAsWhole(event: EventObject): EventObject {
  * so the parts that it shares with the value need no search.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
-  return new Search().cleaned(value, before, 0) as T;
+  return new Search().cleaned(value, before) as T;
 }
 
 /** An event that is passed on keeps its own `replyTo`. Whole events in its fields lose theirs. */
@@ -32,58 +33,45 @@ export function withoutInnerReplyTo(event: EventObject): EventObject {
   return withoutKeptReplyTo(Object.assign({}, event, { [WHOLE]: null }));
 }
 
+const WALK = {
+  maxDepth: FIXED.maxDecodeDepth + 1,
+  // `Search` enters each object only once.
+  maxValues: Number.POSITIVE_INFINITY,
+  // The write refuses a cycle or a deeper value, and reports its path.
+  cut: (container: object) => container,
+  keepsUnchanged: true,
+};
+
 class Search {
-  /** Objects may be shared, or form a cycle, which the write then refuses with its path. */
+  readonly #walk = new Walk(WALK);
+  /** The results for objects that the value holds more than once. */
   readonly #seen = new Map<object, unknown>();
 
-  cleaned(value: unknown, before: unknown, depth: number): unknown {
+  cleaned(value: unknown, before: unknown): unknown {
     if (value === before || typeof value !== 'object' || value === null) return value;
-    if (depth > FIXED.maxDecodeDepth) return value;
-    if (this.#seen.has(value)) return this.#seen.get(value);
-    this.#seen.set(value, value);
-    const cleaned = this.#inside(value, before, depth + 1);
+    if (this.#walk.limitAt(value) !== null) return value;
+    const cleaned = this.#seen.get(value) ?? this.#inside(value, before);
     this.#seen.set(value, cleaned);
     return cleaned;
   }
 
-  #inside(value: object, before: unknown, depth: number): object {
-    if (Array.isArray(value)) return this.#list(value, before, depth);
-    if (value instanceof Set || value instanceof Map) {
-      const parts = [...value.values()];
-      const cleaned = this.#list(parts, undefined, depth);
-      if (cleaned === parts) return value;
-      if (value instanceof Set) return new Set(cleaned);
-      return new Map([...value.keys()].map((key, at) => [key, cleaned[at]]));
-    }
-    return isPlain(value) ? this.#fields(value, isPlain(before) ? before : {}, depth) : value;
-  }
-
-  #list(list: readonly unknown[], before: unknown, depth: number): readonly unknown[] {
-    const old: readonly unknown[] = Array.isArray(before) ? before : [];
-    const cleaned = list.map((part, at) => this.cleaned(part, old[at], depth));
-    return cleaned.every((part, at) => Object.is(part, list[at])) ? list : cleaned;
-  }
-
-  #fields(value: Fields, before: Fields, depth: number): Fields {
-    let result = value;
-    if (WHOLE in value) {
-      const { [WHOLE]: mark, ...unmarked } = value;
-      const { replyTo, ...others } = unmarked;
-      result = replyTo === mark ? others : unmarked;
-    }
-    let copy: Record<string, unknown> | null = null;
-    for (const key in result) {
-      const cleaned = this.cleaned(result[key], before[key], depth);
-      if (Object.is(cleaned, result[key])) continue;
-      copy ??= { ...result };
-      copy[key] = cleaned;
-    }
-    return copy ?? result;
+  #inside(value: object, before: unknown): unknown {
+    const isComparable = Array.isArray(value)
+      ? Array.isArray(before)
+      : isPlain(value) && isPlain(before);
+    const old = isComparable ? fieldsOf(before) : undefined;
+    const visit = (part: unknown, key: unknown) => this.cleaned(part, old?.[key as string]);
+    if (!isPlain(value)) return isCollection(value) ? this.#walk.into(value, visit) : value;
+    const fields = unmarked(value);
+    const cleaned = this.#walk.into(value, visit, fields);
+    // The spread keeps the fields with symbols as keys, which a walk does not copy.
+    return cleaned === fields ? fields : { ...fields, ...fieldsOf(cleaned) };
   }
 }
 
-function isPlain(value: unknown): value is Fields {
-  return (
-    typeof value === 'object' && value !== null && isPlainPrototype(Object.getPrototypeOf(value))
-  );
+function unmarked(value: Fields): Fields {
+  if (!(WHOLE in value)) return value;
+  const { [WHOLE]: mark, ...fields } = value;
+  const { replyTo, ...others } = fields;
+  return replyTo === mark ? others : fields;
 }

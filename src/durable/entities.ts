@@ -28,8 +28,9 @@ import { checkFilter } from './lists/filter.ts';
 import { wholePage } from './lists/pages.ts';
 import { LiveKind, liveKinds } from './live.ts';
 import { EntityService } from './mesh/entity-service.ts';
-import { checkEntityOptions, type EntityOptions } from './options.ts';
+import { checkEntityOptions, type EntityOptions, type ServeOptions, storeIn } from './options.ts';
 import type { HistoryEntry } from './record/step-entry.ts';
+import type { EntityStore } from './store/entity-store.ts';
 import type { Transaction } from './store/transaction.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
@@ -177,24 +178,32 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
 const services = new WeakMap<Actors, EntityService>();
 
 /**
- * Serves a kind, in the store of `Cluster.start`. Each entity runs on exactly one node, and gets
- * events from any node, by its key. A guest only asks.
+ * Serves a kind, in the store of `Cluster.start` or in its own `store`. Each entity runs on exactly
+ * one node, and gets events from any node, by its key. A guest only asks.
  *
  * @throws InvalidEntityOptionError
  */
 export function entities<TKind extends AnyKind>(
   cluster: EntityCluster,
   kind: 0 extends 1 & TKind ? never : TKind & { readonly store?: never },
+  options?: ServeOptions,
 ): EntitiesOf<TKind>;
 /** Only asks, and needs only the type: `entities<typeof orderKind>(c, { name: 'orders' })`. */
 export function entities<TKind extends AnyKind = never>(
   cluster: EntityCluster,
   options: [TKind] extends [never] ? never : { readonly name: TKind['name']; store?: never },
 ): Omit<EntitiesOf<TKind>, 'feed'>;
+/** Only asks, with the types of a machine or without types. */
+export function entities<TMachine extends AnyActorLogic>(
+  cluster: EntityCluster,
+  options: { readonly name: string; machine?: undefined; store?: undefined } & NoKind,
+): Entities<TMachine>;
 /**
- * Entities with a store of their own, which begin with their first event. Without `machine` and
- * `store` this node only asks.
+ * Serves entities that begin with their first event. They have no `schema`, `index`, `history` or
+ * `feeds`.
  *
+ * @deprecated Use `entities(cluster, defineKind({ name, machine }), { store })`, which opens the
+ * same records. Its defaults differ: see "Without `defineKind`" in docs/durable.md.
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
 export function entities<TMachine extends AnyActorLogic>(
@@ -206,16 +215,11 @@ export function entities(
   given: AnyKind | EntityOptions,
   more?: unknown,
 ): object {
-  // The entities would go to the store of the cluster.
-  if (isKind(given) && fieldsOf(more).store !== undefined) {
-    throw new InvalidEntityOptionError(
-      'entities() takes no third argument: give the `store` to start(), or among the options of a kind without defineKind',
-    );
-  }
+  const store = storeIn(more, isKind(given));
   const isGuest = internalsOf(cluster).actors.openLife?.isGuest === true;
   if (!isKind(given)) checkEntityOptions(given, isGuest);
   const service = serviceOf(cluster);
-  const started = serve(service, given);
+  const started = serve(service, given, store);
   // Without an `await`, the first event reports the failure.
   started.catch(() => {});
   const { name } = given;
@@ -257,8 +261,12 @@ export function entities(
   return handle;
 }
 
-function serve(service: EntityService, given: AnyKind | EntityOptions): Promise<void> {
-  if (isKind(given)) return service.serve(definitionOf(given), null);
+function serve(
+  service: EntityService,
+  given: AnyKind | EntityOptions,
+  ownStore: EntityStore | null,
+): Promise<void> {
+  if (isKind(given)) return service.serve(definitionOf(given), ownStore);
   const { machine, store } = given;
   if (machine === undefined || store === undefined) return service.started();
   return service.serve(entityKindOf({ ...given, machine }), store);

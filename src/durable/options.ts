@@ -48,6 +48,15 @@ export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> e
   readonly migrate?: Migrations | undefined;
 }
 
+/** The options of `entities(cluster, kind, options)`. */
+export interface ServeOptions {
+  /**
+   * The database for the entities of this kind, which must be the same on all nodes that serve it.
+   * Default: the store of `Cluster.start`.
+   */
+  readonly store?: EntityStore | undefined;
+}
+
 /** `kind/key` names one entity, so a kind has no slash. */
 const isName = (value: unknown) =>
   keyFault(value) === null &&
@@ -105,10 +114,33 @@ const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Ru
   keepAwake: [Array.isArray, 'a list of keys'],
 };
 
+/**
+ * The store in the third argument of `entities`, or null for the store of the node.
+ *
+ * @throws InvalidEntityOptionError
+ */
+export function storeIn(options: unknown, isOfKind: boolean): EntityStore | null {
+  const { store } = fieldsOf(options);
+  if (!isOfKind) {
+    if (store === undefined) return null;
+    throw wrong('entities(cluster, kind, { store }) needs a kind from defineKind()');
+  }
+  // An ignored mistake would put the entities into the store of the node.
+  if (hasFunctions(options, 'open')) throw wrong('pass the store as { store }');
+  const problem = unknownName(Object.keys(fieldsOf(options)), ['store']);
+  if (problem !== null) throw wrong(problem);
+  if (store === undefined) return null;
+  const [isStore, rule] = RULES.store;
+  if (!isStore(store)) throw wrong(`store must be ${rule}, got ${preview(store)}`);
+  return store as EntityStore;
+}
+
 /** @throws InvalidEntityOptionError */
 export function checkEntityOptions(options: EntityOptions, isGuest: boolean): void {
   if (isFunction(fieldsOf(options).provide) && 'name' in options) {
-    throw wrong('pass the kind as defineKind returns it; its store is that of Cluster.start');
+    throw wrong(
+      'pass the kind as defineKind returns it, and a store as entities(cluster, kind, { store })',
+    );
   }
   checkOptions(options, OF_KINDS, ['name']);
   const { machine, store } = options;
@@ -125,7 +157,9 @@ export function checkKindOptions(
   options: EntityOptions & { readonly feeds?: readonly string[] | undefined },
 ): void {
   if (fieldsOf(options).store !== undefined) {
-    throw wrong('a kind has no store: give it to Cluster.start({ store })');
+    throw wrong(
+      'a kind has no store: give it to Cluster.start({ store }) or entities(cluster, kind, { store })',
+    );
   }
   checkOptions(options, ['store'], ['name', 'machine']);
   for (const feed of options.feeds ?? []) {

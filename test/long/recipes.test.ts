@@ -56,16 +56,12 @@ describePostgres('on PostgreSQL', () => {
     await expectPrints([program, everyBlockOf('docs/recipes/own-tables.md', 'text')], { PG_URL });
   });
 
-  test.each([
-    ['served by one node', 0],
-    ['served by a node for each', 1],
-  ])('kinds in two databases, %s', async (_, place) => {
+  test('kinds in two databases', async () => {
     const { server, urlOf, PG_URL } = await startServer();
     await server.tool('createdb', ['parcels']);
     const blocks = [everyBlockOf('docs/scaling.md', 'js'), everyBlockOf('docs/scaling.md', 'text')];
-    expect(blocks.map(({ length }) => length)).toEqual([2, 2]);
-    const own = blocks.map((all) => all.slice(place, place + 1));
-    await expectPrints(own, { PG_URL, OTHER_PG_URL: urlOf('parcels') });
+    expect(blocks.map(({ length }) => length)).toEqual([1, 1]);
+    await expectPrints(blocks, { PG_URL, OTHER_PG_URL: urlOf('parcels') });
     const kindsIn = (database: string) =>
       server.tool('psql', ['-At', '-d', database, '-c', 'select kind from chartmesh_entity']);
     expect([await kindsIn('postgres'), await kindsIn('parcels')]).toEqual([

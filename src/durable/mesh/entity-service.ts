@@ -99,6 +99,7 @@ export class EntityService {
     // The program may have stopped the kind meanwhile, and may have given it another store.
     const served = this.#served.get(name);
     if (served?.store === store) await this.#serveIn(session, served);
+    if (store !== null && this.#life?.isGuest) await this.#poster?.open(store);
     await session.mesh.whenHeard();
   }
 
@@ -147,12 +148,13 @@ export class EntityService {
 
   /** Null on a guest, which only asks. @throws InvalidEntityOptionError */
   #storeOf({ kind, store }: Served): EntityStore | null {
-    if (store !== null || this.#life?.isGuest) return store;
+    if (this.#life?.isGuest) return null;
+    if (store !== null) return store;
     // The core knows less of a store than this layer, which makes all stores.
     const ofNode = this.#host.store() as EntityStore | null;
     if (ofNode !== null) return ofNode;
     throw new InvalidEntityOptionError(
-      `the kind '${kind.name}' needs a store: give one to Cluster.start({ store })`,
+      `the kind '${kind.name}' needs a store: give one to Cluster.start({ store }) or entities(cluster, kind, { store })`,
     );
   }
 

@@ -130,6 +130,11 @@ export class Poster {
     return withinStep(tx, this.#inTurn(tx, call, insert));
   }
 
+  /** Opens a store that this node does not serve from: a post with `tx` needs its address. */
+  async open(store: EntityStore): Promise<void> {
+    await this.#sessionOf(store);
+  }
+
   /** Nodes may have begun to serve a kind. Tells of posts that have gone to another store. */
   announced(): void {
     const { routes } = this.#host.mesh;

@@ -348,6 +348,8 @@ test('provide gives a kind with other implementations, and leaves the first as i
 describe('mistakes', () => {
   const define = (options: object) => () =>
     defineKind({ name: 'orders', machine: order, ...options });
+  const serve = (kind: object, options: object) => () =>
+    Reflect.apply(entities, null, [createCluster(), kind, options]);
   const counter = defineKind({ name: 'counters', machine: fromTransition(() => 0, 0) });
 
   test.each([
@@ -356,10 +358,10 @@ describe('mistakes', () => {
     [define({ schema: {} }), 'schema must be a Standard Schema'],
     [define({ shema: v.any() }), 'did you mean "schema"'],
     [() => counter.provide({} as never), 'provide() needs a machine'],
-    [
-      () => Reflect.apply(entities, null, [createCluster(), orderKind, { store: memoryStore() }]),
-      'takes no third argument',
-    ],
+    [serve(orderKind, { stor: memoryStore() }), 'did you mean "store"'],
+    [serve(orderKind, { store: 'shop.db' }), 'store must be postgresStore(pool)'],
+    [serve(orderKind, memoryStore()), 'pass the store as { store }'],
+    [serve({ name: 'orders' }, { store: memoryStore() }), 'needs a kind from defineKind()'],
     [() => entities(createCluster(), { ...orderKind }), 'pass the kind as defineKind returns it'],
   ])('are refused at once: %#', (call, text) => {
     expect(call).toThrow(InvalidEntityOptionError);

@@ -58,9 +58,13 @@ export class Site {
   }
 
   /** Resolves once the node serves. Its seeds are the nodes that run at that time. */
-  start(build: Build, serves = ALL): Promise<StartedMember> {
+  start(build: Build, serves = ALL, config: Partial<ClusterConfig> = {}): Promise<StartedMember> {
     const seeds = this.#members.filter(({ isRunning }) => isRunning).map(({ id }) => id);
-    return this.#start(build, { nodeName: `n${this.#members.length + 1}`, seeds }, serves);
+    return this.#start(
+      build,
+      { ...config, nodeName: `n${this.#members.length + 1}`, seeds },
+      serves,
+    );
   }
 
   /** Starts today's build with the name and port of an ended node, so it need not wait for that. */

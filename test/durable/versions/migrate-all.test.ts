@@ -113,6 +113,17 @@ describe('migrateAll', () => {
     expect(await rowsOf(deploy)).toMatchObject([{ version: 1 }]);
   });
 
+  test('refuses a node of another version that stalls within its lease', async () => {
+    const deploy = await counters(1);
+    const { sim } = deploy;
+    sim.kill('n1');
+    sim.start('n1', { config: { leaseMs: 20_000 } });
+    await sim.advance(1_000);
+    sim.freeze('n1');
+    sim.clock.setTimeout(() => sim.thaw(), 8_000);
+    await expect(deploy.migrate(SECOND)).rejects.toMatchObject({ reason: 'outdated' });
+  });
+
   test('starts new delays and steps of sleeping entities, without a call to them', async () => {
     const deploy = await counters(2);
     const attempts: number[] = [];

@@ -1,0 +1,26 @@
+/** Earlier releases skip the stored lease time, and today's build notices that they do. */
+import { expect, test } from 'vitest';
+import { describeRelease } from './release.ts';
+import { ask, describeStores } from './site.ts';
+
+for (const release of ['66eb89d5', '1e0283a1'] as const) {
+  describeRelease(release, 'a node with leaseMs beside release', () => {
+    describeStores((openSite) => {
+      test('warns, and is taken over after 4 s all the same', async () => {
+        const site = await openSite();
+        const old = await site.start(release);
+        const today = await site.start('today', undefined, { leaseMs: 600_000 });
+        const warning = await today.run(({ events$, until }) =>
+          until(events$, (event) => 'code' in event && event.code === 'CHARTMESH_FIXED_LEASE'),
+        );
+        expect(warning).toMatchObject({ message: expect.stringContaining(old.id) });
+        expect(await ask(today, 'orders', 'o', { type: 'add', text: 'first' })).toBe(1);
+
+        today.freeze();
+        const holders = () => site.query('select name from chartmesh_life where not gone');
+        await expect.poll(holders).toEqual([{ name: old.id }]);
+        expect(await ask(old, 'orders', 'o', { type: 'add', text: 'second' })).toBe(2);
+      });
+    });
+  });
+}

@@ -255,6 +255,13 @@ export const DURABLE = {
   shards: 256,
   /** An entity without work sleeps after this time. */
   idleMs: 60_000,
+  /** The default budget for the idle entities of a node is this share of the heap limit. */
+  idleCacheShare: 0.25,
+  /** The most that the default budget can be: some 18,000 small entities. */
+  idleCacheBytes: 268_435_456,
+  /** The estimated heap of a loaded entity: this, plus a multiple of the size of its record. */
+  entityHeapBytes: 12_288,
+  heapBytesPerRecordByte: 5,
   /** The default time limit of an ask: longer than the default lease of a silent owner. */
   askMs: 10_000,
   /** A shorter lease would not outlast one renewal that is lost and runs into its time limit. */
@@ -444,6 +451,14 @@ export const STEPS = {
   maxDelayMs: 300_000,
   /** Longer than the time limits of most services, whose own errors say more. */
   timeoutMs: 60_000,
+  /** Progress is stored at most this often, since each report writes the whole record. */
+  reportMs: 1_000,
+  /** The size of one report. It has to leave room in the record for the rest of the state. */
+  progressLimits: { maxBytes: 1_048_576, maxValues: 262_144 },
+  /** The length of a step's own idempotency key. Most providers accept 255 characters or fewer. */
+  maxKeyLength: 1_024,
+  /** A step that runs this long without an `await` is reported as blocking the event loop. */
+  blockingMs: 1_000,
   /** A pause is shorter by up to this share, so that steps that failed together drift apart. */
   jitterShare: 0.25,
   /**

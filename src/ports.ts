@@ -250,6 +250,8 @@ export interface Ports {
   readonly faults: Faults;
   /** Missing where the process has not exposed `gc`. */
   readonly collector?: Collector | undefined;
+  /** The size to which the heap may grow. Missing in a simulation. */
+  readonly heapLimitBytes?: number | undefined;
 }
 
 /** What a node tells the other nodes of its store. Nothing of it is secret. */

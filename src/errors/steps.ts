@@ -6,6 +6,8 @@ const STEP_ADVICE = {
     timeout: 'The attempt may have succeeded all the same: look under its key, or raise timeoutMs.',
     interrupted:
       'An attempt may have succeeded all the same. Look for code that exits, blocks the event loop or runs out of memory.',
+    hand_over:
+      'It runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
     unsettled: 'Pass `signal` on to all that the step waits for, so that an aborted attempt ends.',
   },
   retryable: ['timeout'],
@@ -16,6 +18,7 @@ export type StepErrorReason = keyof typeof STEP_ADVICE.hints;
 const TEXTS: Record<StepErrorReason, string> = {
   timeout: 'has reached its time limit',
   interrupted: 'was cut off before its result was stored',
+  hand_over: 'was cut off by the stop of its node, after half of `handOverMs`',
   unsettled: 'was aborted and has not ended, so it keeps a turn for which others wait',
 };
 
@@ -31,4 +34,18 @@ export class StepError extends ReasonError<StepErrorReason> {
     this.key = key;
     this.attempt = attempt;
   }
+}
+
+const ABORT_TEXTS = {
+  cancelled: 'The step was cancelled: its state was left, or its entity was forgotten',
+  hand_over: 'The node is stopping: the step runs again on the next owner of its entity',
+  interrupted: 'The attempt was interrupted: the step may run again',
+} as const;
+
+/** Why an attempt is aborted before its timeout. */
+export type AbortCause = keyof typeof ABORT_TEXTS;
+
+/** The `reason` of an attempt's signal: the `AbortError` that callers of `fetch` check for. */
+export function abortError(reason: AbortCause): Error & { readonly reason: AbortCause } {
+  return Object.assign(new DOMException(ABORT_TEXTS[reason], 'AbortError'), { reason });
 }

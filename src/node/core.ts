@@ -105,6 +105,7 @@ export function createCore(input: CoreInput): Core {
     isGuest: config.isGuest,
     guestsMayManage: config.guestsMayManage,
     leaseMs: config.leaseMs,
+    entityCacheBytes: config.entityCacheBytes,
     isLeaving: () => sessionLifecycle.isLeaving,
     links,
     nodes: () => nodes.withSessions(),

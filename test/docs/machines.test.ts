@@ -48,6 +48,19 @@ test('its step repeats a status 503 under one key, and gives up at 402', async (
   expect(keys).toEqual([expect.any(String), keys[0]]);
 });
 
+test('its import continues at the page that failed', async () => {
+  const source = `${blockOf('docs/machines.md', '// import-rows.mjs')}
+    import { createActor, toPromise } from 'xstate';
+    const pages = [];
+    const importPage = async (page) => {
+      if (pages.push(page) === 2) throw new Error('503');
+    };
+    await toPromise(createActor(importRows(importPage), { input: { pages: 3 } }).start());
+    console.log(pages.join());
+  `;
+  expect(await run('import.mjs', source)).toBe('0,1,1,2\n');
+});
+
 test('its types compile', async () => {
   const tsc = [`${root}node_modules/typescript/bin/tsc`, '--ignoreConfig', '--noEmit', '--strict'];
   const source = blockOf('docs/machines.md', 'interface Kinds');

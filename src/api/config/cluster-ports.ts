@@ -12,7 +12,7 @@ import {
 import { systemClock } from '../../system/clock.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
-import { canCollect, systemHeap } from '../../system/heap.ts';
+import { canCollect, heapLimitBytes, systemHeap } from '../../system/heap.ts';
 import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
@@ -107,6 +107,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     counters: createCounters(),
     faults: noFaults,
     collector: canCollect() ? collector : undefined,
+    heapLimitBytes: heapLimitBytes(),
     advertise: systemAdvertise,
     warn: (message, code) => process.emitWarning(message, { code }),
     print: printToStderr,

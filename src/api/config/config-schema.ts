@@ -218,6 +218,7 @@ export const CONFIG_SCHEMA = {
   joinTimeoutMs: upToTimer(1, CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS),
   leaveTimeoutMs: upToTimer(0, CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS),
   leaseMs: v.optional(integer(DURABLE.minLeaseMs, DURABLE.maxLeaseMs), CLUSTER_DEFAULTS.LEASE_MS),
+  entityCacheBytes: v.optional(integer(1, Number.MAX_SAFE_INTEGER)),
   flapDamping: v.optional(v.boolean('must be true or false'), true),
   phiAccrual: v.optional(phiAccrual, false),
   guestsMayManage: v.optional(v.boolean('must be true or false'), false),

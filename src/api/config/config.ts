@@ -73,6 +73,11 @@ export interface ClusterConfig {
    */
   readonly leaseMs?: number | undefined;
   /**
+   * The memory for idle entities on this node, by an estimate of their heap. Beyond it the least
+   * recently used ones are unloaded. Default: a quarter of the heap limit, at most 256 MiB.
+   */
+  readonly entityCacheBytes?: number | undefined;
+  /**
    * Default true. A node that goes up or down more than five times in a minute is unsteady: its
    * next nodeUp comes after a delay of 1, 2, 4 ... 60 s, if the node is still connected. Queries
    * and `connectedNodes$` show the node without a delay.

@@ -5,9 +5,11 @@ import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
+import type { RunningAttempts } from '../machine/running-attempts.ts';
 import type { NodeTurns } from '../machine/turns.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
+import type { IdleCache } from './idle-cache.ts';
 import type { EntityKind } from './kind.ts';
 import type { Probation } from './probation.ts';
 import type { Refusals } from './refusals.ts';
@@ -34,6 +36,8 @@ export interface EntityHost {
   readonly envelopes: EnvelopeCodec;
   readonly probation: Probation;
   readonly turns: NodeTurns;
+  readonly attempts: RunningAttempts;
+  readonly idle: IdleCache;
   readonly refusals: Refusals;
   /** What this node runs. */
   readonly inventory: Inventory | null;

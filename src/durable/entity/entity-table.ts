@@ -3,9 +3,11 @@ import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import type { ShardHost, StoreReach } from '../ownership/shard-host.ts';
-import { Alarm, pause } from '../ownership/waits.ts';
+import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
+import { Alarm, atMost, pause } from '../ownership/waits.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 import { Alarms } from './alarms.ts';
 import { AwakePlaces } from './awake-places.ts';
@@ -15,6 +17,7 @@ import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { InboxPoll } from './inbox-poll.ts';
 import type { EntityKind } from './kind.ts';
 import { failed, MOVED, type Outcome } from './outcome.ts';
+import { ShardGates } from './shard-gates.ts';
 import { shardOf } from './shard-of.ts';
 import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, type Row, StoredEntity } from './stored-entity.ts';
@@ -42,7 +45,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #entities = new ByShard<Entity>();
   /** Of the kinds with `maxAwake`. */
   readonly #places = new Map<EntityKind, AwakePlaces>();
-  readonly #watchers: Watchers;
+  readonly watchers: Watchers;
+  readonly #gates: ShardGates;
   /** By the name of each kind that this node has served. */
   readonly #sleepers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
   /** `since`: see `EntityPlace`. */
@@ -55,7 +59,8 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { store, clock } = host;
     this.#host = host;
     this.#ownership = ownership;
-    this.#watchers = new Watchers(clock);
+    this.watchers = new Watchers(clock);
+    this.#gates = new ShardGates(clock);
     this.poll = new InboxPoll({
       store,
       clock,
@@ -70,6 +75,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   serve(kind: EntityKind): void {
     const { name } = kind;
     this.#kinds.set(name, kind);
+    this.#gates.start(name);
     // The next cleaning tries again.
     this.#keepHistory(kind).catch(() => {});
     if (!this.#sleepers.has(name)) {
@@ -105,6 +111,11 @@ export class EntityTable implements ShardHost, EntityOwner {
     return [...this.#kinds.keys()];
   }
 
+  /** The kind is stopping on this node, so no attempt of its steps starts here any more. */
+  stopAttempts(kind: string): void {
+    this.#gates.stop(kind);
+  }
+
   /**
    * Ends the entities of a kind that no other node takes. `patienceMs`: for running promises. The
    * shards stay with this node until another one serves the kind.
@@ -116,8 +127,8 @@ export class EntityTable implements ShardHost, EntityOwner {
     while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_MS);
     const shards = this.shardsOf(kind);
     this.#kinds.delete(kind);
-    await this.finish(kind, shards);
-    for (const shard of shards) this.#watchers.lost(kind, shard);
+    await atMost(clock, OWNERSHIP_TIMING.finishMs, this.finish(kind, shards));
+    for (const shard of shards) this.#endLeaving(kind, shard);
     for (const each of this.#places.keys()) {
       if (this.#kinds.get(each.name) !== each) this.#places.delete(each);
     }
@@ -186,7 +197,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     tag: number | null,
     limitMs: number,
   ): Promise<ShownState | Outcome | null> {
-    const watch = this.#watchers.watch(kind, shardOf(key), key, limitMs);
+    const watch = this.watchers.watch(kind, shardOf(key), key, limitMs);
     const present = await this.read(kind, key);
     if (present.type === 'state' && present.tag === tag) return watch.next;
     watch.cancel();
@@ -237,6 +248,10 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   // ---- what entities tell -----------------------------------------------------------------------
 
+  gateOf({ kind, shard }: EntityPlace): AttemptGate {
+    return this.#gates.of(kind.name, shard);
+  }
+
   admit(entity: Entity): Promise<void> | null {
     return this.#places.get(entity.place.kind)?.enter(entity) ?? null;
   }
@@ -262,7 +277,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   changed(place: EntityPlace, record: StoredEntity): void {
-    this.#watchers.changed(place, () => shownState(record, place.kind, this.#host));
+    this.watchers.changed(place, record, () => shownState(record, place.kind, this.#host));
   }
 
   // ---- shards -----------------------------------------------------------------------------------
@@ -277,11 +292,22 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#owned.delete(idOf(kind, shard));
     this.#sleepers.get(kind)?.alarms.remove(kind, shard);
     for (const entity of this.#entities.take(kind, shard)) entity.drop();
-    this.#watchers.lost(kind, shard);
+    this.#gates.remove(kind, shard);
+    this.watchers.lost(kind, shard);
     this.#host.moved(kind, shard);
   }
 
+  drain(kind: string, shard: number): void {
+    this.#gates.of(kind, shard).drain();
+  }
+
+  isPinned(kind: string, shard: number): boolean {
+    const gate = this.#gates.of(kind, shard);
+    return gate.isBusy && !gate.isClosed;
+  }
+
   isQuiet(kind: string, shard: number): boolean {
+    if (this.#gates.of(kind, shard).isBusy) return false;
     return this.#entities.of(kind, shard).every((entity) => entity.isQuiet);
   }
 
@@ -290,17 +316,25 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   async finish(kind: string, shards: readonly number[]): Promise<void> {
-    for (const shard of shards) this.#sleepers.get(kind)?.alarms.remove(kind, shard);
+    for (const shard of shards) {
+      this.#sleepers.get(kind)?.alarms.remove(kind, shard);
+      this.#gates.of(kind, shard).close();
+    }
     const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
     await Promise.all(entities.map((entity) => entity.leave()));
   }
 
   kept(kind: string, shard: number): void {
-    // Those whose last write has outlasted a hand-over that has failed.
+    this.#endLeaving(kind, shard);
+    this.#gates.reopen(kind, shard);
+    this.#resume(kind, shard);
+  }
+
+  /** Drops the entities whose last write has outlasted the time for it. */
+  #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
     // The store may have such a write, of which nobody has told the watchers. They read anew.
-    this.#watchers.lost(kind, shard);
-    this.#resume(kind, shard);
+    this.watchers.lost(kind, shard);
   }
 
   #resume(kind: string, shard: number): void {
@@ -330,7 +364,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#host.rewound();
     for (const entity of this.#entities.all()) entity.drop();
     for (const { kind, shard } of this.shards) {
-      this.#watchers.lost(kind, shard);
+      this.watchers.lost(kind, shard);
       if (this.#ownership().isMine(kind, shard)) this.#resume(kind, shard);
     }
   }
@@ -344,7 +378,7 @@ export class EntityTable implements ShardHost, EntityOwner {
       waking.stop();
     }
     for (const entity of this.#entities.all()) entity.drop();
-    this.#watchers.stop();
+    this.watchers.stop();
   }
 
   /** The store remembers the time, so old steps also leave once the history is turned off. */

@@ -6,11 +6,14 @@
 import type { AnyActorRef } from 'xstate';
 import { PoisonError, ProbationError } from '../../errors/durable.ts';
 import { explainedText, thrownText } from '../../errors/short-text.ts';
+import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
 import { Deferred } from '../containers/deferred.ts';
 import { isLasting } from '../executor/asks.ts';
-import type { Execution, Refusal, Written } from '../executor/execution.ts';
+import { AT_ONCE, type Execution, type Refusal, type Written } from '../executor/execution.ts';
+import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
 import { Alarm, backoffMs, pause } from '../ownership/waits.ts';
 import { Batch, onceOf } from './batch.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
@@ -50,6 +53,7 @@ const NO_IDS: readonly string[] = [];
 
 /** The table of a node's entities. */
 export interface EntityOwner {
+  gateOf(place: EntityPlace): AttemptGate;
   /** Resolves when the entity may be awake; null: at once. */
   admit(entity: Entity): Promise<void> | null;
   /** The entity has done what it can for now. True when it should sleep at once, if it may. */
@@ -71,6 +75,7 @@ export class Entity {
   wasAsked = false;
   readonly #host: EntityHost;
   readonly #owner: EntityOwner;
+  readonly #gate: AttemptGate;
   readonly #queue = new Queue();
   readonly #record: StoredEntity;
   readonly #lent = new LentQuestions();
@@ -101,6 +106,7 @@ export class Entity {
     this.place = place;
     this.#host = host;
     this.#owner = owner;
+    this.#gate = owner.gateOf(place);
     this.#record = new StoredEntity(place, host, (record) => owner.changed(place, record));
     this.#alarm = new Alarm(host.clock, () => this.#rang());
     this.#suspect = new Suspect(host.probation, host.clock, this.#wake);
@@ -109,7 +115,8 @@ export class Entity {
 
   /** The entity waits for a place, or for a store that fails. */
   get isHeldUp(): boolean {
-    return this.#state === 'waiting' || this.#failures > 0 || this.#record.isInDoubt;
+    const { isInDoubt, isRetrying } = this.#record;
+    return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
   }
 
   get isLeaving(): boolean {
@@ -204,6 +211,7 @@ export class Entity {
   async #work(): Promise<void> {
     while (!this.#isAtRest && !this.#record.isClosed) {
       let result: string;
+      this.#record.retriesFailures = this.#execution?.hasOpenAttempts === true;
       try {
         const step = this.#step();
         // A step that decides to rest is never awaited: a request could come in between.
@@ -336,7 +344,22 @@ export class Entity {
     const { since } = this.place;
     const first = this.#queue.at(0)?.request;
     const hasOldRow = first?.type === 'row' && first.row.at < since;
-    return !isStopped && (hasOldRow || (row?.due ?? since) < since || attempts > 0);
+    if (isStopped) return false;
+    return hasOldRow || attempts > 0 || ((row?.due ?? since) < since && !this.#wasOnlyQueued());
+  }
+
+  /** A step that had not started cannot have ended the last process. */
+  #wasOnlyQueued(): boolean {
+    if (this.#record.row?.due !== AT_ONCE) return false;
+    try {
+      const record = this.#record.envelope?.record;
+      return (
+        record !== undefined && hasOnlyQueuedSteps(this.#host.form.read(record), this.place.since)
+      );
+    } catch {
+      // The restore reports that the record is unreadable.
+      return false;
+    }
   }
 
   async #beginTrial(): Promise<Result<'probation'>> {
@@ -408,6 +431,7 @@ export class Entity {
     const date = storedAt(first);
     execution?.endDelays(DURABLE.maxEventsInWrite, date);
     if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
+    if (first && execution) resetAttempts(first, execution);
     if (execution && this.#retries(execution)) return 'inherited';
     if (execution?.isDeaf) return this.#runToRestart(execution);
     if (first === undefined || execution?.hasDueDelays(date)) return this.#compute(0);
@@ -433,6 +457,7 @@ export class Entity {
     if (execution?.spoiled && this.#record.exists)
       return this.#break('halted', execution.spoiled.cause);
     execution?.deafen();
+    execution?.handOverAttempts();
     if (execution?.isUnsettled) execution.touch();
     const result = this.#compute(0);
     if (result !== 'computed') this.drop();
@@ -547,7 +572,8 @@ export class Entity {
       return 'again';
     }
     this.#queue.take(1);
-    entry.settle(failure ? failed('threw', 'no', failure.cause) : answered({ value: hasBegun }));
+    const value = hasBegun || entry.resetIn !== null;
+    entry.settle(failure ? failed('threw', 'no', failure.cause) : answered({ value }));
     return 'again';
   }
 
@@ -576,6 +602,7 @@ export class Entity {
     return launch(this.place, this.#host, this.#record, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
+      gate: this.#gate,
       wake: this.#wake,
       lent: (replyTo, until) => this.#lent.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {
@@ -586,10 +613,10 @@ export class Entity {
   }
 
   /** What has happened since the last record is lost. */
-  #discard(): void {
+  #discard(cause: AbortCause = 'interrupted'): void {
     const execution = this.#execution;
     this.#execution = null;
-    execution?.stop();
+    execution?.stop(cause);
   }
 
   // ---- storing ----------------------------------------------------------------------------------
@@ -650,7 +677,8 @@ export class Entity {
     const isAsked = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isAsked ? onceOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      this.#discard();
+      // Steps get `cancelled` only once it is certain that they do not run again.
+      this.#execution?.deafen();
       const { form, clock } = this.#host;
       const parts = removalOf(this.place, record, this.#host, isAsked);
       const receipt = {
@@ -661,6 +689,7 @@ export class Entity {
       const receipts = id === null ? parts.receipts : [...parts.receipts, { id, ...receipt }];
       queue.inFlight = isAsked ? 1 : 0;
       await record.remove({ ...parts, receipts });
+      this.#discard('cancelled');
       this.#trouble = null;
       this.#cannotBegin = null;
       this.#suspect.stored(0);
@@ -728,17 +757,16 @@ export class Entity {
   /** Sleeps now or later. The end of running code leads here again. */
   #rest(): void {
     const isWanted = this.#owner.rested(this);
-    if (this.#isKeptAwake || this.#execution?.hasRunningCode) return;
-    const { idleMs, forgetAfterMs } = this.place.kind;
-    // A finished entity may have to be forgotten before it would sleep.
-    const isOver = this.#execution?.isFinished === true && forgetAfterMs !== null;
-    const restMs = isOver ? Math.min(idleMs, forgetAfterMs) : idleMs;
+    if (this.#isKeptAwake || this.#execution?.hasRunningCode) return this.#host.idle.delete(this);
+    // A finished entity takes no more events, so keeping it loaded would save nothing.
+    const restMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
     const waitMs = this.#usedAt + restMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
     // Questions end by time, too, and then the entity may have to make room.
     const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#lent.size > 0;
     const limitMs = isAwaiting ? AWAITING_MS : FIXED.maxTimerMs;
     this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
+    this.#host.idle.add(this, this.#record.row?.body?.length ?? 0);
   }
 
   #rang(): void {
@@ -768,12 +796,20 @@ export class Entity {
     this.#record.isClosed = true;
     this.#alarm.stop();
     this.#suspect.clear();
-    this.#discard();
+    this.#host.idle.delete(this);
+    this.#discard(this.#gate.isClosed ? 'hand_over' : 'interrupted');
     this.#lent.cancelAll();
     this.#queue.close(MOVED);
     this.#owner.gone(this, due);
     this.#leaving?.resolve();
   }
+}
+
+/** Before the first write of a `retry`, since the attempt that follows it may fail at once. */
+function resetAttempts(entry: Entry, execution: Execution): void {
+  const { request } = entry;
+  if (request.type !== 'retry' || !request.resetsAttempts || entry.resetIn === execution) return;
+  if (execution.resetAttempts()) entry.resetIn = execution;
 }
 
 function unreachable(): never {

@@ -2,6 +2,7 @@
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { fitRecord } from '../executor/fit.ts';
 import { StepLog } from '../executor/step-log.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import type { Repair } from './queue.ts';
@@ -15,11 +16,12 @@ import type { StoredEntity } from './stored-entity.ts';
  * @throws UnreadableRecordError, and what `input` throws for a new entity
  */
 export function launch(
-  { kind, key }: EntityPlace,
+  { kind, key, since }: EntityPlace,
   host: EntityHost,
   { envelope, row }: Pick<StoredEntity, 'envelope' | 'row'>,
   input: () => unknown,
   given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered'> & {
+    readonly gate: AttemptGate;
     readonly repair: Repair | undefined;
   },
 ): Execution {
@@ -47,6 +49,9 @@ export function launch(
     clock,
     random,
     turns: host.turns,
+    gate: given.gate,
+    attempts: host.attempts,
+    ownedSince: since,
     form,
     node,
     lentMs: kind.onceForMs,

@@ -8,7 +8,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Work } from '../../ports.ts';
 import { BriefMap } from '../containers/brief-map.ts';
 import type { Reply } from '../executor/asks.ts';
-import type { Refusal } from '../executor/execution.ts';
+import type { Execution, Refusal } from '../executor/execution.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Expectation } from './expectation.ts';
 import { failed, type Outcome } from './outcome.ts';
@@ -111,6 +111,8 @@ export class Entry {
   hasWaited = false;
   /** Of a `retry`: the entity is trying. */
   hasBegun = false;
+  /** Of a `retry` with `resetsAttempts`: the execution whose steps have their retries again. */
+  resetIn: Execution | null = null;
   isNotified = false;
 
   constructor(request: Request, caller: Caller | null, order: number) {

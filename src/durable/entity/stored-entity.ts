@@ -86,6 +86,13 @@ export class StoredEntity {
   failure: unknown;
   /** Every further statement, and each one under way, throws `MovedError`. */
   isClosed = false;
+  /**
+   * A statement that fails is retried with backoff instead of throwing, because the entity has
+   * results that exist only in memory. Tags make the retry of a write safe.
+   */
+  retriesFailures = false;
+  /** The present statement has failed, and is being retried. */
+  isRetrying = false;
   readonly #place: EntityPlace;
   readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
@@ -144,7 +151,7 @@ export class StoredEntity {
    */
   async read(ids: readonly string[] = [], inbox = 0): Promise<ReadAnswer> {
     const once = ids.map(storedId);
-    const found = await this.#read(once, inbox);
+    const found = await this.#retried(() => this.#read(once, inbox));
     this.#answers = once.length === 0 ? null : new Map(once.map((id) => [id, null]));
     for (const answer of found.once) this.#answers?.set(answer.id, answer);
     const { tag, body, columns } = found;
@@ -158,7 +165,7 @@ export class StoredEntity {
 
   /** @throws OutdatedError unless the row is still the one that this node knows */
   async confirm(): Promise<void> {
-    const { tag } = await this.#read();
+    const { tag } = await this.#retried(() => this.#read());
     if (tag !== this.tag) throw new OutdatedError();
   }
 
@@ -261,11 +268,44 @@ export class StoredEntity {
    *
    * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
-  async #write(
+  #write(row: Row, parts: Parts, envelope: Envelope | null, notesShape = false): Promise<void> {
+    return this.#retried(() => this.#writeOnce(row, parts, envelope, notesShape));
+  }
+
+  #retried<T>(statement: () => Promise<T>): Promise<T> {
+    return this.retriesFailures ? this.#untilDone(statement) : statement();
+  }
+
+  /** Ends when the store answers or the entity is closed, as when its shard has another owner. */
+  async #untilDone<T>(statement: () => Promise<T>): Promise<T> {
+    try {
+      for (let failures = 0; ; failures += 1) {
+        try {
+          return await statement();
+        } catch (error) {
+          if (!this.#isWorthRetrying(error) || this.isInDoubt) throw error;
+          this.failure = error;
+          this.isRetrying = true;
+        }
+        await pause(this.#host.clock, backoffMs(failures));
+      }
+    } finally {
+      this.isRetrying = false;
+    }
+  }
+
+  /** An operator can fix a missing permission, but values that the store refuses stay refused. */
+  #isWorthRetrying(error: unknown): boolean {
+    if (!(error instanceof StoreError)) return false;
+    const isFinal = error.reason === 'refused' || error.reason === 'closed';
+    return error.retryable || (this.retriesFailures && !isFinal);
+  }
+
+  async #writeOnce(
     row: Row,
     parts: Parts,
     envelope: Envelope | null,
-    notesShape = false,
+    notesShape: boolean,
   ): Promise<void> {
     const { messages, ran, refused, ranOnce, erases, history } = parts;
     const { refusals } = this.#host;
@@ -319,7 +359,7 @@ export class StoredEntity {
         if (found !== this.tag && found !== fence) throw new OutdatedError();
         if (found === fence || (await this.#send(fence, row, { once: [] }))) break;
       } catch (error) {
-        if (!(error instanceof StoreError && error.retryable)) throw error;
+        if (!this.#isWorthRetrying(error)) throw error;
         this.failure = error;
       }
       await pause(this.#host.clock, backoffMs(failures));

@@ -39,7 +39,7 @@ export class Watchers {
   }
 
   /** `read` is called only when somebody watches, and once for all of them. */
-  changed({ kind, shard, key }: EntityPlace, read: () => Next): void {
+  changed({ kind, shard, key }: EntityPlace, _record: unknown, read: () => Next): void {
     const ends = this.#waiting.get(kind.name, shard, key);
     if (ends === undefined) return;
     const state = read();

@@ -67,8 +67,9 @@ export class Asks {
   #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time since the record was written. The node of an asker may have stood still
-   * for as long, and repeats its question afterwards. `nothing` is the answer `undefined`.
+   * `pausedMs` is the time from the last write until this node got the shard. The node of an asker
+   * may have been paused for as long, and repeats its request afterwards. `nothing` is the answer
+   * `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,

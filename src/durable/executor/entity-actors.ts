@@ -5,6 +5,7 @@
 
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { AbortCause } from '../../errors/steps.ts';
 import { preview } from '../../errors.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
 import { left } from '../../inventory/tap.ts';
@@ -14,8 +15,11 @@ import type { Delayed } from '../../xstate/actions.ts';
 import { persisted } from '../../xstate/snapshots.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
+import { AttemptGate } from '../machine/attempt-gate.ts';
+import { RunningAttempts } from '../machine/running-attempts.ts';
 import type { NodeTurns } from '../machine/turns.ts';
 import type { ActorPath, EntityRecord, SpentDelay, StoredDelay } from '../record/entity-record.ts';
+import type { RecordCodec } from '../record/record-codec.ts';
 import { ActorTree } from './actor-tree.ts';
 import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
@@ -25,6 +29,7 @@ import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { withoutInnerReplyTo } from './logic/whole-events.ts';
+import type { RecordForm } from './record-form.ts';
 import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from './restore.ts';
 import type { StepLog } from './step-log.ts';
 
@@ -34,7 +39,11 @@ export interface ActorsHost {
   readonly input: unknown;
   readonly clock: Clock;
   readonly random: Random;
+  readonly form: RecordForm;
   readonly turns: NodeTurns;
+  /** Missing where no node runs the entity, as in a dry run. */
+  readonly gate?: AttemptGate;
+  readonly attempts?: RunningAttempts;
   /** The last record is marked as halted or unreadable. */
   readonly wasHalted: boolean;
   /** The reference of the entity itself, for messages that hold its `self`. */
@@ -105,6 +114,10 @@ class MachineClock {
 export class EntityActors implements EffectHost {
   isRestoring = false;
   isDeaf = false;
+  openAttempts = 0;
+  abortCause: AbortCause = 'cancelled';
+  readonly gate: AttemptGate;
+  readonly attempts: RunningAttempts;
   readonly tree: ActorTree;
   readonly effects: EffectQueue;
   readonly delays: Delays;
@@ -124,6 +137,8 @@ export class EntityActors implements EffectHost {
     stored: EntityRecord | null,
   ) {
     this.#host = host;
+    this.gate = host.gate ?? new AttemptGate(host.clock);
+    this.attempts = host.attempts ?? new RunningAttempts(host.clock);
     this.#keys = keys;
     this.#owner = owner;
     this.#counter = stored?.counter ?? 0;
@@ -196,7 +211,8 @@ export class EntityActors implements EffectHost {
   }
 
   /** No effect runs any more, and running code is told to stop. */
-  stop(): void {
+  stop(cause: AbortCause = 'interrupted'): void {
+    this.abortCause = cause;
     left(this.tree.root);
     this.delays.stop();
     this.tree.stop();
@@ -204,6 +220,14 @@ export class EntityActors implements EffectHost {
   }
 
   // ---- what the wrapped logic tells -------------------------------------------------------------
+
+  get id(): string {
+    return this.#host.id;
+  }
+
+  get codec(): RecordCodec {
+    return this.#host.form.outside;
+  }
 
   get watchesContext(): boolean {
     return this.#host.watchesContext;

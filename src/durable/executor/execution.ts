@@ -7,6 +7,7 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { droppedEvent } from '../../actors/running/actor-facts.ts';
 import { type EntityErrorReason, NotStorableError } from '../../errors/durable.ts';
+import type { AbortCause } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
 import type {
@@ -25,6 +26,7 @@ import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isInvokedCode } from './logic/invoked-logic.ts';
 import { outward } from './logic/outward.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
+import { STEP_EVENT } from './logic/step-attempt.ts';
 import { halts, loss, unreadable } from './misfits.ts';
 import type { Places, RecordForm } from './record-form.ts';
 import { startWork } from './restore.ts';
@@ -45,7 +47,8 @@ const FULL_COPY_BYTES = 4_194_304;
 const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts: [] };
 
 export interface ExecutionHost extends ActorsHost {
-  readonly form: RecordForm;
+  /** When this node got the entity's shard, in milliseconds since 1970. Default: now. */
+  readonly ownedSince?: number;
   /** This node. */
   readonly node: StoredQuestion['from'];
   /** How long other entities and actors may take for an answer. */
@@ -134,7 +137,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     const fit = last?.fit(this.#read(last.record));
     if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
     const stored = fit?.record ?? null;
-    const pausedMs = stored ? Math.max(0, clock.wallNow() - stored.at) : 0;
+    // Time under this owner extends no receipt, or an entity that is often evicted would keep all.
+    const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.carried = new CarriedQuestions(stored?.carried);
     this.life = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
@@ -201,6 +205,25 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   get hasRunningPromise(): boolean {
     return this.#actors.tree.hasRunningPromise;
+  }
+
+  /** Discarding this execution would repeat an attempt of a step. */
+  get hasOpenAttempts(): boolean {
+    return this.#actors.openAttempts > 0;
+  }
+
+  /** Aborts the running attempts, and queues their steps for the next owner. */
+  handOverAttempts(): void {
+    for (const step of this.#actors.tree.running(isAttempting)) {
+      step.send({ type: STEP_EVENT.handedOver });
+    }
+  }
+
+  /** Gives each step all its retries again. False when the entity has no step. */
+  resetAttempts(): boolean {
+    const steps = this.#actors.tree.running((actor) => 'step' in actor.getSnapshot());
+    for (const step of steps) step.send({ type: STEP_EVENT.reset });
+    return steps.length > 0;
   }
 
   /** Whether a delay is due, and was so by that date. */
@@ -405,8 +428,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /** No effect runs any more, and running code is told to stop. */
-  stop(): void {
-    this.#actors.stop();
+  stop(cause?: AbortCause): void {
+    this.#actors.stop(cause);
   }
 
   // ---- what the actors tell ---------------------------------------------------------------------
@@ -518,6 +541,10 @@ export class Execution implements ActorsOwner, AnswerHost {
       throw error;
     }
   }
+}
+
+function isAttempting(actor: AnyActorRef): boolean {
+  return actor.getSnapshot().step?.status === 'running';
 }
 
 /** A step that waits for its turn ends no process. */

@@ -1,5 +1,5 @@
 /** The steps and questions of a stored entity, for people and for `snapshot()`. */
-import type { StepProgress, StoredActor } from '../record/entity-record.ts';
+import type { StepProgress, StoredActor, StoredStep } from '../record/entity-record.ts';
 
 interface Invoked {
   /** Of the actor. The ids of the machines around it come first, with slashes. */
@@ -34,11 +34,19 @@ export function openWorkOf(root: StoredActor): OpenWork {
       const { status, key = '', step, asked } = snapshot;
       if (status !== 'active') continue;
       const id = way + own;
-      if (step) steps.push({ id, name, key, ...step });
+      if (step) steps.push({ id, name, key, ...withoutBookkeeping(step) });
       else if (asked !== undefined) questions.push({ id, name, entity: asked });
       else visit(snapshot, `${id}/`);
     }
   };
   visit(root, '');
   return { ...(steps.length > 0 && { steps }), ...(questions.length > 0 && { questions }) };
+}
+
+function withoutBookkeeping({
+  uncounted: _u,
+  hasAdvanced: _a,
+  ...shown
+}: StoredStep): StepProgress {
+  return shown;
 }

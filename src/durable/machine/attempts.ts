@@ -1,25 +1,42 @@
 /** The rules of a step, which are the same in an entity and in plain XState. */
-import { StepError } from '../../errors/steps.ts';
+import { type AbortCause, abortError, StepError } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
-import { STEPS } from '../../limits.ts';
+import { FIXED, STEPS } from '../../limits.ts';
 
-export interface StepArgs<TInput> {
+export interface StepArgs<TInput, TProgress = unknown> {
   readonly input: TInput;
-  /** The same in each attempt and after each crash; new with each entry of the state. */
+  /**
+   * The idempotency key. It is the same in each attempt and after each crash. Without the option
+   * `key` it is new each time the machine enters the state.
+   */
   readonly key: string;
   /** From 1. */
   readonly attempt: number;
-  /** Aborted after `timeoutMs`, and when the machine leaves the state. */
+  /**
+   * Aborted when the attempt has to end. `signal.reason.reason` says why: `timeout`, `cancelled`,
+   * `hand_over` or `interrupted`. Only after `cancelled` is it certain that no attempt follows.
+   */
   readonly signal: AbortSignal;
+  /** The last stored report of an earlier attempt. */
+  readonly progress: TProgress | undefined;
+  /**
+   * Replaces the last report, which is a checkpoint for later attempts and is shown in snapshots.
+   *
+   * @throws for a value that cannot be stored
+   */
+  report(progress: TProgress): void;
 }
 
 /** A step with all its options. */
 export interface StepRules {
   run(args: StepArgs<unknown>): PromiseLike<unknown>;
+  /** Missing: each invocation gets a generated key. */
+  readonly key?: ((args: { readonly input: unknown }) => string) | undefined;
   readonly retries: number;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly timeoutMs: number;
+  readonly reportMs: number;
   readonly concurrency: number;
 }
 
@@ -32,24 +49,31 @@ export interface AttemptOwner {
   /** At most one of these two is called, and none after an abort. */
   succeeded(output: unknown): void;
   failed(error: unknown): void;
-  /** `run` has settled, which may be long after its time limit or its abort. */
+  /** Never called once the attempt is over, so a late report cannot replace a newer one. */
+  reported(progress: unknown): void;
+  /** `run` has settled, which may be long after its timeout or its abort. */
   settled(): void;
 }
 
-/** Runs one attempt within its time limit. Returns a function that aborts it. */
+export type AttemptArgs = Omit<StepArgs<unknown>, 'signal' | 'report'>;
+
+/** Runs one attempt within its timeout. Returns a function that aborts it. */
 export function runAttempt<TTimer>(
   { run, timeoutMs }: StepRules,
-  { input, key, attempt }: Omit<StepArgs<unknown>, 'signal'>,
+  { input, key, attempt, progress }: AttemptArgs,
   timers: Timers<TTimer>,
   owner: AttemptOwner,
-): () => void {
+): (cause: AbortCause) => void {
   const controller = new AbortController();
-  let isOver = false;
-  const end = (tell: () => void) => {
-    if (isOver) return;
-    isOver = true;
+  const { signal } = controller;
+  // A listener of the signal may still report a last checkpoint while the attempt is `ending`.
+  let phase: 'running' | 'ending' | 'over' = 'running';
+  const end = (finish: () => void) => {
+    if (phase !== 'running') return;
+    phase = 'ending';
     timers.clearTimeout(timer);
-    tell();
+    finish();
+    phase = 'over';
   };
   const timeOut = () => {
     const error = new StepError(key, attempt, 'timeout');
@@ -57,24 +81,38 @@ export function runAttempt<TTimer>(
     owner.failed(error);
   };
   const timer = timers.setTimeout(() => end(timeOut), timeoutMs);
-  const settle = (tell: () => void) => {
+  const settle = (finish: () => void) => {
     owner.settled();
-    end(tell);
+    end(finish);
   };
-  new Promise((resolve) => resolve(run({ input, key, attempt, signal: controller.signal }))).then(
+  const report = (value: unknown) => {
+    if (phase !== 'over') owner.reported(value);
+  };
+  new Promise((resolve) => resolve(run({ input, key, attempt, signal, progress, report }))).then(
     (output) => settle(() => owner.succeeded(output)),
     (error) => settle(() => owner.failed(error)),
   );
-  return () => end(() => controller.abort());
+  return (cause) => end(() => controller.abort(abortError(cause)));
 }
 
-/** Whether the step ends with this error of that attempt. */
-export function isLastError({ retries }: StepRules, attempt: number, error: unknown): boolean {
-  return attempt > retries || fieldsOf(error).retryable === false;
+/** Whether the step ends with this error. `counted`: the attempts that count against `retries`. */
+export function isLastError({ retries }: StepRules, counted: number, error: unknown): boolean {
+  return counted > retries || fieldsOf(error).retryable === false;
 }
 
-/** The pause after a failed attempt. `chance`, from 0 to 1, shortens it. */
-export function pauseMs({ minDelayMs, maxDelayMs }: StepRules, attempt: number, chance: number) {
-  const wholeMs = Math.min(maxDelayMs, minDelayMs * 2 ** (attempt - 1));
-  return minDelayMs === 0 ? 0 : Math.max(minDelayMs, wholeMs * (1 - STEPS.jitterShare * chance));
+/**
+ * The backoff after a failed attempt, and at least the `retryAfterMs` of its error. `chance`, from
+ * 0 to 1, is the jitter.
+ */
+export function retryDelayMs(
+  { minDelayMs, maxDelayMs }: StepRules,
+  counted: number,
+  error: unknown,
+  chance: number,
+): number {
+  const wholeMs = minDelayMs === 0 ? 0 : Math.min(maxDelayMs, minDelayMs * 2 ** (counted - 1));
+  const backoffMs = Math.max(minDelayMs, wholeMs * (1 - STEPS.jitterShare * chance));
+  const { retryAfterMs } = fieldsOf(error);
+  const isLonger = typeof retryAfterMs === 'number' && retryAfterMs > backoffMs;
+  return isLonger ? Math.min(Math.ceil(retryAfterMs), FIXED.maxTimerMs) : backoffMs;
 }

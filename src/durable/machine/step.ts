@@ -12,15 +12,21 @@ import { plainKey } from '../../system/plain.ts';
 import { clockOf } from '../../xstate/actors.ts';
 import {
   isLastError,
-  pauseMs,
+  retryDelayMs,
   runAttempt,
   type StepArgs,
   type StepRules,
   type Timers,
 } from './attempts.ts';
+import { ownKeyOf } from './step-key.ts';
 import { type Turn, Turns } from './turns.ts';
 
-export interface StepOptions {
+export interface StepOptions<TInput = unknown> {
+  /**
+   * Computes the idempotency key from the input, so that it stays the same when the machine enters
+   * the state again. Default: a new key for each invocation.
+   */
+  readonly key?: ((args: { readonly input: TInput }) => string) | undefined;
   /** Attempts after the first. An error with `retryable: false` ends them. Default: 10. */
   readonly retries?: number | undefined;
   /** The first pause. Each further pause is twice as long, with jitter. Default: a second. */
@@ -29,6 +35,8 @@ export interface StepOptions {
   readonly maxDelayMs?: number | undefined;
   /** Of one attempt, without its wait for a turn. Default: a minute. */
   readonly timeoutMs?: number | undefined;
+  /** `report` causes at most one write in this time. Default: a second. */
+  readonly reportMs?: number | undefined;
   /** Attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
 }
@@ -41,18 +49,18 @@ const RULES = Symbol.for('chartmesh.step');
  *
  * @throws InvalidArgumentError
  */
-export function step<TOutput, TInput = unknown>(
-  run: (args: StepArgs<TInput>) => PromiseLike<TOutput>,
-  options: StepOptions = {},
+export function step<TOutput, TInput = unknown, TProgress = unknown>(
+  run: (args: StepArgs<TInput, TProgress>) => PromiseLike<TOutput>,
+  options: StepOptions<NoInfer<TInput>> = {},
 ): PromiseActorLogic<TOutput, TInput> {
   if (typeof run !== 'function') {
     throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
   }
-  const rules: StepRules = { run, ...withDefaults(checked(options)) };
+  const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
   const turns = new Turns(rules.concurrency);
-  const logic = fromPromise<TOutput, TInput>(({ input, self, signal }) => {
-    const key = String(fieldsOf(self.getSnapshot()).key ?? plainKey());
-    return retried(rules, turns, clockOf(self), { input, key, signal }) as Promise<TOutput>;
+  const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
+    const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
+    return (await retried(rules, turns, clockOf(self), { input, key, signal })) as TOutput;
   });
   // With the key in its snapshot, an actor that XState persists and restores keeps it.
   const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
@@ -70,22 +78,30 @@ function retried(
   rules: StepRules,
   turns: Turns,
   timers: Timers<unknown>,
-  { input, key, signal }: Omit<StepArgs<unknown>, 'attempt'>,
+  { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
 ): Promise<unknown> {
   return new Promise((succeeded, reject) => {
     let cancel: () => void;
+    let progress: unknown;
+    const reported = (value: unknown) => {
+      progress = structuredClone(value);
+    };
     const queue = (attempt: number) => {
       const failed = (error: unknown) => {
         if (signal.aborted || isLastError(rules, attempt, error)) return reject(error);
-        const timer = timers.setTimeout(() => queue(attempt + 1), pauseMs(rules, attempt, 0));
+        const timer = timers.setTimeout(
+          () => queue(attempt + 1),
+          retryDelayMs(rules, attempt, error, 0),
+        );
         cancel = () => timers.clearTimeout(timer);
       };
       const leave = () => turns.leave(turn);
       const turn: Turn = {
         begin: () => {
-          const owner = { succeeded, failed, settled: leave };
+          const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};
-          cancel = runAttempt(rules, { input, key, attempt }, timers, owner);
+          const abort = runAttempt(rules, { input, key, attempt, progress }, timers, owner);
+          cancel = () => abort('cancelled');
           // `run` itself may have made the machine leave the state.
           if (signal.aborted) cancel();
         },
@@ -102,11 +118,15 @@ const { maxTimerMs } = FIXED;
 const isCount = (value: number) => Number.isInteger(value) || value === Number.POSITIVE_INFINITY;
 const PAUSE = [(ms: number) => ms >= 0 && ms <= maxTimerMs, `from 0 to ${maxTimerMs}`] as const;
 
-const OPTIONS: Record<keyof StepOptions, readonly [(value: number) => boolean, string]> = {
+const NUMBERS: Record<
+  Exclude<keyof StepOptions, 'key'>,
+  readonly [(value: number) => boolean, string]
+> = {
   retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
   minDelayMs: PAUSE,
   maxDelayMs: PAUSE,
   timeoutMs: [(ms) => ms > 0 && ms <= maxTimerMs, `above 0, up to ${maxTimerMs}`],
+  reportMs: PAUSE,
   concurrency: [(count) => isCount(count) && count >= 1, 'from 1, without a fraction'],
 };
 
@@ -114,9 +134,13 @@ function checked(options: StepOptions): StepOptions {
   if (typeof options !== 'object' || options === null) {
     throw new InvalidArgumentError(`the options of step are an object, got ${preview(options)}`);
   }
-  const unknown = unknownName(Object.keys(options), Object.keys(OPTIONS));
+  const unknown = unknownName(Object.keys(options), ['key', ...Object.keys(NUMBERS)]);
   if (unknown !== null) throw new InvalidArgumentError(`step has an ${unknown}`);
-  for (const [name, [isRight, rule]] of Object.entries(OPTIONS)) {
+  if (options.key !== undefined && typeof options.key !== 'function') {
+    const reason = `key must be a function of the input, got ${preview(options.key)}`;
+    throw new InvalidArgumentError(reason, 'key');
+  }
+  for (const [name, [isRight, rule]] of Object.entries(NUMBERS)) {
     const value = fieldsOf(options)[name];
     if (value === undefined || (typeof value === 'number' && isRight(value))) continue;
     throw new InvalidArgumentError(`${name} must be a number ${rule}, got ${preview(value)}`, name);
@@ -127,13 +151,17 @@ function checked(options: StepOptions): StepOptions {
 /** A default gives way to the other end of the pauses, where only that one is given. */
 function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   const {
+    key,
     retries = STEPS.retries,
     minDelayMs = Math.min(STEPS.minDelayMs, options.maxDelayMs ?? STEPS.minDelayMs),
     maxDelayMs = Math.max(STEPS.maxDelayMs, minDelayMs),
     timeoutMs = STEPS.timeoutMs,
+    reportMs = STEPS.reportMs,
     concurrency = Number.POSITIVE_INFINITY,
   } = options;
-  if (maxDelayMs >= minDelayMs) return { retries, minDelayMs, maxDelayMs, timeoutMs, concurrency };
+  if (maxDelayMs >= minDelayMs) {
+    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, concurrency };
+  }
   const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
   throw new InvalidArgumentError(reason, 'maxDelayMs');
 }

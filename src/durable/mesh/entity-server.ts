@@ -14,6 +14,7 @@ import { Paced } from '../containers/paced.ts';
 import type { Entity } from '../entity/entity.ts';
 import { EntityTable } from '../entity/entity-table.ts';
 import { checkEvent } from '../entity/event-checks.ts';
+import type { IdleCache } from '../entity/idle-cache.ts';
 import { forgetNotes } from '../entity/indexed-fields.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
@@ -24,6 +25,7 @@ import { shardOf } from '../entity/shard-of.ts';
 import { noState, type ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
+import type { RunningAttempts } from '../machine/running-attempts.ts';
 import type { NodeTurns } from '../machine/turns.ts';
 import { fixedLeaseWarning } from '../ownership/lease.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
@@ -69,6 +71,8 @@ export interface ServerHost {
   /** One for all servers of this process. */
   readonly probation: Probation;
   readonly turns: NodeTurns;
+  readonly attempts: RunningAttempts;
+  readonly idle: IdleCache;
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /** Tells other nodes, and the servers of this process that get shards. */
@@ -142,6 +146,8 @@ export class EntityServer {
         envelopes,
         probation,
         turns: host.turns,
+        attempts: host.attempts,
+        idle: host.idle,
         refusals: new Refusals(),
         inventory: node.inventory,
         refTo,
@@ -392,6 +398,7 @@ export class EntityServer {
     const limitMs = this.table.handOverMs(kind);
     const patienceMs = limitMs * PATIENCE_SHARE;
     const until = clock.now() + limitMs;
+    this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
     // Nodes with a newer version come first, and every version is newer.
     this.ownership.serve(kind, 0, patienceMs);
@@ -428,8 +435,13 @@ export class EntityServer {
     if (life !== null) this.#host.mesh.say(ownerMessage(life, this.table.shards), node);
   }
 
+  stopAttempts(): void {
+    for (const kind of this.table.kinds) this.table.stopAttempts(kind);
+  }
+
   /** Hands everything over to other nodes, within the longest limit of its kinds. */
   async leave(): Promise<void> {
+    this.stopAttempts();
     this.#feeds.leave();
     await this.ownership.leave(this.table.handOverMs(null));
   }

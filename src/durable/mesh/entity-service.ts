@@ -217,6 +217,7 @@ export class EntityService {
 
   /** Nobody waits for a `send`, so the stop does: also for those of the entities' last actions. */
   async #leave(): Promise<void> {
+    this.#session?.stopAttempts();
     const sent = this.router.sent(SENDS_MS);
     if (sent) await sent;
     await this.#session?.leave();

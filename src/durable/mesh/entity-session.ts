@@ -2,8 +2,10 @@
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
+import { defaultBudget, IdleCache } from '../entity/idle-cache.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { Probation } from '../entity/probation.ts';
+import { RunningAttempts } from '../machine/running-attempts.ts';
 import { NodeTurns } from '../machine/turns.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
@@ -53,12 +55,16 @@ export class EntitySession {
   readonly #stops = new Map<EntityStore, Promise<void>>();
   readonly #probation = new Probation();
   readonly #turns = new NodeTurns();
+  readonly #attempts: RunningAttempts;
+  readonly #idle: IdleCache;
   /** No store is opened any more. */
   #isLeaving = false;
 
   constructor(life: Life, host: SessionHost) {
     this.#life = life;
     this.#host = host;
+    this.#attempts = new RunningAttempts(life.ports.clock);
+    this.#idle = new IdleCache(life.entityCacheBytes ?? defaultBudget(life.ports.heapLimitBytes));
     this.mesh = new EntityMesh(life.node, {
       serve: (frame, response) => {
         const refusal = life.node.refusalOf(rightOf(frame.request), response.association);
@@ -131,6 +137,11 @@ export class EntitySession {
       if (isWanted()) routes.failed(kind.name, error);
       throw error;
     }
+  }
+
+  /** The node is about to stop, so no attempt of a step starts any more. */
+  stopAttempts(): void {
+    this.#each((server) => server.stopAttempts());
   }
 
   /**
@@ -275,6 +286,8 @@ export class EntitySession {
       lives: this.#lives,
       probation: this.#probation,
       turns: this.#turns,
+      attempts: this.#attempts,
+      idle: this.#idle,
       feeds: this.#host.feeds,
       refTo,
       probe,

@@ -151,6 +151,7 @@ export class Departures {
 
   #isReady({ kind, shard, sinceMs, patienceMs }: Departure): boolean {
     const { clock, host } = this.#needs;
+    if (host.isPinned?.(kind, shard)) return false;
     return clock.now() >= sinceMs + patienceMs || host.isQuiet(kind, shard);
   }
 

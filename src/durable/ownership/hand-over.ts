@@ -33,9 +33,9 @@ export interface HandOverNeeds {
 }
 
 /**
- * Hands shards to their successors in small steps, as soon as no promise runs in them, or their
- * time for promises is over. A step holds requests back, waits for running writes, and writes the
- * new owner to the store.
+ * Hands shards to their successors in small batches. A shard moves when no attempt of a step runs
+ * in it, and its promises have ended or used up their grace period. A batch holds requests back,
+ * waits for running writes, and writes the new owner to the store.
  */
 export class HandOver {
   readonly #needs: HandOverNeeds;
@@ -50,6 +50,7 @@ export class HandOver {
 
   /** Begins the departure of a shard, or changes its successor. */
   send(shard: Shard, to: Life | null): void {
+    this.#needs.host.drain?.(shard.kind, shard.shard);
     const known = this.#departures.get(shard);
     if (known?.epoch === shard.epoch) {
       known.to = to;

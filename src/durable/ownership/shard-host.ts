@@ -5,6 +5,13 @@ export interface ShardHost {
   gained(kind: string, shard: number, epoch: number): void;
   /** This node does not own the shard any more. The host drops its keys and answers "moved". */
   lost(kind: string, shard: number): void;
+  /** The shard is to move, so the host holds back new work. `kept` ends that. */
+  drain?(kind: string, shard: number): void;
+  /**
+   * Moving the shard now would repeat an attempt of a step. Rebalancing waits for this without a
+   * time limit of its own: the timeouts of the attempts bound it. False while the host is stopping.
+   */
+  isPinned?(kind: string, shard: number): boolean;
   /**
    * No promise runs in the shard, and none is about to start. Asked before a hand-over, which goes
    * on without an end of the promises after a time limit.

@@ -22,7 +22,7 @@ export interface StoredActor {
   /** Of invoked code: see `invocationKey`. */
   readonly key?: string;
   /** Of a `step`, whose other fields are those of a promise. Without it, no attempt has begun. */
-  readonly step?: StepProgress;
+  readonly step?: StoredStep;
   /** Of an `askEntity` whose question has left: the receiver, as `kind/key`. */
   readonly asked?: string;
 }
@@ -36,6 +36,16 @@ export interface StepProgress {
   readonly lastError: string | null;
   /** When the pause ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
+  /** The last stored `report` of any attempt. Missing before the first. */
+  readonly progress?: unknown;
+}
+
+/** Releases that do not know these fields drop them, and then count every attempt. */
+export interface StoredStep extends StepProgress {
+  /** How many of the attempts do not count against `retries`. Missing: none. */
+  readonly uncounted?: number;
+  /** The latest attempt has changed `progress`, so its interruption does not count. */
+  readonly hasAdvanced?: boolean;
 }
 
 /** By the id of each history state: the states that it remembers. */

@@ -34,6 +34,7 @@ export interface NodeConfig {
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage: boolean;
   readonly leaseMs: number;
+  readonly entityCacheBytes?: number | undefined;
   /** Whether the node delays the nodeUp of a peer that comes and goes. */
   readonly flapDamping: boolean;
   /** Null: a fixed time of silence decides that a peer is down. */

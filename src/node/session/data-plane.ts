@@ -55,6 +55,8 @@ export interface DataPlaneHost {
   readonly guestsMayManage?: boolean | undefined;
   /** How long this node keeps its entities without renewing its lease. */
   readonly leaseMs?: number | undefined;
+  /** The budget for idle entities. Missing: it follows the heap limit. */
+  readonly entityCacheBytes?: number | undefined;
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Ports;
   readonly limits: Limits;

@@ -38,6 +38,7 @@ it('fills in every default', () => {
     phiAccrual: null,
     isGuest: false,
     leaseMs: 4_000,
+    entityCacheBytes: undefined,
     guestsMayManage: false,
     collectGarbage: false,
     store: null,
@@ -347,7 +348,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, leaseMs, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
+        'leaveTimeoutMs, leaseMs, entityCacheBytes, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
     );
   });
 });

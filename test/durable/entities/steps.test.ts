@@ -198,7 +198,7 @@ test('an outage of the store loses no turn', async () => {
     await site.sim.advance(5_000);
     calls.at(-1)?.resolve('ok');
   }
-  expect(inputs().split(' ').sort()).toEqual(['a', 'a', 'b', 'c']);
+  expect(inputs().split(' ').sort()).toEqual(['a', 'b', 'c']);
 });
 
 test('the step of a child that has failed gives its turn back, and tries no more', async () => {

@@ -3,6 +3,7 @@ import { assign, createMachine } from 'xstate';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
 import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
+import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
@@ -10,6 +11,7 @@ import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { NodeTurns } from '../../../src/durable/machine/turns.ts';
 import type { Ownership } from '../../../src/durable/ownership/ownership.ts';
 import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
@@ -91,6 +93,8 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
       envelopes: new EnvelopeCodec(),
       probation: new Probation(),
       turns: new NodeTurns(),
+      attempts: new RunningAttempts(clock),
+      idle: new IdleCache(2 ** 28),
       refusals: new Refusals(),
       inventory: null,
       refTo: (name, key) => new EntityRef({ entities: null }, name, key),

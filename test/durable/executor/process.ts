@@ -4,6 +4,7 @@ import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts'
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { Entity } from '../../../src/durable/entity/entity.ts';
 import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
+import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
 import { Probation } from '../../../src/durable/entity/probation.ts';
@@ -16,6 +17,8 @@ import {
 } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import type { Migrations } from '../../../src/durable/executor/migration.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
+import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { NodeTurns } from '../../../src/durable/machine/turns.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
@@ -249,6 +252,7 @@ export class Shop {
     };
     const place = { kind, key, shard: shardOf(key), life: LIFE, epoch: 1, since: clock.wallNow() };
     this.entity = new Entity(place, this.#host(memory), {
+      gateOf: () => new AttemptGate(clock),
       admit: () => null,
       rested: () => false,
       gone: () => {
@@ -275,6 +279,8 @@ export class Shop {
       envelopes,
       probation: new Probation(),
       turns: new NodeTurns(),
+      attempts: new RunningAttempts(this.clock),
+      idle: new IdleCache(2 ** 28),
       refusals: new Refusals(),
       inventory: null,
       refTo: (_, key) => entity(key),

@@ -17,7 +17,10 @@ import {
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
+import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { NodeTurns } from '../../../src/durable/machine/turns.ts';
+import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { VirtualClock } from './world.ts';
 
 const GO = { type: 'go' };
@@ -28,13 +31,20 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const effects: Effect[] = [];
   const warnings: string[] = [];
   const note = (call: string) => () => String(calls.push(call));
+  const clock = new VirtualClock();
   const host: EffectHost = {
+    id: 'things/a',
     isRestoring: false,
     isDeaf: false,
     steps: null,
     wasHalted: false,
-    clock: new VirtualClock(),
+    clock,
     turns: new NodeTurns(),
+    gate: new AttemptGate(clock),
+    attempts: new RunningAttempts(clock),
+    codec: new RecordCodec({ toParts: () => null, fromParts: () => undefined }),
+    openAttempts: 0,
+    abortCause: 'cancelled',
     chance: () => 0,
     goOnAt: () => {},
     ask: () => {},

@@ -40,6 +40,31 @@ test('a step retries under one key, by the clock of its actor', async () => {
   expect(actor.getSnapshot().error).toEqual(new Error('no. 4'));
 });
 
+test('a retry gets the last report and the own key, after retryAfterMs', async () => {
+  const clock = new SimulatedClock();
+  const calls: unknown[] = [];
+  const run = ({ key, attempt, progress, report }: StepArgs<string>) => {
+    calls.push([clock.now(), key, progress]);
+    report({ page: attempt });
+    throw Object.assign(new Error('429'), { retryAfterMs: 3_000 });
+  };
+  started(step(run, { retries: 1, key: ({ input }) => `pay-${input}` }), { clock, input: 'a' });
+  for (let second = 0; second < 5; second += 1) {
+    await tick();
+    clock.increment(1_000);
+  }
+  expect(calls).toEqual([
+    [0, 'pay-a', undefined],
+    [3_000, 'pay-a', { page: 1 }],
+  ]);
+});
+
+test('a key that is no function is refused when the step is defined', () => {
+  expect(() => step(async () => {}, { key: 'pay' as never })).toThrow(
+    /key must be a function of the input/,
+  );
+});
+
 test('a restored step keeps its key, and another one has its own', () => {
   const keys: string[] = [];
   const logic = step(({ key }) => new Promise(() => keys.push(key)));

@@ -1,10 +1,14 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import type { AbortCause } from '../../../errors/steps.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
+import type { AttemptGate } from '../../machine/attempt-gate.ts';
+import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { NodeTurns } from '../../machine/turns.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
+import type { RecordCodec } from '../../record/record-codec.ts';
 
 /** Only events in this set count, so that no event from outside can pose as one. */
 const failures = new WeakSet<EventObject>();
@@ -55,11 +59,21 @@ export interface StepWatch {
 
 /** The calls of the wrapped logic of an entity. */
 export interface EffectHost {
+  /** The entity, as `kind/key`. */
+  readonly id: string;
   readonly isRestoring: boolean;
   /** The record that is restored was halted or unreadable. */
   readonly wasHalted: boolean;
   readonly clock: Clock;
   readonly turns: NodeTurns;
+  readonly gate: AttemptGate;
+  readonly attempts: RunningAttempts;
+  /** For values that hold no actors of the entity. */
+  readonly codec: RecordCodec;
+  /** The attempts of steps that have started, and whose outcomes are not stored yet. */
+  openAttempts: number;
+  /** Why running code is stopped: `cancelled`, unless the whole execution is being discarded. */
+  readonly abortCause: AbortCause;
   /** The last record is stored: events of running code are dropped. */
   readonly isDeaf: boolean;
   /** Whether actions that change a context in place are looked for, which takes time. */

@@ -35,7 +35,7 @@ const promises = new WeakSet<AnyActorRef>();
  * Promises end by themselves, while callbacks and observables may run for as long as the entity.
  */
 export function isInvokedPromise(actor: AnyActorRef): boolean {
-  return promises.has(actor) || ('step' in actor.getSnapshot() && isInvokedCode(actor));
+  return promises.has(actor) || actor.getSnapshot().step?.status === 'running';
 }
 
 /** Events of code that runs, in the order in which they were sent. */

@@ -1,83 +1,113 @@
 /**
- * A `step` in an entity. Its snapshot is that of a promise, with the progress as a further field.
- * So a stored promise goes on as a step, under its key, and migrations treat both alike.
+ * A `step` in an entity. Its snapshot is that of a promise, with `step` as a further field. So a
+ * stored promise continues as a step, under its key, and migrations treat both alike.
  *
- *             no turn is free
- *   start ─────────────────────▶ queued ──▶ running ──▶ done, error
- *                                  ▲           │
- *                                  └─ paused ◀─┘
+ *             not admitted yet
+ *   start ─────────────────────▶ queued ⇄ running ──▶ done, error
+ *                                  ▲         │
+ *                                  └ paused ◀┘
  *
- * A record has the number of an attempt before that attempt begins.
+ * The number of an attempt is stored before that attempt starts.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyActorScope } from 'xstate';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits.ts';
-import type { Timer } from '../../../ports.ts';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
-import { isLastError, pauseMs, runAttempt, type StepRules } from '../../machine/attempts.ts';
-import type { Turn } from '../../machine/turns.ts';
-import type { StepProgress } from '../../record/entity-record.ts';
-import type { EffectHost } from './effects.ts';
+import { isLastError, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
+import { ownKeyOf } from '../../machine/step-key.ts';
+import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, tellSelf, without } from './invoked-state.ts';
+import { STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
 
-/** As `GO_ON`, these have the prefix that no event from outside may have. */
-const TURN = 'xstate.step.turn';
-const SUCCEEDED = 'xstate.step.succeeded';
-const FAILED = 'xstate.step.failed';
-
-const UNBEGUN: StepProgress = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
+const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
-  const turns = new WeakMap<object, StepTurn>();
+  /** The latest attempt of each actor. Missing until a restored step has been queued again. */
+  const attempts = new WeakMap<object, StepAttempt>();
 
-  const queue = (state: CodeState, scope: AnyActorScope): CodeState => {
-    const { step = UNBEGUN } = state;
-    const host = hostOf(scope);
-    const isCutOff = step.status === 'running';
-    const error = isCutOff ? new StepError(state.key, step.attempt, 'interrupted') : null;
-    const mostAttempts = Math.max(rules.retries + 1, STEPS.attemptsDespiteCrashes);
-    // `retry(key)` of a halted entity is good for one more attempt.
-    if (error && step.attempt >= mostAttempts && !host.wasHalted) return ended(state, { error });
-    const lastError = error ? textOf(error) : step.lastError;
-    const queued = { status: 'queued', attempt: step.attempt, lastError, retryAt: null } as const;
-    const turn = new StepTurn(rules, scope, host);
-    turns.set(scope.self, turn);
-    return turn.enter() ? begin({ ...state, step: queued }, scope) : { ...state, step: queued };
+  const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
+    const attempt = new StepAttempt(rules, scope, hostOf(scope));
+    attempts.set(scope.self, attempt);
+    const { hasAdvanced: _, ...kept } = step;
+    const queued = { ...state, step: { ...kept, status: 'queued', retryAt: null } } as const;
+    return attempt.request() ? begin(queued, scope) : queued;
+  };
+
+  /** Starts the step, or continues it after a backoff or a restore. */
+  const resume = (state: CodeState, scope: AnyActorScope): CodeState => {
+    const { step = UNSTARTED } = state;
+    if (step.status !== 'running') return queue(state, step, scope);
+    const error = new StepError(state.key, step.attempt, 'interrupted');
+    const interrupted = step.hasAdvanced ? withUncounted(step) : step;
+    const maxAttempts = Math.max(rules.retries + 1, STEPS.attemptsDespiteCrashes);
+    // `retry(key)` of a halted entity grants one more attempt.
+    const isLast = countOf(interrupted) >= maxAttempts && !hostOf(scope).wasHalted;
+    if (isLast) return ended(state, { error });
+    return queue(state, { ...interrupted, lastError: textOf(error) }, scope);
   };
 
   const begin = (state: CodeState, scope: AnyActorScope): CodeState => {
-    const { step = UNBEGUN, input, key } = state;
+    const { step = UNSTARTED, input, key } = state;
     const attempt = step.attempt + 1;
-    turns.get(scope.self)?.runOnceStored(input, key, attempt);
+    attempts.get(scope.self)?.runOnceStored({ input, key, attempt, progress: step.progress });
     return { ...state, step: { ...step, status: 'running', attempt } };
   };
 
+  const withReport = ({ step = UNSTARTED }: CodeState, scope: AnyActorScope): StoredStep => {
+    const report = attempts.get(scope.self)?.takeReport();
+    if (!report || isDeepStrictEqual(report.progress, step.progress)) return step;
+    return { ...step, progress: report.progress, hasAdvanced: true };
+  };
+
+  const succeed = (state: CodeState, scope: AnyActorScope, output: unknown): CodeState => {
+    attempts.get(scope.self)?.closeOnceStored();
+    return ended(state, { output });
+  };
+
   const fail = (state: CodeState, scope: AnyActorScope, error: unknown): CodeState => {
-    const { attempt } = state.step ?? UNBEGUN;
+    attempts.get(scope.self)?.closeOnceStored();
     const host = hostOf(scope);
-    const retryAt = isLastError(rules, attempt, error)
+    const step = withReport(state, scope);
+    const counted = countOf(step);
+    const retryAt = isLastError(rules, counted, error)
       ? null
-      : host.clock.wallNow() + Math.round(pauseMs(rules, attempt, host.chance()));
-    const { src, id } = scope.self;
-    // XState gives an inline actor a generated `src`.
-    const step = typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
-    host.attemptFailed({ step, key: state.key, attempt, error, retryAt });
+      : host.clock.wallNow() + Math.round(retryDelayMs(rules, counted, error, host.chance()));
+    const { attempt } = step;
+    host.attemptFailed({ step: stepName(scope.self), key: state.key, attempt, error, retryAt });
     if (retryAt === null) return ended(state, { error });
     host.goOnAt(scope.self, retryAt);
     const lastError = explainedText(error, isError(error) ? textOf(error) : '');
-    return { ...state, step: { status: 'paused', attempt, lastError, retryAt } };
+    return { ...state, step: { ...step, status: 'paused', lastError, retryAt } };
+  };
+
+  /** An orderly hand-over uses up no retry, and an attempt that never started keeps its number. */
+  const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
+    const attempt = attempts.get(scope.self);
+    if (attempt === undefined) return state;
+    const hasStarted = attempt.handOver();
+    const step = withReport(state, scope);
+    const rest = hasStarted ? withUncounted(step) : { ...step, attempt: step.attempt - 1 };
+    return queue(state, rest, scope);
   };
 
   return {
-    getInitialSnapshot: firstState,
+    getInitialSnapshot: (scope, input) => {
+      const state = firstState(scope, input);
+      try {
+        return { ...state, key: ownKeyOf(rules, input) ?? state.key };
+      } catch (error) {
+        return ended(state, { error });
+      }
+    },
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (stored) => without(stored, 'asked'),
     start: ({ status, step }: CodeState, scope) => {
       if (status !== 'active') return;
       const host = hostOf(scope);
-      // The parent hears nothing while it is restored, so the step goes on after that.
+      // The parent receives no events while it is restored, so the step resumes afterwards.
       if (host.isRestoring) host.goOnAt(scope.self, step?.retryAt ?? host.clock.wallNow());
       else tellSelf(scope, { type: GO_ON });
     },
@@ -87,100 +117,41 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       // XState leaves the children of a failed actor running, where no stop would reach them.
       const isOrphan = host.pathOf(scope.self) === null;
       host.touch();
-      if (type === STOP_EVENT || isOrphan) {
-        turns.get(scope.self)?.stopOnceStored();
-        return { ...state, status: 'stopped', input: undefined };
+      switch (isOrphan ? STOP_EVENT : type) {
+        case STOP_EVENT:
+          attempts.get(scope.self)?.stopOnceStored();
+          return { ...state, status: 'stopped', input: undefined };
+        case GO_ON:
+          return resume(state, scope);
+        case STEP_EVENT.admitted:
+          return begin(state, scope);
+        case STEP_EVENT.reported:
+          return { ...state, step: withReport(state, scope) };
+        case STEP_EVENT.succeeded:
+          return succeed(state, scope, data);
+        case STEP_EVENT.failed:
+          return fail(state, scope, data);
+        case STEP_EVENT.handedOver:
+          return handOver(state, scope);
+        case STEP_EVENT.reset:
+          return state.step ? { ...state, step: withAllRetries(state.step) } : state;
+        default:
+          return state;
       }
-      if (type === GO_ON) return queue(state, scope);
-      if (type === TURN) return begin(state, scope);
-      if (type === FAILED) return fail(state, scope, data);
-      return type === SUCCEEDED ? ended(state, { output: data }) : state;
     },
   };
 }
 
-/** One attempt, from its wait for a turn until `run` has settled. */
-class StepTurn implements Turn {
-  readonly #rules: StepRules;
-  readonly #scope: AnyActorScope;
-  readonly #host: EffectHost;
-  /** Null until the attempt has begun. */
-  #running: { readonly key: string; readonly attempt: number; readonly at: number } | null = null;
-  #abort: (() => void) | null = null;
-  #isTold = false;
-  #lookTimer: Timer = null;
+/** The attempts that count against `retries`. */
+function countOf({ attempt, uncounted = 0 }: StoredStep): number {
+  return attempt - uncounted;
+}
 
-  constructor(rules: StepRules, scope: AnyActorScope, host: EffectHost) {
-    this.#rules = rules;
-    this.#scope = scope;
-    this.#host = host;
-  }
+function withUncounted(step: StoredStep): StoredStep {
+  return { ...step, uncounted: (step.uncounted ?? 0) + 1 };
+}
 
-  /** True when the turn has come at once. */
-  enter(): boolean {
-    const isFree = this.#host.turns.of(this.#rules).enter(this);
-    if (!isFree) this.#lookLater();
-    return isFree;
-  }
-
-  begin(): void {
-    this.#host.clock.clearTimeout(this.#lookTimer);
-    if (this.#host.pathOf(this.#scope.self) === null) this.#leave();
-    else this.#tell(TURN, undefined);
-  }
-
-  runOnceStored(input: unknown, key: string, attempt: number): void {
-    const run = () => {
-      // The machine may have left the state before the attempt was stored.
-      if (this.#scope.self.getSnapshot().status !== 'active') return;
-      const { clock } = this.#host;
-      this.#running = { key, attempt, at: clock.now() };
-      this.#abort = runAttempt(this.#rules, { input, key, attempt }, clock, {
-        succeeded: (output) => this.#tell(SUCCEEDED, output),
-        failed: (error) => this.#tell(FAILED, error),
-        settled: () => this.#leave(),
-      });
-    };
-    this.#hold('start', run);
-    // Only stops run when the record is never stored.
-    this.#hold('stop', () => this.#running ?? this.#leave());
-  }
-
-  stopOnceStored(): void {
-    this.#hold('stop', () => (this.#abort ? this.#abort() : this.#leave()));
-  }
-
-  #hold(kind: 'start' | 'stop', run: () => void): void {
-    this.#host.hold({ self: this.#scope.self, step: null, kind, run, store: () => null });
-  }
-
-  #leave(): void {
-    this.#host.clock.clearTimeout(this.#lookTimer);
-    this.#host.turns.of(this.#rules).leave(this);
-  }
-
-  #tell(type: string, data: unknown): void {
-    const isHeard = !this.#host.isDeaf && this.#scope.self.getSnapshot().status === 'active';
-    if (isHeard) tellSelf(this.#scope, { type, data });
-  }
-
-  /** An attempt that ignores its signal may keep its turn for good. Those that wait tell of it. */
-  #lookLater(): void {
-    const { clock, turns } = this.#host;
-    const look = () => {
-      const before = clock.now() - this.#rules.timeoutMs - STEPS.unsettledMs;
-      for (const turn of turns.of(this.#rules).running) {
-        if (turn instanceof StepTurn) turn.#warnIfBefore(before);
-      }
-      if (this.#host.pathOf(this.#scope.self) === null) this.#leave();
-      else this.#lookLater();
-    };
-    this.#lookTimer = clock.setTimeout(look, STEPS.unsettledMs);
-  }
-
-  #warnIfBefore(time: number): void {
-    if (this.#running === null || this.#running.at > time || this.#isTold) return;
-    this.#isTold = true;
-    this.#host.warn(new StepError(this.#running.key, this.#running.attempt, 'unsettled'));
-  }
+/** A running attempt becomes the first one that counts. */
+function withAllRetries(step: StoredStep): StoredStep {
+  return { ...step, uncounted: step.attempt - (step.status === 'running' ? 1 : 0) };
 }

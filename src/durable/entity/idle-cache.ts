@@ -1,0 +1,42 @@
+/**
+ * The idle entities of a node, which stay loaded only to save a read. Beyond the byte budget the
+ * least recently used ones are passivated. No call ever waits for that.
+ */
+import { LRUCache } from 'lru-cache';
+import { DURABLE } from '../../limits.ts';
+
+interface Idle {
+  /** Passivates the entity, unless it has work again. It is then added anew when it is idle. */
+  trySleep(): boolean;
+}
+
+/** A simulation has no heap limit, so that its runs do not depend on the machine. */
+export function defaultBudget(heapLimitBytes = Number.POSITIVE_INFINITY): number {
+  return Math.min(DURABLE.idleCacheBytes, Math.floor(heapLimitBytes * DURABLE.idleCacheShare));
+}
+
+export class IdleCache {
+  readonly #entities: LRUCache<Idle, true>;
+  readonly #maxBytes: number;
+
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+    this.#entities = new LRUCache({
+      maxSize: maxBytes,
+      disposeAfter: (_, entity, reason) => {
+        if (reason === 'evict') entity.trySleep();
+      },
+    });
+  }
+
+  add(entity: Idle, recordBytes: number): void {
+    const bytes = DURABLE.entityHeapBytes + DURABLE.heapBytesPerRecordByte * recordBytes;
+    // The cache takes a new size only with a new entry, and would ignore one beyond its budget.
+    this.#entities.delete(entity);
+    this.#entities.set(entity, true, { size: Math.min(bytes, this.#maxBytes) });
+  }
+
+  delete(entity: Idle): void {
+    this.#entities.delete(entity);
+  }
+}

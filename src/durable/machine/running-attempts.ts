@@ -1,0 +1,52 @@
+/** The attempts that run on one node, so that a blocked event loop can be traced to a step. */
+import { STEPS } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+
+export interface AttemptName {
+  /** As `kind/key`. */
+  readonly entity: string;
+  /** The name of the step in `setup({ actors })`. */
+  readonly step: string;
+}
+
+/** Enough for the attempts that settle between the end of a block and the next timer. */
+const MAX_ENDED = 64;
+
+export class RunningAttempts {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #running = new Set<AttemptName>();
+  readonly #ended: { readonly attempt: AttemptName; readonly at: number }[] = [];
+  readonly #listeners = new Set<(attempt: AttemptName, blockedMs: number) => void>();
+
+  constructor(clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
+  }
+
+  /** `start` calls the step's function, and returns at its first `await`. */
+  begin<T>(attempt: AttemptName, start: () => T): T {
+    this.#running.add(attempt);
+    const startedAt = this.#clock.now();
+    const result = start();
+    const tookMs = this.#clock.now() - startedAt;
+    if (tookMs > STEPS.blockingMs)
+      for (const listener of this.#listeners) listener(attempt, tookMs);
+    return result;
+  }
+
+  /** The step's function has settled. */
+  end(attempt: AttemptName): void {
+    this.#running.delete(attempt);
+    if (this.#ended.push({ attempt, at: this.#clock.now() }) > MAX_ENDED) this.#ended.shift();
+  }
+
+  /** The attempts that ran at or after that time of `clock.now`. Ended ones come first. */
+  recent(sinceMs: number): readonly AttemptName[] {
+    const ended = this.#ended.filter(({ at }) => at >= sinceMs).map(({ attempt }) => attempt);
+    return [...ended, ...this.#running];
+  }
+
+  /** The listener is called when a step has blocked the event loop before its first `await`. */
+  onBlocked(listener: (attempt: AttemptName, blockedMs: number) => void): void {
+    this.#listeners.add(listener);
+  }
+}

@@ -1,44 +1,23 @@
 import { defineConfig } from 'vitest/config';
 
 /**
- * The folder of a test decides when it runs. `npm test` has all but the projects that begin with
- * `gate`, which `npm run verify` has.
+ * The folder and the tags of a test decide when it runs. `npm test` has the project `unit` without
+ * the tag `slow`. `.ci/run` has the rest, and the tag `full` only with `--full`.
  */
 const below = (...folders: readonly string[]) =>
   folders.map((folder) => `test/${folder}/**/*.test.ts`);
 
-/** Real processes. These tests also hold on a busy machine, where no limit on speed counts. */
-const processes = below('integration');
+/** Tests with short heartbeats or broken networks, which would disturb each other. */
+const quiet = below('gate', 'networks');
 
-/** Tests that need the whole machine, since they judge speed. */
-const quiet = [...below('gate', 'networks'), 'test/**/outage-storm.test.ts'];
-
-/** Tests that take long. Several run at the same time. */
+/** Tests with real processes and servers, and others that take long. */
 const long = [
-  ...below('long'),
+  ...below('long', 'integration', 'docs'),
   'test/durable/{store/postgres/*,entities/store-outage,ownership/postgres}.test.ts',
   'test/cli/page/browser/charts.test.ts',
   'test/actors/association/resync.test.ts',
   'test/durable/versions/{changes,generated}.test.ts',
 ];
-
-/** Tests of `long` that `npm test` has in a short form, with fewer random cases. */
-const short = [
-  'test/**/{faults,guests,large,mesh}-storm.test.ts',
-  'test/actors/renewal.test.ts',
-  'test/api/guests.test.ts',
-  'test/durable/lists/databases.test.ts',
-  'test/durable/ownership/{mistakes,ownership}.test.ts',
-  'test/durable/record/format-{1,2}.test.ts',
-  'test/machines/{cluster,peer}-random.test.ts',
-  'test/sharding/carriers/{memory,nats}.test.ts',
-  'test/sharding/partition.test.ts',
-  'test/testing/packets.test.ts',
-  'test/wire/{codec,handshake-attacks,payload}.test.ts',
-];
-
-/** Those without a limit on speed: there is nothing more to see when they run alone. */
-const unhurried = ['test/integration/{actor-*,guests,unopened-store}.test.ts'];
 
 /** The package as others install it, and programs of its users. */
 const users = below('examples', 'package', 'seeds');
@@ -59,6 +38,7 @@ export default defineConfig({
     environment: 'node',
     tags: [
       { name: 'slow', description: 'Takes over 300 ms, so `npm test` leaves it to the gate.' },
+      { name: 'full', description: 'Runs only in `.ci/run --full`.' },
     ],
     pool: 'forks',
     setupFiles: 'test/support/loopback-setup.ts',
@@ -91,9 +71,8 @@ export default defineConfig({
           name: 'unit',
           env,
           include: ['test/**/*.test.ts'],
-          // A project of its own for `processes` would transform and load the same sources again.
           globalSetup: CHILDREN,
-          exclude: [...below('gate', 'networks'), ...long, ...users, ...compatibility],
+          exclude: [...quiet, ...long, ...users, ...compatibility],
         },
       },
       { extends: true, test: { name: 'gate', include: users } },
@@ -110,19 +89,18 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'gate-long',
-          include: [...long, ...short],
+          include: long,
           globalSetup: CHILDREN,
-          env: { ...env, CHARTMESH_GATE: 'long' },
+          env,
         },
       },
       {
         extends: true,
         test: {
           name: 'gate-quiet',
-          include: [...quiet, ...processes],
-          exclude: unhurried,
+          include: quiet,
           globalSetup: CHILDREN,
-          env: { ...env, CHARTMESH_GATE: 'quiet' },
+          env,
           fileParallelism: false,
           sequence: { groupOrder: 1 },
         },

@@ -215,7 +215,7 @@ const DETAILS: readonly (readonly [situation: string, campaign: string, figure: 
   ['The same with certificates', 'tls-join', 'mutual TLS'],
 ];
 
-const ADVICE = `- The gate runs short forms of the campaigns on each change.
+const ADVICE = `- \`.ci/run --full\` runs short forms of the campaigns.
 - Waiting times depend on the machine. In the rolling restart, commit 66eb89d5 took 210 ms on one
   day, and 1,100 ms on a slower day of the same virtual machine. Minutes apart on that day, commit
   6bb8aafe took 1,400 ms. After a kill, 66eb89d5 took 1,300 ms, and 6bb8aafe 1,100 ms.

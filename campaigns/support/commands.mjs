@@ -29,6 +29,7 @@ export const COMMANDS = {
     rotation: 'campaigns/rotation/run.mjs',
     'scale-50': 'campaigns/scale/run.mjs --nodes 50',
     'scale-100': 'campaigns/scale/run.mjs --nodes 100 --mesh-seconds 30 --freeze',
+    timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
   },
   bench: {

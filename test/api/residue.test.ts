@@ -148,8 +148,12 @@ describe('after other links have taken the place of a link', () => {
     expect(links.length).toBeGreaterThanOrEqual(22);
     await turn();
     setFlagsFromString('--expose-gc');
-    runInNewContext('gc')();
-    expect(links.filter((link) => link.deref() !== undefined)).toHaveLength(2);
+    // V8 may hold an object for a moment, as while it compiles a function in the background.
+    const linksAfterCollection = () => {
+      runInNewContext('gc')();
+      return links.filter((link) => link.deref() !== undefined).length;
+    };
+    await expect.poll(linksAfterCollection).toBe(2);
     await sim.dispose();
   });
 });

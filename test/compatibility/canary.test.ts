@@ -1,3 +1,4 @@
+// @module-tag full
 /** Who runs the entities of a kind while nodes of the release and of today's build serve it. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';

@@ -1,3 +1,4 @@
+// @module-tag full
 /** The model campaign is worth its name only while it finds the known faults of a release. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

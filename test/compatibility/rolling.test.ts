@@ -1,3 +1,4 @@
+// @module-tag full
 /** A cluster of the release becomes one of today's build, while its entities are in use. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';

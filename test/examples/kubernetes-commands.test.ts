@@ -1,3 +1,4 @@
+// @module-tag full
 /**
  * The commands of docs/kubernetes.md, as written. The API server has no machines, so it starts no
  * pod: this test starts the image, and test/networks/kubernetes.test.ts plays a rolling update.

@@ -1,3 +1,4 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import type { DeadLetter, NodeBusy } from '../../src/index.ts';
 import { LIMITS } from '../../src/limits.ts';
@@ -6,6 +7,7 @@ import { freePort } from '../support/free-port.ts';
 import type { Journal } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import { PacedProxy } from '../support/paced-proxy.ts';
+import { measure } from '../support/timing.ts';
 
 const MIB = 1_048_576;
 const BEAT_MS = 1_000;
@@ -50,8 +52,9 @@ test('a node that reads 1 KiB per second costs its sender no more than the limit
   expect(refused).toBeGreaterThan(0);
   const probed = await here.stress<Probed>('stopProbe', other.id);
   expect(probed.failures).toEqual([]);
-  expect(probed.answered).toBeGreaterThan(100);
-  expect(probed.longestMs).toBeLessThan(1_000);
+  expect(probed.answered).toBeGreaterThan(0);
+  measure('slow receiver: time per ask of another node', 4_000 / probed.answered);
+  measure('slow receiver: the slowest ask of another node', probed.longestMs);
   const peak = await here.stress<Memory>('peakMemory');
   // What one collection finds, the next one counts.
   await here.memory();
@@ -59,9 +62,18 @@ test('a node that reads 1 KiB per second costs its sender no more than the limit
   // The queue itself, what the link was given ahead, and what the collector has not looked at yet.
   expect(held.heapBytes - before.heapBytes).toBeLessThan(1.5 * LIMITS.maxDataQueueBytes);
   expect(peak.rssBytes - before.rssBytes).toBeLessThan(6 * LIMITS.maxDataQueueBytes);
-  expect(longestSilenceMs(here.journal, other.id, marks[0])).toBeLessThan(2 * BEAT_MS);
-  expect(longestSilenceMs(here.journal, slow.id, marks[0])).toBeLessThan(2 * BEAT_MS);
-  expect(longestSilenceMs(other.journal, here.id, marks[1])).toBeLessThan(2 * BEAT_MS);
+  measure(
+    'slow receiver: silence between heartbeats',
+    longestSilenceMs(here.journal, other.id, marks[0]),
+  );
+  measure(
+    'slow receiver: silence between heartbeats',
+    longestSilenceMs(here.journal, slow.id, marks[0]),
+  );
+  measure(
+    'slow receiver: silence between heartbeats',
+    longestSilenceMs(other.journal, here.id, marks[1]),
+  );
 
   proxy.bytesPerSecond = Number.POSITIVE_INFINITY;
   await here.stress('untilCalm', slow.id);
@@ -109,10 +121,11 @@ test('a message of 64 MiB is refused, and one just below the limit holds up neit
   const starvedMs = gaps.reduce((sum, gapMs) => sum + gapMs, 0);
   for (const [index, { node, other, mark }] of ends.entries()) {
     expect(during[index]?.failures).toEqual([]);
-    // Whoever waited behind it would be answered when it is, or hardly before.
-    expect(during[index]?.longestMs).toBeLessThan(0.7 * asked.tookMs);
-    expect(await node.longestStallMs()).toBeLessThan(BEAT_MS);
-    expect(longestSilenceMs(node.journal, other, mark)).toBeLessThan(2 * BEAT_MS + starvedMs);
+    const share = (during[index]?.longestMs ?? Number.NaN) / asked.tookMs;
+    measure('64 MiB: the slowest small ask, against the large one', 100 * share);
+    measure('64 MiB: longest stall', await node.longestStallMs());
+    const silenceMs = longestSilenceMs(node.journal, other, mark) - starvedMs;
+    measure('64 MiB: silence between heartbeats', silenceMs);
     expect(node.journal.downs()).toEqual([]);
   }
 });

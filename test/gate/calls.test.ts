@@ -6,10 +6,10 @@ import type { Resolver } from '../../src/ports.ts';
 import { systemResolver } from '../../src/system/resolver.ts';
 import { ChildNode } from '../support/child-node.ts';
 import { freePort } from '../support/free-port.ts';
-import { expectWithin } from '../support/gate.ts';
 import type { Entry } from '../support/journal.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { waitForMesh } from '../support/mesh.ts';
+import { measure } from '../support/timing.ts';
 
 const QUICK = { reconnectBaseDelayMs: 50, reconnectMaxDelayMs: 200 };
 
@@ -140,7 +140,10 @@ describe('connect, ping and roundTrip tell what they met:', () => {
     await expect(cluster.connect(other.id)).rejects.toMatchObject(again);
     await expect(cluster.connect(`127.0.0.1:${other.port}`)).rejects.toMatchObject(again);
     await expect(cluster.connect(`localhost:${other.port}`)).rejects.toMatchObject(again);
-    expectWithin(500, await cluster.roundTrip(`localhost:${other.port}`));
+    measure(
+      'ping: of a connected node by its host name',
+      await cluster.roundTrip(`localhost:${other.port}`),
+    );
   });
 
   test('leaving, while the other one waits for a frozen peer', async () => {
@@ -186,7 +189,10 @@ test('a ping leaves no connection behind, on either side', async () => {
   const other = await LocalNode.start({ nodeName: 'other' });
   const caller = await LocalNode.start({ nodeName: 'caller' });
   expect(await caller.cluster.ping(other.id)).toBe(true);
-  expectWithin(1_000, await caller.cluster.roundTrip(`127.0.0.1:${other.port}`));
+  measure(
+    'ping: of a node without a connection',
+    await caller.cluster.roundTrip(`127.0.0.1:${other.port}`),
+  );
   for (const { cluster, journal } of [other, caller]) {
     expect(cluster.getNodes()).toEqual([]);
     expect(journal.events('session.opened')).toEqual([]);

@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
-import { expectWithin, inGate } from '../support/gate.ts';
 import { Program } from '../support/program.ts';
+import { measure } from '../support/timing.ts';
 import { ONLY_LIBSQL } from '../support/without-sqlite.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -25,7 +25,7 @@ test('the demo shows an order that outlives its node, which returns, and a node 
   const code = await demo.exit(20_000);
 
   expect(code, demo.log).toBe(0);
-  expectWithin(20_000, performance.now() - startedMs);
+  measure('demo: from start to exit', performance.now() - startedMs);
   expect(demo.stderr).toBe('');
   const { stdout } = demo;
   expect(stdout.split('\n')[0]).toBe(
@@ -52,7 +52,7 @@ test('the demo shows an order that outlives its node, which returns, and a node 
 });
 
 const DURABLE = 'with %s an order outlives its service, on what `npm install` has brought';
-test.each(inGate(['--durable'], []))(DURABLE, async (option) => {
+test.each(['--durable'])(DURABLE, async (option) => {
   const demo = run(['scripts/demo.mjs', option], ONLY_LIBSQL);
   expect(await demo.exit(), demo.log).toBe(0);
   expect(demo.stderr).toBe('');

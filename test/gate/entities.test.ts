@@ -1,10 +1,11 @@
+// @module-tag full
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 import { describePostgres } from '../support/postgres-server.ts';
 
 // `test/long` has the campaigns that judge no speed.
 describePostgres('entities of real processes, on PostgreSQL', () => {
-  test('five nodes restart in turn under load: no ask fails or waits long', async () => {
+  test('five nodes restart in turn under load: no ask fails', async () => {
     await expectGoals('entities/rolling.mjs', ['--rounds', '1']);
   });
 

@@ -1,3 +1,4 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
 import type { Entry } from '../support/journal.ts';

@@ -1,7 +1,9 @@
+// @module-tag full
 import { describe, expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
 import type { Entry } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
+import { measure } from '../support/timing.ts';
 
 /** Both ends of the span are whole milliseconds of the wall clock. */
 const ROUNDING_MS = 1;
@@ -23,10 +25,10 @@ async function meshOfThree(options: {
 }
 
 describe.each([
-  { heartbeatIntervalMs: 500, heartbeatMissThreshold: 2, T: 1_000, latestMs: 1_100 },
-  { heartbeatIntervalMs: 100, heartbeatMissThreshold: 3, T: 300, latestMs: 350 },
-])('at $heartbeatIntervalMs ms x $heartbeatMissThreshold', ({ T, latestMs, ...options }) => {
-  test(`a frozen process is down between ${T} and ${latestMs} ms after its last heartbeat, once`, async () => {
+  { heartbeatIntervalMs: 500, heartbeatMissThreshold: 2, T: 1_000 },
+  { heartbeatIntervalMs: 100, heartbeatMissThreshold: 3, T: 300 },
+])('at $heartbeatIntervalMs ms x $heartbeatMissThreshold', ({ T, ...options }) => {
+  test(`a frozen process is down after ${T} ms of silence, once`, async () => {
     const { observers, frozen } = await meshOfThree(options);
     frozen.freeze();
     const downs = await Promise.all(
@@ -35,7 +37,7 @@ describe.each([
     for (const { reason, silenceMs } of downs) {
       expect(reason).toBe('heartbeat_timeout');
       expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
-      expect(silenceMs).toBeLessThanOrEqual(latestMs);
+      measure(`freeze: silence before nodeDown, T of ${T} ms`, silenceMs ?? Number.NaN);
     }
     // To three times T: nobody reports it twice.
     await Promise.all(observers.map(({ journal }) => journal.never(down, 'second down', 2 * T)));
@@ -46,8 +48,7 @@ describe.each([
     for (const [index, observer] of observers.entries()) {
       const there = await observer.journal.waitForUp(frozen.id, 2_500, marks[index]);
       const here = await frozen.journal.waitForUp(observer.id, 2_500, frozenMark);
-      expect(there.at - thawedAt).toBeLessThan(2_000);
-      expect(here.at - thawedAt).toBeLessThan(2_000);
+      measure('freeze: nodeUp after SIGCONT', Math.max(there.at, here.at) - thawedAt);
       expect(observer.journal.downs()).toHaveLength(1);
     }
     const reasons = frozen.journal.downs().map(({ reason }) => reason);

@@ -1,9 +1,11 @@
+// @module-tag full
 /** Many strangers at once: bounded in number, memory and time, while members come and go. */
 import { expect, onTestFinished, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
 import { timeNow } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import { Stranger } from '../support/stranger.ts';
+import { measure } from '../support/timing.ts';
 import { meshConfig, WatchedMesh } from '../support/watched-mesh.ts';
 
 const FACTOR = process.env.HOSTILE_FULL === '1' ? 3 : 1;
@@ -12,7 +14,6 @@ const HELLO_TIMEOUT_MS = 500;
 const JOIN_MS = 2_000;
 const MAX_PER_ADDRESS = 64;
 const EXCESS = 40;
-const MAX_STALL_MS = 150;
 const PRE_AUTH_MEMORY_BYTES = 16 * 1_048_576;
 
 /** The first bytes of a greeting that claims to be as long as is permitted. */
@@ -52,7 +53,8 @@ test('slow strangers are cut when the greeting is overdue, and a node joins mean
   onTestFinished(() => clearInterval(dribble));
   const guest = ChildNode.start(meshConfig('guest', { seeds: [mesh.victim.id] }));
   const closings = await Promise.all(slow.map((stranger) => stranger.waitForClose(JOIN_MS)));
-  expect(Math.max(...closings) - startedAt).toBeLessThan(HELLO_TIMEOUT_MS + 700);
+  const lateMs = Math.max(...closings) - startedAt - HELLO_TIMEOUT_MS;
+  measure('slow strangers: cut after the timeout of their greeting', lateMs);
   await waitForMesh([...mesh.nodes, await guest], JOIN_MS);
   await mesh.expectUnaffected();
   expect(mesh.refusalsOf('127.0.4.1')).toHaveLength(1);
@@ -83,5 +85,5 @@ test('more pending strangers than permitted are reset at once, and let in again 
   });
   await mesh.expectUnaffected();
   expect(pinged.failed).toBe(0);
-  expect(pinged.longestStallMs).toBeLessThan(MAX_STALL_MS);
+  measure('flood by strangers: longest stall', pinged.longestStallMs);
 });

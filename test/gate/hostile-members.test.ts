@@ -1,3 +1,4 @@
+// @module-tag full
 /** A node that knows the secret and has gone mad: it loses its session, and nobody else notices. */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { encode } from '../../src/wire/codec.ts';

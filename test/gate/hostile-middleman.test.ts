@@ -1,3 +1,4 @@
+// @module-tag full
 /** Somebody in the middle of a link, without the secret: may cut it, and nothing else. */
 import { expect, onTestFinished, test } from 'vitest';
 import { FRAME } from '../../src/wire/framing/frame.ts';

@@ -1,3 +1,4 @@
+// @module-tag full
 /** Bytes of people who are no nodes: each costs its own socket and one line for the operator. */
 import { randomBytes } from 'node:crypto';
 import { connect as connectTls } from 'node:tls';

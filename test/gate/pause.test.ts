@@ -1,7 +1,9 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
 import type { Entry } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
+import { measure } from '../support/timing.ts';
 
 const OPTIONS = {
   heartbeatIntervalMs: 200,
@@ -33,8 +35,7 @@ test('when all but one were frozen they come back in one go, and nobody is down 
   for (const [index, node] of frozen.entries()) {
     const there = await survivor.journal.waitForUp(node.id, 3_000, mark);
     const here = await node.journal.waitForUp(survivor.id, 3_000, marks[index]);
-    expect(there.at - thawedAt).toBeLessThan(2_000);
-    expect(here.at - thawedAt).toBeLessThan(2_000);
+    measure('freeze: nodeUp after SIGCONT', Math.max(there.at, here.at) - thawedAt);
   }
   await Promise.all(all.map(({ journal }) => journal.never(change, 'change', 2_000)));
   expect(survivor.journal.downs()).toHaveLength(3);

@@ -1,3 +1,4 @@
+// @module-tag full
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 

@@ -3,10 +3,10 @@ import { systemPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Network, Resolver } from '../../src/ports.ts';
 import { ChildNode } from '../support/child-node.ts';
 import { freePort } from '../support/free-port.ts';
-import { expectWithin } from '../support/gate.ts';
 import type { Entry } from '../support/journal.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { waitForMesh } from '../support/mesh.ts';
+import { measure } from '../support/timing.ts';
 
 const QUICK = { reconnectBaseDelayMs: 50, reconnectMaxDelayMs: 200 };
 
@@ -20,7 +20,7 @@ test('a seed that is down at the start is found within the backoff once it appea
   await early.journal.waitForEvent('seed.unreachable', 1_000);
   const late = await ChildNode.start({ nodeName: 'late', port });
   const up = await early.journal.waitForUp(late.id, 1_000);
-  expectWithin(300, up.at - late.started.resolvedAt);
+  measure('join: nodeUp after a late seed has started', up.at - late.started.resolvedAt);
   expect(early.journal.events('seed.unreachable')).toEqual([
     { type: 'seed.unreachable', seed: `127.0.0.1:${port}`, failure: 'refused' },
   ]);

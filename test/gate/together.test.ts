@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, test } from 'vitest';
 import { freePort } from '../support/free-port.ts';
 import { timeNow } from '../support/journal.ts';
@@ -8,7 +9,7 @@ const MESH_LIMIT_MS = 1_000;
 
 type Layout = (ports: readonly number[], index: number) => readonly (number | undefined)[];
 
-describe('five nodes that start at the same moment mesh within 1 s and nobody goes down', () => {
+describe('five nodes that start at the same moment mesh and nobody goes down', () => {
   async function meet(rounds: number, layout: Layout): Promise<void> {
     const ports = await Promise.all(Array.from({ length: 5 }, () => freePort()));
     for (let round = 0; round < rounds; round += 1) {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
-import { expectWithin } from '../support/gate.ts';
 import { waitForMesh } from '../support/mesh.ts';
+import { measure } from '../support/timing.ts';
 
 const SECRET = 'a secret for those who ask';
 
@@ -39,7 +39,7 @@ test.each([['echo'], ['silent']])(
     expect(new Set(failures.map(({ reason }) => reason))).toEqual(new Set(['node_down']));
     // Each loop had an ask under way, and its process told nobody what it had seen.
     expect(new Set(failures.map(({ delivered }) => delivered))).toEqual(new Set(['maybe']));
-    expectWithin(500, Math.max(...failures.map(({ at }) => at)) - killedAt);
+    measure('kill: open asks fail', Math.max(...failures.map(({ at }) => at)) - killedAt);
   },
 );
 

@@ -3,7 +3,7 @@ import { ChildNode } from '../support/child-node.ts';
 import { freePort } from '../support/free-port.ts';
 import { waitForMesh } from '../support/mesh.ts';
 
-test('a wrong advertised address is reported on both sides within 5 s, naming both addresses', async () => {
+test('a wrong advertised address is reported on both sides, naming both addresses', async () => {
   const closedPort = await freePort();
   const host = await ChildNode.start({ nodeName: 'host' });
   const lost = await ChildNode.start({

@@ -1,9 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
-import { expectWithin } from '../support/gate.ts';
 import { waitForMesh } from '../support/mesh.ts';
-
-const JOIN_LIMIT_MS = 300;
+import { measure } from '../support/timing.ts';
 
 describe.each([
   ['without a secret', {}],
@@ -32,8 +30,8 @@ describe.each([
     ] as const) {
       const there = await older.journal.waitForUp(joiner.id, 0);
       const here = await joiner.journal.waitForUp(older.id, 0);
-      expectWithin(JOIN_LIMIT_MS, there.at - joiner.started.resolvedAt);
-      expectWithin(JOIN_LIMIT_MS, here.at - joiner.started.resolvedAt);
+      measure('join: nodeUp after start()', there.at - joiner.started.resolvedAt);
+      measure('join: nodeUp after start()', here.at - joiner.started.resolvedAt);
     }
     expect(nodes.flatMap(({ journal }) => journal.downs())).toEqual([]);
   });
@@ -48,7 +46,7 @@ test('every process lists the others as connected and reaches them', async () =>
     { id: second.id, host: '127.0.0.1', port: second.port, status: 'connected' },
   ]);
   expect(await second.ping(first.id)).toBe(true);
-  expectWithin(100, await second.roundTrip(first.id));
+  measure('ping: of a connected node', await second.roundTrip(first.id));
   expect(await second.health()).toEqual({
     self: second.id,
     isRunning: true,

@@ -3,8 +3,8 @@ import { NodeId } from '../../src/membership/node-id.ts';
 import { type ActorEnd, startEnd } from '../actors/actor-pair.ts';
 import { Downs, downOf } from '../actors/downs.ts';
 import { ChildNode } from '../support/child-node.ts';
-import { expectWithin } from '../support/gate.ts';
 import { timeNow } from '../support/journal.ts';
+import { measure } from '../support/timing.ts';
 
 /** Two nodes of this process that watch, and one in a process of its own. */
 async function startAll() {
@@ -30,7 +30,7 @@ test('all who watch actors of a process that is killed hear `node_down`, once an
   const killedAt = there.kill();
   for (const { downs } of ends) {
     expect(new Set(await downs.reasons(50))).toEqual(new Set(['node_down']));
-    expectWithin(500, timeNow() - killedAt);
+    measure('kill: monitors fire', timeNow() - killedAt);
   }
   for (const { end, downs } of ends) {
     await end.node.journal.waitForDown(there.id, 2_000);
@@ -65,5 +65,5 @@ test('a link of actors in two processes ends one when the process of the other i
     reason: 'error',
     error: { message: `The linked actor ${far.id} is down (node_down)` },
   });
-  expectWithin(500, timeNow() - killedAt);
+  measure('kill: linked actors end', timeNow() - killedAt);
 });

@@ -1,3 +1,4 @@
+// @module-tag full
 /** What the campaigns and scripts say to a command line that is wrong, before anything runs. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

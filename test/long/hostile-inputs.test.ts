@@ -1,3 +1,4 @@
+// @module-tag full
 /**
  * The hostile campaigns that time nothing, in short. `npm run campaign` runs them in full.
  */

@@ -1,3 +1,4 @@
+// @module-tag full
 /** What the store reads for the program `chartmesh`. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag full
 /** No process stays behind when a program that starts others is killed, at whatever moment. */
 import { randomUUID } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -1,3 +1,4 @@
+// @module-tag full
 import { expect, it } from 'vitest';
 import { startsMs } from '../api/balanced-nodes.ts';
 

@@ -1,3 +1,4 @@
+// @module-tag full
 /** What the campaign says of a seed that fails is enough to see the same again. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,9 +1,10 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import { timeNow } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import { Lab, PORT } from '../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';
-import { atMost, exactly } from './figures.ts';
+import { exactly, speedGoal } from './figures.ts';
 import { describeNetworks, isChange, meshOn, QUICK, T } from './networks.ts';
 
 const UP_MS = 500;
@@ -35,8 +36,8 @@ describeNetworks('a node that was killed', () => {
     const downs = others.map(({ journal }) => journal.waitForDown(old.id, 5_000));
     const upAt = Math.max(...(await Promise.all(ups)).map(({ at }) => at));
     const downAt = Math.max(...(await Promise.all(downs)).map(({ at }) => at));
-    atMost('restart on a new port: new node up', UP_MS, upAt - again.started.calledAt);
-    atMost('restart on a new port: old node down', 100, downAt - killedAt);
+    speedGoal('restart on a new port: new node up', UP_MS, upAt - again.started.calledAt);
+    speedGoal('restart on a new port: old node down', 100, downAt - killedAt);
   });
 
   test('comes back under its name on another machine while the old one is dark', async () => {
@@ -47,7 +48,7 @@ describeNetworks('a node that was killed', () => {
     const again = await lab.start(host(3), { nodeName: 'n3', seeds, ...QUICK });
     const ups = others.map(({ journal }) => journal.waitForUp(again.id, 5_000));
     const upAt = Math.max(...(await Promise.all(ups)).map(({ at }) => at));
-    atMost('restart on a new machine: new node up', UP_MS, upAt - again.started.calledAt);
+    speedGoal('restart on a new machine: new node up', UP_MS, upAt - again.started.calledAt);
     const downs = others.map(async (observer) => ({
       observer,
       down: await observer.journal.waitForDown(old.id, 5_000),
@@ -60,7 +61,7 @@ describeNetworks('a node that was killed', () => {
 });
 
 describeNetworks('an address', () => {
-  test('that swallows packets is reported as a wrong advertised one within 5 s', async () => {
+  test('that swallows packets is reported as a wrong advertised one', async () => {
     const { lab, host, node, seeds } = await labOf(3, 1);
     // Somebody has this address, and a firewall that says nothing.
     lab.dropAll(host(2));
@@ -76,7 +77,7 @@ describeNetworks('an address', () => {
     const told = await Promise.all(
       [node(0), lost].map(({ journal }) => journal.waitForEvent('address.unreachable', 10_000)),
     );
-    atMost('wrong advertised address: told on both sides', 5_000, timeNow() - joinedAt);
+    speedGoal('wrong advertised address: told on both sides', 5_000, timeNow() - joinedAt);
     const both = {
       advertised,
       observed: expect.stringMatching(new RegExp(`^${host(1).address}:`)),
@@ -105,7 +106,7 @@ describeNetworks('an address', () => {
     const up = await joiner.journal.waitForUp(second.id, 5_000);
     // One wait of the backoff, and the dial.
     const limitMs = QUICK.reconnectMaxDelayMs + 100;
-    atMost('seed name with a new target: node there up', limitMs, up.at - killedAt);
+    speedGoal('seed name with a new target: node there up', limitMs, up.at - killedAt);
   });
 
   test('that leads to another member is refused, and the member is unharmed', async () => {

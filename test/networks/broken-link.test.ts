@@ -1,8 +1,9 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import type { ChildNode } from '../support/child-node.ts';
 import { timeNow } from '../support/journal.ts';
 import { type Host, Lab, PORT } from '../support/network-lab.ts';
-import { atMost, exactly, inForm } from './figures.ts';
+import { exactly, inForm, speedGoal } from './figures.ts';
 import { describeNetworks, isChange, meshOn, QUICK, T } from './networks.ts';
 
 const AGREED_MS = T + QUICK.heartbeatIntervalMs;
@@ -54,7 +55,7 @@ describeNetworks('a link', () => {
     for (let round = 0; round < ROUNDS; round += 1) {
       times.push(...(await partingTimes(world, () => lab.cutOneWay(a, b))));
     }
-    atMost(
+    speedGoal(
       'one-way partition: nodeDown at both ends, after the cut',
       AGREED_MS,
       Math.max(...times),
@@ -70,7 +71,7 @@ describeNetworks('a link', () => {
     const world = await scene(3);
     const { lab, a, b, others } = world;
     const times = await partingTimes(world, () => lab.rejectWithReset(a, b));
-    atMost('firewall that resets: nodeDown at both ends', AGREED_MS, Math.max(...times));
+    speedGoal('firewall that resets: nodeDown at both ends', AGREED_MS, Math.max(...times));
     exactly(
       'firewall that resets: nodeDown at the third node',
       0,

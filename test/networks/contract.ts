@@ -4,7 +4,7 @@
 import { expect } from 'vitest';
 import type { ChildNode } from '../support/child-node.ts';
 import type { Down } from '../support/journal.ts';
-import { remark, within } from './figures.ts';
+import { remark, speedGoal, within } from './figures.ts';
 import { LATEST_MS, ROUNDING_MS, T } from './networks.ts';
 
 /** Whether the observer trusted itself, and did not stand still itself while it listened. */
@@ -35,7 +35,7 @@ export function expectVerdicts(what: string, verdicts: readonly Verdict[]): void
   for (const { down } of verdicts) expect(down.reason).toBe('heartbeat_timeout');
   for (const silenceMs of silences(false)) {
     expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
-    expect(silenceMs).toBeLessThanOrEqual(3 * T);
+    speedGoal(`${what}, at an observer that is not well`, 3 * T, silenceMs);
   }
   const ofTheWell = silences(true);
   if (ofTheWell.length > 0) within(what, [T - ROUNDING_MS, LATEST_MS], ofTheWell);

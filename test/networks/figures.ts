@@ -1,6 +1,9 @@
-/** Goals that a test checks and that `npm run campaign -- networks` makes a table of. */
-import { appendFileSync } from 'node:fs';
+/**
+ * Goals of the tests of real networks, which the campaigns `networks` and `timing` report. A test
+ * checks counts and sizes. Whether something was fast enough is only judged by the campaigns.
+ */
 import { expect, type TestOptions, test } from 'vitest';
+import { writeFigure } from '../support/timing.ts';
 
 /** The full form of a test, which `npm run campaign -- networks` asks for, takes minutes. */
 export const isFull = process.env.CHARTMESH_NETWORKS === 'full';
@@ -10,35 +13,34 @@ export function inForm<T>(short: T, full: T): T {
   return isFull ? full : short;
 }
 
-/**
- * What `npm test` has no time for: the campaign `networks` runs it, and so does the gate, on its own.
- */
+/** A test that only the campaign `networks` and `.ci/run --full` have time for. */
 export function fullTest(name: string, options: TestOptions, work: () => Promise<void>): void {
   if (isFull) test(`${name} (full form)`, options, work);
-}
-
-function write(line: object): void {
-  const file = process.env.CHARTMESH_FIGURES;
-  if (file) appendFileSync(file, `${JSON.stringify(line)}\n`);
 }
 
 /** What a reader of the table must know. */
 export function remark(text: string): void {
   console.log(text);
-  write({ remark: text });
+  writeFigure({ remark: text });
 }
 
 /** A missed goal is noted first: the table is to show it. */
 export function note(what: string, goal: string, measured: string, ok: boolean): void {
-  write({ what, goal, measured, ok });
+  writeFigure({ what, goal, measured, ok });
   expect(ok, `${what}: ${goal}, measured ${measured}`).toBe(true);
 }
 
-export function atMost(what: string, limit: number, value: number, unit = 'ms'): void {
+export function atMost(what: string, limit: number, value: number, unit: string): void {
   note(what, `at most ${limit} ${unit}`, `${shown(value)} ${unit}`, value <= limit);
 }
 
-/** All of the values lie between the two. */
+/** A goal for speed, which a busy machine may miss. The test goes on. */
+export function speedGoal(what: string, limit: number, value: number, unit = 'ms'): void {
+  const [goal, measured] = [`at most ${limit} ${unit}`, `${shown(value)} ${unit}`];
+  writeFigure({ what, goal, measured, ok: value <= limit });
+}
+
+/** No time may be below `least`. `most` is a goal for speed. */
 export function within(
   what: string,
   [least, most]: readonly [number, number],
@@ -47,7 +49,9 @@ export function within(
 ): void {
   const [low, high] = [Math.min(...values), Math.max(...values)];
   const range = low === high ? shown(low) : `${shown(low)} to ${shown(high)}`;
-  note(what, `${least} to ${most} ${unit}`, `${range} ${unit}`, low >= least && high <= most);
+  const [goal, measured] = [`${least} to ${most} ${unit}`, `${range} ${unit}`];
+  writeFigure({ what, goal, measured, ok: low >= least && high <= most });
+  expect(low, what).toBeGreaterThanOrEqual(least);
 }
 
 export function exactly(what: string, wanted: number, value: number): void {

@@ -1,7 +1,8 @@
+// @module-tag full
 import { expect, test } from 'vitest';
 import { Lab } from '../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';
-import { atMost, exactly } from './figures.ts';
+import { exactly, speedGoal } from './figures.ts';
 import { describeNetworks, meshOn, T } from './networks.ts';
 
 const EXIT_MS = 2_000;
@@ -39,7 +40,7 @@ describeNetworks('a connection whose other end vanishes without a word', () => {
     const calledAt = performance.now();
     await node.stop();
     expect(await node.waitForExit(10_000)).toMatchObject({ code: 0 });
-    atMost('half-open: exit of the process after stop()', EXIT_MS, performance.now() - calledAt);
+    speedGoal('half-open: exit of the process after stop()', EXIT_MS, performance.now() - calledAt);
   });
 
   test('does not keep a process from exiting that stops before it notices', async () => {
@@ -49,7 +50,7 @@ describeNetworks('a connection whose other end vanishes without a word', () => {
     const calledAt = performance.now();
     await node.stop();
     expect(await node.waitForExit(10_000)).toMatchObject({ code: 0 });
-    atMost(
+    speedGoal(
       'half-open, not noticed yet: exit of the process after stop()',
       EXIT_MS,
       performance.now() - calledAt,

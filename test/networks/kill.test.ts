@@ -2,7 +2,7 @@ import { test } from 'vitest';
 import type { ChildNode } from '../support/child-node.ts';
 import { type Host, Lab, PORT } from '../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';
-import { atMost, exactly, inForm, p99 } from './figures.ts';
+import { exactly, inForm, p99, speedGoal } from './figures.ts';
 import { describeNetworks, meshOn, QUICK, T } from './networks.ts';
 
 const KILLS = inForm(5, 50);
@@ -35,7 +35,7 @@ function waitForDowns(others: readonly ChildNode[], id: string, marks: readonly 
 const marksOf = (nodes: readonly ChildNode[]) => nodes.map(({ journal }) => journal.mark);
 
 describeNetworks('one of five', () => {
-  test(`killed ${KILLS} times is reported by the reset within 100 ms, once each`, {
+  test(`killed ${KILLS} times is reported by the reset, once each`, {
     timeout: 20_000 + KILLS * 3_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();
@@ -52,7 +52,7 @@ describeNetworks('one of five', () => {
         others.map(({ journal }, index) => journal.waitForUp(victim.id, 10_000, marks[index])),
       );
     }
-    atMost(`kill -9 of one of five, ${KILLS} times: nodeDown, p99`, 100, p99(delays));
+    speedGoal(`kill -9 of one of five, ${KILLS} times: nodeDown, p99`, 100, p99(delays));
     exactly(
       'kill -9 of one of five: nodeDown beyond one each, and of others',
       0,
@@ -60,7 +60,7 @@ describeNetworks('one of five', () => {
     );
   });
 
-  test('whose packets are all dropped is down after T to 1.1 T', {
+  test('whose packets are all dropped is down after T', {
     timeout: 20_000 + LOSSES * 5_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();

@@ -1,3 +1,4 @@
+// @module-tag full
 /** `examples/kubernetes`, played through: each pod is a host of its own. */
 import type { ChildProcess, Serializable } from 'node:child_process';
 import { once } from 'node:events';

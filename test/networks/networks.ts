@@ -12,7 +12,7 @@ const problem = namespaceProblem();
 
 /** Without namespaces skipped with the reason; in CI and by command that is a failure. */
 export function describeNetworks(name: string, tests: () => void): void {
-  describeUnless(problem, name, tests, Boolean(process.env.CI) || isFull);
+  describeUnless(problem, name, tests, { mustRun: Boolean(process.env.CI) || isFull });
 }
 
 /** 200 ms x 3: the silence limit T is 600 ms. */
@@ -27,8 +27,8 @@ export const QUICK = {
 } satisfies Partial<ClusterConfig>;
 export const T = 600;
 /**
- * 1.1 T on a machine with nothing else to do. In the gate it has: a timer that is less than 100 ms
- * late is not noticed as a pause by the node itself, so no test can tell it from a late verdict.
+ * 1.1 T on an idle machine. The short form allows 100 ms more: a node does not notice a timer that
+ * is less late than that as a pause, so no test can distinguish it from a late verdict.
  */
 export const LATEST_MS = inForm(760, 660);
 

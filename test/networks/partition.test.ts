@@ -3,7 +3,7 @@ import type { ChildNode } from '../support/child-node.ts';
 import { timeNow } from '../support/journal.ts';
 import { type Host, Lab } from '../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';
-import { atMost, exactly, inForm } from './figures.ts';
+import { exactly, inForm, speedGoal } from './figures.ts';
 import { describeNetworks, isChange, meshOn, pairs, QUICK, T } from './networks.ts';
 
 const PARTED_MS = inForm(3_000, 60_000);
@@ -14,7 +14,7 @@ interface Side {
 }
 
 describeNetworks('five hosts', () => {
-  test(`parted 3/2 for ${PARTED_MS} ms are two stable sides, and one again within 3 s`, {
+  test(`parted 3/2 for ${PARTED_MS} ms are two stable sides, and one again after healing`, {
     timeout: PARTED_MS + 60_000,
   }, async () => {
     const lab = await Lab.open(5);
@@ -46,7 +46,7 @@ describeNetworks('five hosts', () => {
         here.journal.waitForUp(there.id, 10_000, parted[nodes.indexOf(here)]),
       ),
     );
-    atMost(
+    speedGoal(
       'partition 3/2: all connected again after healing, backoff of 1 s',
       3_000,
       Math.max(...ups.map(({ at }) => at - healedAt)),

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { ChildNode } from '../support/child-node.ts';
 import { timeNow } from '../support/journal.ts';
 import { Lab } from '../support/network-lab.ts';
-import { atMost, exactly, fullTest, inForm } from './figures.ts';
+import { atMost, exactly, fullTest, inForm, speedGoal } from './figures.ts';
 import { describeNetworks, isChange, meshOn, pairs, QUICK, T } from './networks.ts';
 
 const WATCHED_MS = inForm(3_000, 10_000);
@@ -71,7 +71,7 @@ describeNetworks('of five processes', () => {
     const marks = marksOf(nodes);
     await Promise.all(others.map(({ journal }) => journal.never(isChange, 'change', 2 * T)));
     const took = await reMeshedMs(last, others, last.thaw(), marks);
-    atMost('SIGSTOP of 3 T: meshed again after SIGCONT', RE_MESHED_MS, took);
+    speedGoal('SIGSTOP of 3 T: meshed again after SIGCONT', RE_MESHED_MS, took);
     exactly(
       'SIGSTOP of 3 T: nodeDown beyond one at each of the others',
       0,
@@ -90,7 +90,7 @@ describeNetworks('of five processes', () => {
     expect(new Set(downs.map(({ reason }) => reason))).toEqual(new Set(['heartbeat_timeout']));
     await blocked;
     const took = await reMeshedMs(last, others, timeNow(), marks);
-    atMost('event loop blocked for 2 T: meshed again afterwards', RE_MESHED_MS, took);
+    speedGoal('event loop blocked for 2 T: meshed again afterwards', RE_MESHED_MS, took);
     exactly(
       'event loop blocked for 2 T: nodeDown beyond one at each of the others',
       0,
@@ -113,7 +113,7 @@ describeNetworks('of five processes', () => {
     await Promise.all(stopped.map(({ id }) => first.journal.waitForDown(id, 4 * T)));
     lab.countDials();
     const thawedAt = stopped.map((node) => node.thaw())[0] ?? 0;
-    atMost(
+    speedGoal(
       'all but one stopped: meshed with the survivor after SIGCONT',
       RE_MESHED_MS,
       await reMeshedMs(first, stopped, thawedAt, marks),

@@ -1,3 +1,4 @@
+// @module-tag full
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { LIMITS } from '../../src/limits.ts';
 import { ChildNode } from '../support/child-node.ts';
@@ -7,7 +8,7 @@ import type { EventOf } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import { PacedProxy } from '../support/paced-proxy.ts';
 import { WatchedMesh } from '../support/watched-mesh.ts';
-import { atMost, exactly, fullTest, p99 } from './figures.ts';
+import { atMost, exactly, fullTest, p99, speedGoal } from './figures.ts';
 
 const ROUND_TRIPS = 500;
 /** The slowest hundredth of a few is chance. */
@@ -145,7 +146,7 @@ describe('a member that does not take its answers', () => {
     for (let look = 1; look < LOOKS && least > MOST; look += 1) {
       least = Math.min(least, await slowdown());
     }
-    atMost(
+    speedGoal(
       'slow receiver, 16 MiB wait for it, some time after the flood: round trips of others, p99, against those without',
       MOST,
       least,

@@ -19,7 +19,6 @@ let clone: string;
 beforeAll(() => {
   tarball = packTarball();
   clone = cloneOfSources();
-  installManagers();
 }, INSTALL_TIMEOUT_MS);
 afterAll(() => {
   tarball?.remove();
@@ -27,24 +26,30 @@ afterAll(() => {
 });
 
 const managers: readonly (readonly [string, Manager])[] = [
-  ['npm', npm],
   ['pnpm', pnpm({ 'msgpackr-extract': false })],
   ['yarn classic', yarnClassic],
   ['yarn with node_modules', yarn('node-modules')],
   ["yarn with plug'n'play", yarn('pnp')],
 ];
 
+test('npm installs the tarball, and two nodes meet', { timeout: INSTALL_TIMEOUT_MS }, async () => {
+  await expectInstalls(npm, tarball.path);
+});
+
 test.each(managers)(
   '%s installs the tarball, and two nodes meet',
   {
+    tags: 'full',
     timeout: INSTALL_TIMEOUT_MS,
   },
   async (_, manager) => {
+    installManagers();
     await expectInstalls(manager, tarball.path);
   },
 );
 
 test('npm builds the package of a git URL, and two nodes meet', {
+  tags: 'full',
   timeout: INSTALL_TIMEOUT_MS,
 }, async () => {
   const folder = emptyProject();
@@ -52,7 +57,11 @@ test('npm builds the package of a git URL, and two nodes meet', {
   await expectNodesMeet(folder);
 });
 
-test('pnpm does, too, once the project allows it', { timeout: INSTALL_TIMEOUT_MS }, async () => {
+test('pnpm does, too, once the project allows it', {
+  tags: 'full',
+  timeout: INSTALL_TIMEOUT_MS,
+}, async () => {
+  installManagers();
   const [url = ''] = /git\+\S+/.exec(withClone(blockOf('README.md', 'npm install git+'))) ?? [];
   const files = { 'pnpm-workspace.yaml': withClone(blockOf('README.md', 'allowBuilds')) };
   await expectInstalls({ ...pnpm({}), files }, url);
@@ -67,8 +76,10 @@ test('the first commands of the README work in a fresh clone', {
   onTestFinished(() => rmSync(fresh, { recursive: true, force: true }));
   expect((await new Terminal(fresh).run(demo)).stdout).toMatch(/^Shown in /m);
 
-  // All tests once more would take minutes, and .ci/run begins with the same commands.
-  const steps = readFileSync(join(ROOT, '.ci/run'), 'utf8').split('\n');
+  // All tests once more would take minutes, and .ci/run has the same commands.
+  const steps = readFileSync(join(ROOT, '.ci/run'), 'utf8')
+    .split('\n')
+    .map((line) => line.trim());
   const commands = tests.replace(/ *#.*/, '').split(' && ');
   expect(steps.filter((step) => commands.includes(step))).toEqual(commands);
 });

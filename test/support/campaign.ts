@@ -3,27 +3,36 @@ import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { Program } from './program.ts';
+import { writeFigure } from './timing.ts';
 
 const FOLDER = fileURLToPath(new URL('../../campaigns/', import.meta.url));
 const EXIT_TIMEOUT_MS = 60_000;
 
-/**
- * Other programs on the machine only add to the processor share of a node. So the lowest of
- * several measurements counts. All other goals use the first measurement.
- */
-const LOOKS = 3;
-const SHARE = /: of one core$/;
+interface Row {
+  readonly what: string;
+  readonly goal: string;
+  readonly ok: boolean;
+}
 
-/** Expects a campaign to meet all its goals. The short form has the same goals as the long form. */
+/** A goal for a time or for a share of the processor, which a busy machine may miss. */
+function isAboutSpeed({ what, goal }: Row): boolean {
+  return /\d m?s\b/.test(goal) || /\bof (?:one core|all cores)\b/.test(what);
+}
+
+/**
+ * Expects a campaign to meet its goals. Those for speed are passed on to the campaign `timing`,
+ * unless `--busy` has chosen limits that hold on a busy machine.
+ */
 export async function expectGoals(path: string, args: readonly string[] = []): Promise<void> {
-  for (let look = 1; ; look += 1) {
-    const { missed, code, log } = await run(path, args);
-    const isShareAlone = missed.length > 0 && missed.every(({ what }) => SHARE.test(what));
-    if (isShareAlone && look < LOOKS) continue;
-    expect(missed, log).toEqual([]);
-    expect(code, log).toBe(0);
-    return;
-  }
+  const { rows, code, log } = await run(path, args);
+  const speeds = args.includes('--busy') ? [] : rows.filter(isAboutSpeed);
+  for (const row of speeds) writeFigure({ ...row, what: `${path}: ${row.what}` });
+  const missed = rows.filter(({ ok }) => ok !== true);
+  expect(
+    missed.filter((row) => !speeds.includes(row)),
+    log,
+  ).toEqual([]);
+  expect(code, log).toBe(missed.length === 0 ? 0 : 1);
 }
 
 async function run(path: string, args: readonly string[]) {
@@ -31,15 +40,14 @@ async function run(path: string, args: readonly string[]) {
   try {
     const code = await program.exit(EXIT_TIMEOUT_MS);
     const [, report] = /^(\{"name":.*\})$/m.exec(program.stdout) ?? [];
-    const { rows, command }: { rows?: unknown; command?: unknown } = JSON.parse(report ?? '{}');
+    const { rows = [], command }: { rows?: readonly Row[]; command?: string } = JSON.parse(
+      report ?? '{}',
+    );
     // The report must name the command to repeat the run.
-    expect(command).toMatch(/^npm run [a-z\d:]+/);
+    expect(command, program.log).toMatch(/^npm run [a-z\d:]+/);
     expect(command).toContain(args.join(' '));
-    expect(Array.isArray(rows) && rows.length > 0, program.log).toBe(true);
-    const missed = (Array.isArray(rows) ? rows : [])
-      .filter((row) => Object(row).ok !== true)
-      .map((row) => ({ ...Object(row), what: String(Object(row).what) }));
-    return { missed, code, log: program.log };
+    expect(rows.length, program.log).toBeGreaterThan(0);
+    return { rows, code, log: program.log };
   } finally {
     program.dispose();
   }

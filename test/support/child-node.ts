@@ -4,8 +4,8 @@ import { onTestFinished } from 'vitest';
 import { fork } from '../../campaigns/support/child-process.mjs';
 import type { ClusterConfig, ClusterHealth, NodeInfo, TlsOptions } from '../../src/index.ts';
 import { CHILD_PROGRAM, CHILD_STARTER } from './child-bundle.ts';
-import { deadlineMs } from './gate.ts';
 import { type Entry, Journal, timeNow } from './journal.ts';
+import { deadlineMs } from './timing.ts';
 
 const REPLY_TIMEOUT_MS = 60_000;
 const EXIT_TIMEOUT_MS = 10_000;

@@ -5,7 +5,7 @@
  * limit. After the limit, the error shows the whole journal.
  */
 import type { ClusterEvent, ClusterStatus, NodeDownReason } from '../../src/index.ts';
-import { deadlineMs } from './gate.ts';
+import { deadlineMs } from './timing.ts';
 
 export type Entry =
   | { readonly type: 'status'; readonly at: number; readonly status: ClusterStatus }

@@ -6,7 +6,8 @@ export { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 
 /** Without a server skipped with the reason; in CI that is a failure. */
 export function describePostgres(name: string, tests: () => void): void {
-  describeUnless(programFolder() === null ? 'PostgreSQL is not installed' : null, name, tests);
+  const problem = programFolder() === null ? 'PostgreSQL is not installed' : null;
+  describeUnless(problem, name, tests, { tags: ['slow'] });
 }
 
 /** The same for PgBouncer. */

@@ -1,7 +1,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { spawn } from '../../campaigns/support/child-process.mjs';
-import { deadlineMs } from './gate.ts';
+import { deadlineMs } from './timing.ts';
 
 /** Only a hanging program needs this time, even on a slow machine. */
 const DEADLINE_MS = 60_000;

@@ -1,7 +1,7 @@
 /** A raw socket to a node, from its own loopback address. Can send any data. */
 import { connect, type Socket } from 'node:net';
-import { deadlineMs } from './gate.ts';
 import { timeNow } from './journal.ts';
+import { deadlineMs } from './timing.ts';
 
 export interface StrangerOptions {
   /** The loopback address of the socket. Nodes count and report unknown clients by address. */

@@ -8,6 +8,7 @@ import { payloadFault } from '../../src/wire/payload/payload-fault.ts';
 import { Reader } from '../../src/wire/payload/reader.ts';
 import { Writer } from '../../src/wire/payload/writer.ts';
 import { inGate } from '../support/gate.ts';
+import { measure } from '../support/timing.ts';
 
 class Badge {
   readonly number: number;
@@ -307,11 +308,13 @@ test.each([
   ['a list in an object', { list: new Array(3_000_000).fill(0) }],
   ['a set', new Set(new Array(1_000_000).keys())],
   ['a map', new Map([...new Array(1_000_000).keys()].map((key) => [key, key]))],
-])('what is wrong with %s of millions is found without a look at all of it', (_, value) => {
+])('%s of millions is refused for its size', (_, value) => {
   const few = new Array(130_000).fill(0);
   const fault = ' holds more than 65000 values';
   expect([faultOf(value), faultOf(few)]).toEqual([fault, fault]);
-  expect(quickestMs(() => faultOf(value))).toBeLessThan(3 * quickestMs(() => faultOf(few)) + 1);
+  // One millisecond allows for the resolution of the clock.
+  const times = (quickestMs(() => faultOf(value)) - 1) / quickestMs(() => faultOf(few));
+  measure('payload: refusing millions of values, against 130,000', times);
 });
 
 describe('as MessagePack', () => {

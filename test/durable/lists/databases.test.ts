@@ -15,7 +15,6 @@ import { Connection } from '../../../src/durable/store/sqlite/connection.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { createGuest } from '../../../src/index.ts';
 import { blockOf } from '../../readme/blocks.ts';
-import { inGate } from '../../support/gate.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
@@ -100,7 +99,7 @@ describeSqlite('with SQLite', () => {
 });
 
 // `npm test` starts no PostgreSQL.
-inGate(describePostgres, () => {})('with PostgreSQL', () => {
+describePostgres('with PostgreSQL', () => {
   test('lists find an entity of format 1, or say that they cannot', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());

@@ -14,7 +14,6 @@ import {
 } from '../../../src/durable/index.ts';
 import { openDatabase } from '../../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../../src/system/clock.ts';
-import { inGate } from '../../support/gate.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite } from '../../support/sqlite.ts';
@@ -111,7 +110,7 @@ describeSqlite('with SQLite', () => {
 });
 
 // `npm test` starts no PostgreSQL.
-inGate(describePostgres, () => {})('with PostgreSQL', () => {
+describePostgres('with PostgreSQL', () => {
   test('format 1 in a database', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());

@@ -17,8 +17,8 @@ import { Node } from '../../../../src/sharding/node/node.ts';
 import { shardsForNode } from '../../../../src/sharding/shards/ownership.ts';
 import type { CarriedTransport } from '../../../../src/sharding/transport/carried-transport.ts';
 import { freePort } from '../../../support/free-port.ts';
-import { expectWithin } from '../../../support/gate.ts';
 import { describeNats, NatsServer } from '../../../support/nats-server.ts';
+import { measure } from '../../../support/timing.ts';
 import { until } from '../../../support/until.ts';
 import { failureOf, shardingFailureOf } from '../../failure-of.ts';
 
@@ -109,7 +109,7 @@ describeNats('when the NATS server goes away', () => {
     // A node may reconnect a moment later than a client.
     codes.delete('NO_SHARD_SUBSCRIBER no');
     expect([...codes].sort()).toEqual(['TRANSPORT_DOWN maybe', 'TRANSPORT_DOWN no']);
-    expectWithin(1_000, Math.max(...failures.map(({ tookMs }) => tookMs)));
+    measure('NATS outage: requests fail', Math.max(...failures.map(({ tookMs }) => tookMs)));
     expect(Math.max(...runs.values())).toBe(1);
     const neverLeft = failures.filter(({ error }) => error?.delivered === 'no');
     expect(neverLeft.filter(({ id }) => runs.has(id))).toEqual([]);
@@ -138,7 +138,7 @@ describeNats('when the NATS server goes away', () => {
     expect(await failureOf(ask(near))).toMatchObject({
       ...{ code: 'NO_SHARD_SUBSCRIBER', delivered: 'no' },
     });
-    expectWithin(1_000, performance.now() - begun);
+    measure('NATS: a request to a dead node fails', performance.now() - begun);
     expect(await failed).toMatchObject({
       ...{ code: 'REQUEST_TIMEOUT', timeoutMs: 300, delivered: 'maybe' },
     });

@@ -1,9 +1,11 @@
 /** A kind of entities as a value, which belongs to no cluster and no store. */
+
 import type { AnyActorLogic, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { DURABLE, FIXED } from '../limits.ts';
 import { checkXState } from '../xstate/probe.ts';
+import { KIND_POLICIES, LEGACY_POLICIES } from './compat/policies.ts';
 import type { IndexValue } from './entity/indexed-fields.ts';
 import type { EntityKind } from './entity/kind.ts';
 import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
@@ -159,7 +161,13 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
   if (known) return known;
   const options: Options = Reflect.get(kind, OPTIONS);
   const { input = null, schema = null } = options;
-  const definition = { ...entityKindOf(options), input, schema, isStrict: true };
+  const definition = {
+    ...entityKindOf(options),
+    input,
+    schema,
+    policies: KIND_POLICIES,
+    isStrict: true,
+  };
   definitions.set(kind, definition);
   return definition;
 }
@@ -175,6 +183,7 @@ export function entityKindOf(options: Options): EntityKind {
     migrations: options.migrate ?? {},
     input: options.input ?? ((key) => ({ key })),
     schema: null,
+    policies: LEGACY_POLICIES,
     isStrict: false,
     keepHistoryMs: options.history ? Math.ceil(kept(options.history.keepMs)) : null,
     feeds: [...(options.feeds ?? [])],

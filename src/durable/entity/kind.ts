@@ -1,4 +1,5 @@
 import type { StandardSchema } from '../../actors/running/standard-schema.ts';
+import type { Policies } from '../compat/policies.ts';
 import type { PreparedMachine } from '../executor/logic/prepare-machine.ts';
 import type { Migrations } from '../executor/migration.ts';
 
@@ -12,10 +13,8 @@ export interface EntityKind {
   readonly input: ((key: string) => unknown) | null;
   /** Checks each event from outside the entity. */
   readonly schema: StandardSchema | null;
-  /**
-   * Of `defineKind`: a first event needs a transition, a finished entity refuses asks, keeping an
-   * event does not keep its ask open, and only a migration drops a stored delay.
-   */
+  readonly policies: Policies;
+  /** True for a kind from `defineKind`. */
   readonly isStrict: boolean;
   /** How long the steps stay in the history; null: the kind has none. */
   readonly keepHistoryMs: number | null;

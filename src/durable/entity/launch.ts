@@ -56,7 +56,7 @@ export function launch(
     node,
     lentMs: kind.onceForMs,
     watchesContext: host.simulation !== undefined,
-    dropsKeptReplyTo: kind.isStrict,
+    policies: kind.policies,
     wasHalted,
     wake,
     lent,

@@ -70,10 +70,9 @@ function readState(
   return {
     type: 'state',
     tag,
-    // Programs written for the other form may compare whole snapshots.
     state: {
       ...form.state(root),
-      ...(kind.isStrict && { revision }),
+      ...(kind.policies.snapshotRevision === 'included' && { revision }),
       ...(halted !== null && { halted }),
     },
     life: stored.life,

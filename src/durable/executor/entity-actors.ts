@@ -15,6 +15,7 @@ import type { Delayed } from '../../xstate/actions.ts';
 import { persisted } from '../../xstate/snapshots.ts';
 import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
+import type { Policies } from '../compat/policies.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
 import type { NodeTurns } from '../machine/turns.ts';
@@ -50,8 +51,7 @@ export interface ActorsHost {
   readonly self: EntityRef;
   /** Actions that change a context in place are looked for. */
   readonly watchesContext: boolean;
-  /** See `whole-events.ts`. */
-  readonly dropsKeptReplyTo: boolean;
+  readonly policies: Pick<Policies, 'keptReplyTo'>;
   /** See `EffectHost`. */
   readonly steps: StepLog | null;
   /** A delay of the entity has passed, so much too late. */
@@ -233,8 +233,8 @@ export class EntityActors implements EffectHost {
     return this.#host.watchesContext;
   }
 
-  get dropsKeptReplyTo(): boolean {
-    return this.#host.dropsKeptReplyTo;
+  get policies(): Pick<Policies, 'keptReplyTo'> {
+    return this.#host.policies;
   }
 
   get steps(): StepLog | null {
@@ -333,7 +333,7 @@ export class EntityActors implements EffectHost {
 
   #outward(event: EventObject): EventObject {
     const sent = outward(event, this.tree.root, this.#host.self);
-    return this.dropsKeptReplyTo ? withoutInnerReplyTo(sent) : sent;
+    return this.policies.keptReplyTo === 'dropped' ? withoutInnerReplyTo(sent) : sent;
   }
 
   #failed({ self }: Effect, error: unknown): void {

@@ -1,4 +1,5 @@
 /** Gives each stored delay and child of a machine its `after` or `invoke`. */
+
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { afterIn, placeInId, placeInSrc } from '../../xstate/ids.ts';
 import {
@@ -10,6 +11,7 @@ import {
   type StateNode,
   statesOf,
 } from '../../xstate/machines.ts';
+import type { Policies } from '../compat/policies.ts';
 import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import { givesInput, hasFixedInput } from './fit-inputs.ts';
 import { chartOf, pathText, type Traced } from './fit-states.ts';
@@ -39,8 +41,7 @@ export interface Scene {
   readonly stages: readonly Stage[];
   /** A finished actor waits for nothing, and gets no new work. */
   readonly isActive: boolean;
-  /** See `FittedKind`. */
-  readonly isStrict: boolean;
+  readonly removedWork: Policies['removedWork'];
   /** A newer version has written the record, and may come back. */
   readonly isWayDown: boolean;
   /** True for `check`. A load has no use for doubts that halt nothing, and spares their search. */
@@ -149,7 +150,7 @@ export function fitDelays(
     const state = delay.state.path?.join('.') ?? null;
     if (place) types.set(delay.type, place.type);
     // An `after` without a delay may be the same one under a new name.
-    else if (scene.isStrict || idle.length > 0) {
+    else if (scene.removedWork === 'halts' || idle.length > 0) {
       tell(misfits.unknownDelay(delay.name, delay.type, state));
     } else tell(misfits.droppedDelay(delay.name, state));
   }
@@ -301,7 +302,9 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
   // The state invokes another actor now. Work under way goes on with the old one, which `setup`
   // must still have. When that is gone, ended work may be the same under a new name.
   const keepsPlace = (child: Child) =>
-    isRunning(child) ? child.byId === null || !scene.isStrict : !logicOf(scene, child.src);
+    isRunning(child)
+      ? child.byId === null || scene.removedWork === 'continues'
+      : !logicOf(scene, child.src);
   pairs.pairSingle(all.filter(keepsPlace), hasId);
   return pairs;
 }
@@ -363,7 +366,7 @@ function tellOfRivals(
   if (fitsHere || rival === undefined) return;
   // A function may give another input today than it did, and the stored id is the program's word.
   const isSure = hasStayed
-    ? scene.isStrict &&
+    ? scene.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
       hasFixedInput(definition) &&
       !(namesInvoke(node, index) && idAt(place) === id)
@@ -397,7 +400,7 @@ function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invo
     const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
     if (!scene.isActive || !matters || matching?.length === 1) continue;
     // Within one version, `stopChild` may have made the numbers differ.
-    const isChanged = !matching && scene.isStrict && scene.stages.length > 0;
+    const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
     const misfit = isChanged ? misfits.unknownTwin : misfits.twinsByOrder;
     scene.tell(misfit(src, id, pathText(byId.node)));
   }

@@ -3,9 +3,11 @@
  * `check` and `migrateAll` all go through `fitRecord`, so they cannot disagree. Of the program it
  * runs only the functions of migrations, and those of inputs where invokes could be confused.
  */
+
 import type { AnyActorLogic } from 'xstate';
 import { isAfter } from '../../xstate/ids.ts';
 import { isMachine, replaces } from '../../xstate/machines.ts';
+import type { Policies } from '../compat/policies.ts';
 import type {
   ActorPath,
   EntityRecord,
@@ -45,11 +47,7 @@ export interface FittedKind {
   readonly machine: PreparedMachine;
   readonly version: number;
   readonly migrations: Migrations;
-  /**
-   * True for kinds of `defineKind`. Others go on as they always have when a delay was removed, or
-   * when an `invoke` without an id has got another actor.
-   */
-  readonly isStrict: boolean;
+  readonly policies: Pick<Policies, 'removedWork'>;
 }
 
 /** New work that a migration starts in one actor. */
@@ -177,7 +175,7 @@ class Fitting {
     const nodes = states?.nodes ?? [];
     // A migration by function leaves work behind in states, too, and that work does not fit.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
-    const { isStrict, version } = this.#kind;
+    const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
     const scene = {
       machine,
@@ -187,7 +185,7 @@ class Fitting {
       context,
       stages,
       isActive,
-      isStrict,
+      removedWork: policies.removedWork,
       isWayDown,
       wantsDoubts: this.#wantsDoubts,
       tell,

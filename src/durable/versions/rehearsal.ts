@@ -65,7 +65,7 @@ export class Rehearsal {
       lentMs: kind.onceForMs,
       watchesContext: false,
       wasHalted: false,
-      dropsKeptReplyTo: kind.isStrict,
+      policies: kind.policies,
       turns: new NoTurns(),
       trace: () => undefined,
       wake: ignore,

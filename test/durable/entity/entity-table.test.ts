@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
+import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
@@ -36,6 +37,7 @@ const kind: EntityKind = {
   schema: null,
   keepHistoryMs: null,
   feeds: [],
+  policies: LEGACY_POLICIES,
   isStrict: false,
   index: new Map(),
   idleMs: 60_000,

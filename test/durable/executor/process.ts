@@ -1,7 +1,9 @@
 /** Entities without a cluster: the tables of one store, and processes that come and go. */
+
 import type { AnyActorLogic, AnyActorScope, EventObject, Snapshot } from 'xstate';
 import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
+import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { Entity } from '../../../src/durable/entity/entity.ts';
 import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
@@ -241,6 +243,7 @@ export class Shop {
       schema: null,
       keepHistoryMs: null,
       feeds: [],
+      policies: LEGACY_POLICIES,
       isStrict: false,
       index: new Map(),
       idleMs: 1_000,

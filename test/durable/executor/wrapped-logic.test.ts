@@ -1,4 +1,5 @@
 /** What the wrapped logic asks of its host. */
+
 import { describe, expect, test } from 'vitest';
 import {
   type AnyActorLogic,
@@ -14,6 +15,7 @@ import {
   spawnChild,
   stopChild,
 } from 'xstate';
+import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
@@ -48,7 +50,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     chance: () => 0,
     goOnAt: () => {},
     ask: () => {},
-    dropsKeptReplyTo: false,
+    policies: LEGACY_POLICIES,
     watchesContext,
     step: 0,
     nextKey: note('nextKey'),

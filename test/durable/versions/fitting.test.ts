@@ -1,4 +1,5 @@
 /** Stored parts whose names alone do not tell where they belong, or whether they still fit. */
+
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type AnyStateMachine,
@@ -9,6 +10,7 @@ import {
   raise,
   sendTo,
 } from 'xstate';
+import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { fitRecord } from '../../../src/durable/executor/fit.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import type { Migrations } from '../../../src/durable/index.ts';
@@ -118,7 +120,7 @@ test('a spawned child of format 1 does not become a new invocation of its actor'
     spilledUntil: 0,
     messages: [],
   };
-  const kind = { name: 'k', machine, version: 1, migrations: {}, isStrict: false };
+  const kind = { name: 'k', machine, version: 1, migrations: {}, policies: LEGACY_POLICIES };
   const fit = fitRecord(record, 1, kind);
   expect(Object.keys(fit.record.root.children ?? {})).toEqual(['w1']);
   expect(fit.misfits).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);

@@ -4,6 +4,7 @@ import type { AbortCause } from '../../../errors/steps.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
+import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { NodeTurns } from '../../machine/turns.ts';
@@ -78,8 +79,7 @@ export interface EffectHost {
   readonly isDeaf: boolean;
   /** Whether actions that change a context in place are looked for, which takes time. */
   readonly watchesContext: boolean;
-  /** See `whole-events.ts`. */
-  readonly dropsKeptReplyTo: boolean;
+  readonly policies: Pick<Policies, 'keptReplyTo'>;
   /** Null until the entity has a history or a feed. From then on its steps are counted. */
   readonly steps: StepWatch | null;
   /** The same for all effects of the present transition. */

@@ -83,7 +83,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
     getInitialSnapshot: (scope, input) => {
       nameActor(scope);
       const host = hostOf(scope);
-      const kept = host.dropsKeptReplyTo ? withoutKeptReplyTo(input) : input;
+      const kept = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(input) : input;
       return { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
     },
     restoreSnapshot: (stored, scope) => {

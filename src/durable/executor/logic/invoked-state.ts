@@ -18,7 +18,7 @@ export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked'> & {
 export function firstState(scope: AnyActorScope, given: unknown): CodeState {
   nameActor(scope);
   const host = hostOf(scope);
-  const input = host.dropsKeptReplyTo ? withoutKeptReplyTo(given) : given;
+  const input = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(given) : given;
   return { status: 'active', output: undefined, error: undefined, input, key: host.nextKey() };
 }
 

@@ -88,7 +88,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside), made));
       checkFields?.(snapshot);
       if (machine) held.warnOfLost(before, made, snapshot);
-      if (host.dropsKeptReplyTo) {
+      if (host.policies.keptReplyTo === 'dropped') {
         const context = withoutKeptReplyTo(snapshot.context, before?.context);
         if (!Object.is(context, snapshot.context)) snapshot = { ...snapshot, context };
       }

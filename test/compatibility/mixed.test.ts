@@ -106,5 +106,43 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
         }
       }
     });
+
+    test('lists the same entities in the same order, whichever build answers', async () => {
+      const site = sqliteSite();
+      const old = await site.startShop(OLD, 'a');
+      for (const key of ['c', 'a', 'd', 'b']) await ordersAt(old).create(key, key);
+      for (const key of ['d', 'c']) await ordersAt(old).ask(key, { type: 'reserve' });
+      // Each command converts times to its own clock, so they differ by a few milliseconds.
+      const list = async (build: Build, node: StartedMember, ...filter: readonly string[]) => {
+        const rows = await command(build, node, ['ls', 'entities', 'orders', ...filter]);
+        return rows.map((row) => ({ ...row, since: typeof row.since, due: typeof row.due }));
+      };
+      const listsOf = async (build: Build, node: StartedMember) => [
+        await list(build, node),
+        await list(build, node, '--state', 'reserved'),
+      ];
+      const released = await listsOf(OLD, old);
+      expect(released.map(({ length }) => length)).toEqual([4, 2]);
+      expect(await listsOf('today', old)).toEqual(released);
+      await old.kill();
+      const today = await site.startShop('today', 'a', old);
+      for (const build of [OLD, 'today'] as const) {
+        expect(await listsOf(build, today)).toEqual(released);
+      }
+    });
+  });
+
+  describeSqlite('the options of `retry`', () => {
+    test('an owner of the release takes `restart`, and refuses `resetAttempts`', async () => {
+      const { b, keys } = await startBoth(sqliteSite(), OLD);
+      const retry = (key: string, options: object) =>
+        b.run(
+          ({ shop }, id, given) => shop.orders.retry(id, given).catch(({ reason }) => reason),
+          ...([key, options] as const),
+        );
+      const outcomes = (options: object) => Promise.all(keys.map((key) => retry(key, options)));
+      expect(await outcomes({ restart: true })).toEqual([false, false]);
+      expect(await outcomes({ resetAttempts: true })).toEqual(['not_served', false]);
+    });
   });
 });

@@ -20,28 +20,6 @@ const REMEMBERED_MS = 30_000;
 const STUCK_MS = 10_000;
 /** So many entities are watched at once. More names would only flood the log. */
 const MAX_STUCK = 100;
-/** Ownership watches `join` itself, and the errors of the others reach the people who call them. */
-const UNWATCHED = new Set([
-  'feedLag',
-  'firstSteps',
-  'endFeed',
-  'dropSteps',
-  'join',
-  'list',
-  'find',
-  'shapes',
-  'scanShapes',
-  'noteShapes',
-  'states',
-  'count',
-  'trouble',
-  'stays',
-  'versions',
-  'deadLetters',
-  'takeDead',
-  'post',
-  'history',
-]);
 
 interface Reporter {
   storeFailed(store: string, error: unknown): void;
@@ -111,7 +89,7 @@ export class StoreHealth implements CallWatch {
   }
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
-    if (!StoreError.is(error) || UNWATCHED.has(operation) || this.#isStopped) return;
+    if (!StoreError.is(error) || this.#isStopped) return;
     // A refusal is the trouble of one entity, and is told there.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();

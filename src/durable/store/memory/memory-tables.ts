@@ -289,7 +289,7 @@ export class MemoryTables implements Tables {
   }
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
-    return this.#inbox.pack(kind, arrived, now);
+    return this.#inbox.pack(kind, arrived, Math.ceil(now));
   }
 
   unpack(kind: string, source: string, batch: RelayBatch): void {

@@ -1,11 +1,10 @@
 import { DURABLE } from '../../../limits.ts';
 import type { Clock, ListedNode, NodeEntry } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
+import { CheckedSession, type Generated } from '../checked-session.ts';
 import type {
   DeadRow,
   DueEntity,
-  EntityQuery,
-  EntityRow,
   HistoryQuery,
   HistoryRow,
   InboxPlace,
@@ -27,20 +26,11 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
 import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
-import { listByFind } from '../list.ts';
+import { type Call, invoke } from '../operations.ts';
 import {
   bytesOfMessage,
   bytesOfWrite,
-  checkBatch,
-  checkDue,
-  checkKind,
-  checkLife,
-  checkName,
-  checkPlaces,
-  checkPosted,
-  checkQuery,
   checkRead,
-  checkWaiting,
   rowsOfWrite,
   storableWrite,
   timeLimitMs,
@@ -83,7 +73,37 @@ export interface SessionConnections {
   readonly feeds: Connections;
 }
 
-export class PostgresSession implements StoreSession {
+export class PostgresSession extends CheckedSession {
+  readonly #statements: Statements;
+
+  constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
+    super(NAME, tables.id);
+    this.#statements = new Statements(cluster, tables, connections, clock);
+  }
+
+  protected execute(call: Call<Generated>): Promise<unknown> {
+    return invoke<Generated, Promise<unknown>>(this.#statements, call);
+  }
+
+  read(request: ReadRequest): Promise<ReadAnswer> {
+    return this.#statements.read(request);
+  }
+
+  write(request: WriteRequest): Promise<boolean> {
+    return this.#statements.write(request);
+  }
+
+  beginFeed(queue: string, limitMs: number): Promise<FeedTransaction> {
+    return this.#statements.beginFeed(queue, limitMs);
+  }
+
+  close(): Promise<void> {
+    return this.#statements.close();
+  }
+}
+
+/** The SQL of each operation. Only `read` and `write` check their arguments here. */
+class Statements implements Omit<StoreSession, 'list'> {
   readonly id: string;
   readonly #cluster: string;
   readonly #holdsUnicode: boolean;
@@ -154,7 +174,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
-    checkLife(name, serves);
     const kinds = textArray(serves.map(({ kind }) => kind));
     const values = [this.#cluster, `${life}`, name, JSON.stringify(serves), kinds, `${shards}`];
     await this.#lives.run(sql.JOIN, values);
@@ -220,7 +239,6 @@ export class PostgresSession implements StoreSession {
     limit: number,
     after?: DueEntity,
   ): Promise<readonly DueEntity[]> {
-    checkDue(shards, after);
     const rows = await this.#poll(sql.DUE, [
       textArray(shards.map(({ kind }) => kind)),
       int8Array(shards.map(({ shard }) => shard)),
@@ -247,7 +265,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async waiting(query: WaitingQuery): Promise<WaitingPage> {
-    checkWaiting(query);
     const { kind, isParked, shards, after, limit } = query;
     const own = new Set([-1, ...shards]);
     const from = after ?? { shard: -1, key: '' };
@@ -270,7 +287,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async park(kind: string, places: readonly InboxPlace[]): Promise<number> {
-    checkPlaces(kind, places);
     const [row] = await this.#poll(sql.PARK, [
       kind,
       int8Array(places.map(({ shard }) => shard)),
@@ -280,7 +296,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null> {
-    checkKind(kind);
     const relay = [this.#cluster, kind];
     const numbers = [arrived === null ? null : `${arrived}`, `${Math.ceil(now)}`];
     await this.#runSlow(sql.OPEN_RELAY, relay);
@@ -294,7 +309,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async unpack(kind: string, source: string, batch: RelayBatch): Promise<void> {
-    checkBatch(kind, source, batch, NAME);
     const rows = batch.rows.map(storableCargo);
     const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
     const values = [
@@ -312,7 +326,6 @@ export class PostgresSession implements StoreSession {
   }
 
   async history(query: HistoryQuery): Promise<readonly HistoryRow[]> {
-    checkName(query);
     const { kind, key, after, since, limit, maxBytes } = query;
     const values = [this.#cluster, kind, key, ...[after, since, limit, maxBytes].map(String)];
     const rows = await this.#runSlow(READ_HISTORY, values, DURABLE.slowStatementMs);
@@ -322,12 +335,10 @@ export class PostgresSession implements StoreSession {
   }
 
   async keepHistory(kind: string, keepMs: number): Promise<void> {
-    checkKind(kind);
     await this.#runSlow(KEEP_HISTORY, [this.#cluster, kind, `${keepMs}`]);
   }
 
   async post(row: PostedRow): Promise<void> {
-    checkPosted(row, NAME);
     const limitMs = timeLimitMs(row.body.length, 1);
     await letters.post(
       (text, values) => this.#others.run(text, [this.#cluster, ...values], limitMs),
@@ -340,30 +351,22 @@ export class PostgresSession implements StoreSession {
     limit: number,
     filter: DeadFilter = {},
   ): Promise<readonly DeadRow[]> {
-    checkQuery({ kind, limit, text: filter.key ?? '' });
     return letters.deadLetters(this.#runOnLetters, kind, limit, filter);
   }
 
   async takeDead(taking: DeadTaking): Promise<TakenLetters> {
-    checkQuery({ kind: taking.kind, limit: 0, text: taking.key ?? '' });
     return letters.takeDead(this.#runOnLetters, taking);
   }
 
   readonly #runOnLetters: Run = (text, values) =>
     this.#runSlow(text, [this.#cluster, ...values], ANY_SIZE_MS);
 
-  list(query: EntityQuery): Promise<readonly EntityRow[]> {
-    return listByFind(this, query);
-  }
-
   async states(kind: string): Promise<readonly string[]> {
-    checkQuery({ kind, limit: 0 });
     const rows = await this.#runSlow(sql.STATES, [this.#cluster, kind]);
     return rows.map(([state]) => state ?? '');
   }
 
   async count(kind: string): Promise<KindTotals> {
-    checkQuery({ kind, limit: 0 });
     const rows = await this.#runSlow(sql.COUNT, [this.#cluster, kind]);
     const states = rows.flatMap(([state, count = null, since = null]) =>
       typeof state === 'string' ? [{ state, count: Number(count), since: Number(since) }] : [],
@@ -373,17 +376,14 @@ export class PostgresSession implements StoreSession {
   }
 
   async trouble(query: TroubleQuery): Promise<KindTrouble> {
-    checkKind(query.kind);
     return troubleOf(this.#survey, query);
   }
 
   async stays(query: StayQuery): Promise<Stays> {
-    checkQuery({ ...query, limit: 0 });
     return staysOf(this.#survey, query);
   }
 
   async versions(query: VersionQuery): Promise<VersionPage> {
-    checkKind(query.kind);
     return versionsOf(this.#survey, query);
   }
 
@@ -402,13 +402,11 @@ export class PostgresSession implements StoreSession {
   }
 
   async endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null> {
-    checkKind(`${kind}/${feed}`);
     const [row] = await this.#poll(END_FEED, [kind, feed, after, `${tag}`]);
     return row?.[0] ?? null;
   }
 
   async dropSteps(queue: string): Promise<number> {
-    checkKind(queue);
     const [row] = await this.#poll(DROP_STEPS, [queue]);
     return Number(row?.[0]);
   }

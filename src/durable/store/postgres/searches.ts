@@ -12,7 +12,6 @@ import {
   shapeText,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
-import { checkKind, checkSearch } from '../storable.ts';
 import { Parameters, rowsOf } from './parameters.ts';
 import type { Parameter, Row } from './statement.ts';
 
@@ -72,7 +71,6 @@ export class PostgresSearches implements Searches {
   }
 
   async find(search: Search | SinceSearch): Promise<Found> {
-    checkSearch(search);
     if (search.order === 'since') {
       const rows = await this.#ask((to) => sql.oldest(search, to));
       return { rows: rows.map(foundRowOf), keys: [], totals: [], reached: null };
@@ -96,7 +94,6 @@ export class PostgresSearches implements Searches {
   }
 
   async scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan> {
-    checkKind(kind);
     const [[reached = null] = []] = await this.#ask((to) => sql.lastKey(kind, after, steps, to));
     const rows = await this.#ask((to) => sql.shapesIn(kind, after, reached, to));
     return {
@@ -106,7 +103,6 @@ export class PostgresSearches implements Searches {
   }
 
   async shapes(kind: string): Promise<ShapeNotes> {
-    checkKind(kind);
     const rows = await this.#run(SHAPES, [this.#cluster, kind]);
     const notes = rows.flatMap(([shape, writer, isGone]) =>
       typeof shape === 'string' ? { shape, writer: writer ?? '', isGone: isGone === 't' } : [],
@@ -115,7 +111,6 @@ export class PostgresSearches implements Searches {
   }
 
   async noteShapes(kind: string, added: readonly ShapeNote[], removed: readonly ShapeNote[]) {
-    checkKind(kind);
     const to = new Parameters(this.#cluster);
     const rows = (notes: readonly ShapeNote[]) =>
       rowsOf('p', {

@@ -3,6 +3,7 @@ import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import type { ReadAnswer, ReadRequest, WriteRequest } from '../entity-store.ts';
 import type { FeedTransaction } from '../feed-session.ts';
+import { OPERATIONS } from '../operations.ts';
 import {
   bytesOfWrite,
   checkRead,
@@ -20,27 +21,6 @@ import { Transactions } from './transactions.ts';
 import type { WalFile } from './wal-file.ts';
 
 const NAME = 'sqlite';
-
-const READING: ReadonlySet<Operation> = new Set<Operation>([
-  'nodes',
-  'shards',
-  'read',
-  'due',
-  'waitingKinds',
-  'waiting',
-  'feedLag',
-  'firstSteps',
-  'deadLetters',
-  'history',
-  'states',
-  'count',
-  'trouble',
-  'stays',
-  'versions',
-  'find',
-  'scanShapes',
-  'shapes',
-]);
 
 /** A connection whose tables are there. */
 export interface OpenFile {
@@ -153,7 +133,7 @@ export class SqliteSession extends TableSession {
     work: (tables: Tables) => Answer,
     limitMs: number = DURABLE.statementTimeoutMs,
   ): Promise<Answer> {
-    const isWriting = !READING.has(operation);
+    const isWriting = OPERATIONS[operation].access === 'write';
     // An unfinished statement of the application would keep a reader in the past. A writer is
     // refused there, and waits.
     const begin = isWriting || this.#connection.isShared ? 'begin immediate' : 'begin';

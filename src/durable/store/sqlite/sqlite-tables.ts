@@ -283,7 +283,7 @@ export class SqliteTables implements Tables {
   }
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
-    return this.#inbox.pack(kind, arrived, now);
+    return this.#inbox.pack(kind, arrived, Math.ceil(now));
   }
 
   unpack(kind: string, source: string, batch: RelayBatch): void {

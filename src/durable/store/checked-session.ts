@@ -1,0 +1,65 @@
+import type {
+  EntityQuery,
+  EntityRow,
+  ReadAnswer,
+  ReadRequest,
+  StoreSession,
+  WriteRequest,
+} from './entity-store.ts';
+import type { FeedTransaction } from './feed-session.ts';
+import { listByFind } from './list.ts';
+import {
+  type Call,
+  methodsFor,
+  OPERATION_NAMES,
+  OPERATIONS,
+  type OperationName,
+} from './operations.ts';
+
+const HANDWRITTEN = ['read', 'write', 'list'] as const;
+
+/** The operations whose methods are generated from `OPERATIONS`. */
+export type Generated = Exclude<OperationName, (typeof HANDWRITTEN)[number]>;
+
+const isGenerated = (name: OperationName): name is Generated =>
+  !HANDWRITTEN.some((each) => each === name);
+
+export interface CheckedSession extends Pick<StoreSession, Generated> {}
+
+/** The base of all built-in sessions. It checks the arguments of a call, and a subclass runs it. */
+// biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the static block adds these methods
+export abstract class CheckedSession implements StoreSession {
+  static {
+    const methods = methodsFor(
+      OPERATION_NAMES.filter(isGenerated),
+      (call, session: CheckedSession) =>
+        OPERATIONS[call.name].check ? session.#checkAndExecute(call) : session.execute(call),
+    );
+    Object.assign(CheckedSession.prototype, methods);
+  }
+
+  readonly id: string;
+  readonly #store: string;
+
+  /** `store` names the store in errors. */
+  constructor(store: string, id: string) {
+    this.#store = store;
+    this.id = id;
+  }
+
+  protected abstract execute<Name extends Generated>(call: Call<Name>): Promise<unknown>;
+
+  abstract read(request: ReadRequest): Promise<ReadAnswer>;
+  abstract write(request: WriteRequest): Promise<boolean>;
+  abstract beginFeed(queue: string, limitMs: number): Promise<FeedTransaction>;
+  abstract close(): Promise<void>;
+
+  list(query: EntityQuery): Promise<readonly EntityRow[]> {
+    return listByFind(this, query);
+  }
+
+  async #checkAndExecute<Name extends Generated>(call: Call<Name>): Promise<unknown> {
+    OPERATIONS[call.name].check?.(call.args, this.#store);
+    return this.execute(call);
+  }
+}

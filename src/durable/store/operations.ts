@@ -1,0 +1,166 @@
+/** Declares each operation of a store session once, for all stores and for their monitoring. */
+import type { RelayBatch, StoreSession } from './entity-store.ts';
+import {
+  bytesOfMessage,
+  checkBatch,
+  checkDue,
+  checkKind,
+  checkLife,
+  checkName,
+  checkPlaces,
+  checkPosted,
+  checkQuery,
+  checkSearch,
+  checkWaiting,
+  timeLimitMs,
+} from './storable.ts';
+
+export type OperationName = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed'>;
+
+export type ArgumentsOf<Name extends OperationName> = Parameters<StoreSession[Name]>;
+
+interface Declaration<Args> {
+  /** SQLite takes no write lock for a read. */
+  readonly access: 'read' | 'write';
+  /**
+   * `health`: calls are timed, and lasting failures make the node report its store as failing.
+   * `metrics`: calls are only timed, because the caller handles or reports their failures.
+   * `none`: the list of nodes has its own session and reports.
+   */
+  readonly monitoring: 'health' | 'metrics' | 'none';
+  /**
+   * Runs before anything is sent. `store` names the store in errors.
+   *
+   * @throws UnstorableTextError, StoreError
+   */
+  check?(args: Args, store: string): void;
+  /** Replaces the default statement timeout, for an operation that may carry many bytes. */
+  timeoutMs?(args: Args): number;
+}
+
+const kindFirst = ([kind]: readonly [string, ...unknown[]]) => checkKind(kind);
+const kindInQuery = ([{ kind }]: readonly [{ readonly kind: string }]) => checkKind(kind);
+/** Unlike `checkKind`, a filter accepts a name of any length, which simply matches nothing. */
+const checkFilter = (kind: string, key = '') => checkQuery({ kind, limit: 0, text: key });
+
+function batchTimeoutMs({ rows }: RelayBatch): number {
+  const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
+  return timeLimitMs(bytes, rows.length);
+}
+
+export const OPERATIONS: { readonly [Name in OperationName]: Declaration<ArgumentsOf<Name>> } = {
+  // The list of nodes
+  enlist: { access: 'write', monitoring: 'none' },
+  delist: { access: 'write', monitoring: 'none' },
+  nodes: { access: 'read', monitoring: 'none' },
+
+  // Leases and shards
+  join: {
+    access: 'write',
+    monitoring: 'metrics',
+    check: ([, name, serves]) => checkLife(name, serves),
+  },
+  renew: { access: 'write', monitoring: 'health' },
+  end: { access: 'write', monitoring: 'health' },
+  shards: { access: 'read', monitoring: 'health' },
+  claim: { access: 'write', monitoring: 'health' },
+  give: { access: 'write', monitoring: 'health' },
+  mark: { access: 'write', monitoring: 'health' },
+
+  // Records. Each store checks and batches `read` and `write` itself.
+  read: { access: 'read', monitoring: 'health' },
+  write: { access: 'write', monitoring: 'health' },
+  due: {
+    access: 'read',
+    monitoring: 'health',
+    check: ([shards, , , after]) => checkDue(shards, after),
+  },
+  clean: { access: 'write', monitoring: 'health' },
+
+  // The inbox and its dead letters
+  waitingKinds: { access: 'read', monitoring: 'health' },
+  waiting: { access: 'read', monitoring: 'health', check: ([query]) => checkWaiting(query) },
+  park: { access: 'write', monitoring: 'health', check: (args) => checkPlaces(...args) },
+  pack: { access: 'write', monitoring: 'health', check: kindFirst },
+  unpack: {
+    access: 'write',
+    monitoring: 'health',
+    check: (args, store) => checkBatch(...args, store),
+    timeoutMs: ([, , batch]) => batchTimeoutMs(batch),
+  },
+  post: {
+    access: 'write',
+    monitoring: 'metrics',
+    check: ([row], store) => checkPosted(row, store),
+    timeoutMs: ([row]) => timeLimitMs(row.body.length, 1),
+  },
+  deadLetters: {
+    access: 'read',
+    monitoring: 'metrics',
+    check: ([kind, , filter]) => checkFilter(kind, filter?.key),
+  },
+  takeDead: {
+    access: 'write',
+    monitoring: 'metrics',
+    check: ([{ kind, key }]) => checkFilter(kind, key),
+  },
+
+  // History and feeds
+  history: { access: 'read', monitoring: 'metrics', check: ([query]) => checkName(query) },
+  keepHistory: { access: 'write', monitoring: 'health', check: kindFirst },
+  feedLag: { access: 'read', monitoring: 'metrics' },
+  firstSteps: { access: 'read', monitoring: 'metrics' },
+  endFeed: {
+    access: 'write',
+    monitoring: 'metrics',
+    check: ([kind, feed]) => checkKind(`${kind}/${feed}`),
+  },
+  dropSteps: { access: 'write', monitoring: 'metrics', check: kindFirst },
+
+  // Lists. `list` is an adapter to `find`, which checks the arguments.
+  list: { access: 'read', monitoring: 'metrics' },
+  find: { access: 'read', monitoring: 'metrics', check: ([search]) => checkSearch(search) },
+  scanShapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
+  shapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
+  noteShapes: { access: 'write', monitoring: 'metrics', check: kindFirst },
+
+  // Statistics
+  states: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },
+  count: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },
+  trouble: { access: 'read', monitoring: 'metrics', check: kindInQuery },
+  stays: {
+    access: 'read',
+    monitoring: 'metrics',
+    check: ([query]) => checkQuery({ ...query, limit: 0 }),
+  },
+  versions: { access: 'read', monitoring: 'metrics', check: kindInQuery },
+};
+
+export const OPERATION_NAMES = Object.keys(OPERATIONS) as readonly OperationName[];
+
+/** One call of an operation, with the arguments that belong to its name. */
+export interface Call<Name extends OperationName = OperationName> {
+  readonly name: Name;
+  readonly args: ArgumentsOf<Name>;
+}
+
+/** Returns a method for each name, which passes its call to `handle`. */
+export function methodsFor<Name extends OperationName, This>(
+  names: readonly Name[],
+  handle: (call: Call<Name>, receiver: This) => Promise<unknown>,
+): Pick<StoreSession, Name> {
+  const methodFor = (name: Name) =>
+    function (this: This, ...args: ArgumentsOf<Name>) {
+      return handle({ name, args }, this);
+    };
+  const methods: object = Object.fromEntries(names.map((name) => [name, methodFor(name)]));
+  return methods as Pick<StoreSession, Name>;
+}
+
+/** Makes the call on an object with methods of the same names, such as a session or its tables. */
+export function invoke<Name extends OperationName, Result>(
+  target: Readonly<Record<Name, (...args: never) => Result>>,
+  { name, args }: Call<Name>,
+): Result {
+  return Reflect.apply(target[name], target, args);
+}

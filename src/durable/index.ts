@@ -1,5 +1,6 @@
 /** The public surface of `chartmesh/durable`. */
 export type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
+export { EventLoopBlockedError } from '../errors/blocked.ts';
 export {
   EntityError,
   type EntityErrorReason,

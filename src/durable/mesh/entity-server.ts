@@ -39,6 +39,7 @@ import { storedReferences } from '../record/stored-references.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { measured } from '../store/measured.ts';
 import { Arrivals } from './arrivals.ts';
+import type { BlockReports } from './block-reports.ts';
 import type { EntityMesh, Response } from './entity-mesh.ts';
 import {
   comesAgain,
@@ -72,6 +73,7 @@ export interface ServerHost {
   readonly probation: Probation;
   readonly turns: NodeTurns;
   readonly attempts: RunningAttempts;
+  readonly blocks: BlockReports;
   readonly idle: IdleCache;
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
@@ -184,6 +186,7 @@ export class EntityServer {
       mesh: { say: host.say, probe: host.probe },
       unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
       overridden: (other) => life.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
     });
     this.#sweep = new Alarm(clock, () => {
       this.table.sweep();

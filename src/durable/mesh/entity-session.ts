@@ -9,6 +9,7 @@ import { RunningAttempts } from '../machine/running-attempts.ts';
 import { NodeTurns } from '../machine/turns.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { BlockReports } from './block-reports.ts';
 import { EntityMesh } from './entity-mesh.ts';
 import { EntityServer, type ServerHost } from './entity-server.ts';
 import type { EntityAnswer, EntityRequest } from './frames.ts';
@@ -56,6 +57,7 @@ export class EntitySession {
   readonly #probation = new Probation();
   readonly #turns = new NodeTurns();
   readonly #attempts: RunningAttempts;
+  readonly #blocks: BlockReports;
   readonly #idle: IdleCache;
   /** No store is opened any more. */
   #isLeaving = false;
@@ -64,6 +66,10 @@ export class EntitySession {
     this.#life = life;
     this.#host = host;
     this.#attempts = new RunningAttempts(life.ports.clock);
+    this.#blocks = new BlockReports(this.#attempts, {
+      troubled: (entity, error) => life.reporter.entityTroubled(entity, error),
+      warn: (warning) => life.warn?.([warning]),
+    });
     this.#idle = new IdleCache(life.entityCacheBytes ?? defaultBudget(life.ports.heapLimitBytes));
     this.mesh = new EntityMesh(life.node, {
       serve: (frame, response) => {
@@ -287,6 +293,7 @@ export class EntitySession {
       probation: this.#probation,
       turns: this.#turns,
       attempts: this.#attempts,
+      blocks: this.#blocks,
       idle: this.#idle,
       feeds: this.#host.feeds,
       refTo,

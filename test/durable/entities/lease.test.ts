@@ -44,6 +44,8 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
       entities(cluster, kindOf(name));
       cluster.events$.subscribe((event) => {
         if (event.type.startsWith('store.')) reports.push(`${name} ${event.type}`);
+        if (event.type === 'entity.troubled')
+          reports.push(`${name} ${event.entity}: ${event.error}`);
         if (event.type === 'warning') reports.push(`${name} ${event.code}: ${event.message}`);
       });
     },
@@ -142,6 +144,8 @@ describe('a node without the store', () => {
 
   test('reports the failure long before a long lease ends', async () => {
     const { sim, events, reports } = await startExport({ leaseMs: 60_000, hasRival: false });
+    // By then the node is idle, so renewals are its only statements.
+    await sim.advance(20_000);
     sim.store.cut();
     await sim.advance(5_500);
     expect(reports).toEqual(['n1 store.failed']);
@@ -214,6 +218,37 @@ describe('after a stall that was longer than the lease', () => {
     }
     sim.thaw();
     expect(events()).toEqual(['n1 starts', 'n1 aborts']);
+  });
+});
+
+describe('a blocked event loop', () => {
+  async function reportsAfter(blockMs: number, { leaseMs = 4_000, hasStep = true } = {}) {
+    const { sim, key, reports, finish } = await startExport({ leaseMs, hasRival: false });
+    if (!hasStep) finish();
+    await sim.advance(1_000);
+    sim.freeze('n1');
+    await sim.advance(blockMs);
+    sim.thaw();
+    await sim.advance(2_000);
+    return reports.map((line) => line.replace(`/${key}:`, '/KEY:'));
+  }
+
+  test('is reported once, with the entity, the step and the duration', async () => {
+    expect(await reportsAfter(6_250)).toEqual([
+      expect.stringMatching(
+        /^n1 exports\/KEY: EventLoopBlockedError: The event loop was blocked, or the process paused, for 6\.\d s while the step render was running\. .* 4000 ms \(leaseMs\)/,
+      ),
+    ]);
+  });
+
+  test('is not reported while it is far within the lease', async () => {
+    expect(await reportsAfter(6_250, { leaseMs: 20_000 })).toEqual([]);
+  });
+
+  test('gives a warning if no step was running', async () => {
+    expect(await reportsAfter(6_250, { hasStep: false })).toEqual([
+      expect.stringMatching(/^n1 CHARTMESH_BLOCKED: .* for 6\.\d s while no step was running/),
+    ]);
   });
 });
 

@@ -1,0 +1,62 @@
+/** Reports a blocked event loop that endangers the lease of this node, and names the step. */
+import { EventLoopBlockedError } from '../../errors/blocked.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
+import type { AttemptName, RunningAttempts } from '../machine/running-attempts.ts';
+import type { Stall } from '../ownership/stall-watch.ts';
+
+/** A block of three quarters of the lease can lose it. The report comes before that point. */
+const REPORTED_SHARE = 0.5;
+/** More names would not fit one line of a log. */
+const MAX_OTHER_STEPS = 4;
+
+export interface BlockReporter {
+  troubled(entity: string, error: unknown): void;
+  warn(warning: Warning): void;
+}
+
+/** One for all stores of a node, each of which notices the same stall. */
+export class BlockReports {
+  readonly #attempts: RunningAttempts;
+  readonly #reporter: BlockReporter;
+  /** The longest call of a step since the last stall. */
+  #longest: { readonly attempt: AttemptName; readonly blockedMs: number } | null = null;
+  #handledUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(attempts: RunningAttempts, reporter: BlockReporter) {
+    this.#attempts = attempts;
+    this.#reporter = reporter;
+    attempts.onBlocked((attempt, blockedMs) => {
+      if (blockedMs > (this.#longest?.blockedMs ?? 0)) this.#longest = { attempt, blockedMs };
+    });
+  }
+
+  stalled({ sinceMs, forMs }: Stall, leaseMs: number): void {
+    if (sinceMs < this.#handledUntilMs) return;
+    this.#handledUntilMs = sinceMs + forMs;
+    const longest = this.#longest;
+    this.#longest = null;
+    if (forMs < leaseMs * REPORTED_SHARE) return;
+    const running = this.#attempts.recent(sinceMs);
+    const attempt = longest?.attempt ?? running[0];
+    if (attempt === undefined) {
+      if (forMs >= leaseMs) this.#reporter.warn(blockedWarning(forMs, leaseMs));
+      return;
+    }
+    const { entity, step } = attempt;
+    // A shorter call is the likeliest cause, but does not explain the stall by itself.
+    const isCertain = longest !== null && longest.blockedMs >= leaseMs * REPORTED_SHARE;
+    const others = new Set(running.map((each) => each.step).filter((name) => name !== step));
+    const otherSteps = [...others].slice(0, MAX_OTHER_STEPS);
+    const blockedMs = isCertain ? longest.blockedMs : forMs;
+    const error = new EventLoopBlockedError({ step, isCertain, otherSteps, blockedMs, leaseMs });
+    this.#reporter.troubled(entity, error);
+  }
+}
+
+function blockedWarning(blockedMs: number, leaseMs: number): Warning {
+  const message =
+    `the event loop was blocked, or the process paused, for ${(blockedMs / 1_000).toFixed(1)} s ` +
+    `while no step was running. Other nodes take over the entities after ${leaseMs} ms. Move ` +
+    'synchronous work to a worker thread, or raise leaseMs';
+  return { code: 'CHARTMESH_BLOCKED', message };
+}

@@ -1,0 +1,67 @@
+/** A step blocks the event loop of a real process, while another process serves the same kind. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { freePort } from '../support/free-port.ts';
+import { Program } from '../support/program.ts';
+import { describeSqlite } from '../support/sqlite.ts';
+
+const NODE = fileURLToPath(new URL('../support/node-blocking.mjs', import.meta.url));
+const PATIENCE = { timeout: 50_000, interval: 100 };
+
+/** The first node is alone when its step begins to block. The second one has the default lease. */
+async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }) {
+  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-leases-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const start = async (given: object) => {
+    const program = new Program([
+      NODE,
+      folder,
+      JSON.stringify({ ...given, port: await freePort() }),
+    ]);
+    onTestFinished(async () => {
+      program.dispose();
+      await program.exit();
+    });
+    return program;
+  };
+  const blocked = await start({ ...options, creates: true });
+  await blocked.until(/attempt 1\n/);
+  const rival = await start({});
+  await rival.until(/started\n/);
+  return { blocked, rival, folder, release: () => writeFileSync(join(folder, 'release'), '') };
+}
+
+describeSqlite('with SQLite', () => {
+  test('a step that blocks within leaseMs runs once', async () => {
+    const { blocked, rival, folder, release } = await startBlocked({ leaseMs: 120_000 });
+    const database = await openDatabase(join(folder, 'exports.db'));
+    onTestFinished(() => void database.close());
+    database.exec('pragma busy_timeout = 30000');
+    // Twelve renewals of the rival take longer than the default lease, its first quick ones included.
+    const renewals = database.prepare('select 1 from chartmesh_life where beat >= 12');
+    await expect.poll(() => renewals.all({}).length, PATIENCE).toBe(1);
+    release();
+    await blocked.until(/done\n/);
+    expect(blocked.stdout).toBe('started\nattempt 1\ndone\n');
+    expect(rival.stdout).not.toContain('attempt');
+  });
+
+  test.each([
+    ['before', false, /The step renderSheet blocked the event loop for \d+\.\d s/],
+    ['after', true, /blocked, or the process paused, for \d+\.\d s while the step renderSheet was/],
+  ])(
+    'a step that blocks %s its first await is named after the takeover',
+    async (_, awaitsFirst, message) => {
+      const { blocked, rival, release } = await startBlocked({ awaitsFirst });
+      await rival.until(/attempt 2\ndone\n/);
+      release();
+      const [report] = await blocked.until(/EVENT_LOOP_BLOCKED exports\/sheet: .*\n/);
+      expect(report).toMatch(message);
+      expect(report).toContain('after 4000 ms (leaseMs)');
+    },
+  );
+});

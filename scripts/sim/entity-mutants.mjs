@@ -4,7 +4,7 @@ import { edit } from './bundle.mjs';
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const SESSION = 'src/durable/store/memory/memory-session.ts';
 const RECORD = 'src/durable/entity/stored-entity.ts';
-const BATCH = 'src/durable/entity/batch.ts';
+const DISPATCHER = 'src/durable/entity/dispatcher.ts';
 const REACH = 'src/durable/ownership/reach-watch.ts';
 const SCOPE = 'src/durable/executor/logic/holding-scope.ts';
 const ACTORS = 'src/durable/executor/entity-actors.ts';
@@ -277,7 +277,7 @@ const MACHINES = [
   },
   {
     name: 'machines: a repeated event runs again',
-    edits: [edit(BATCH, 'const known = this.#known(id);', 'const known = null;')],
+    edits: [edit(DISPATCHER, 'id === null ? null : this.#earlierRunOf(id);', 'null;')],
   },
   {
     name: 'machines: the answer to a kept question leaves before its write',

@@ -164,10 +164,15 @@ export const KIND_MUTANTS = [
     edits: [
       edit(
         'src/durable/entity/batch.ts',
-        'let message: EventMessage | null = null;',
-        `if (row.id < this.#record.cursor) return void this.ran.push(row.id);
-         this.#record.cursor = row.id;
-         let message: EventMessage | null = null;`,
+        'const content = fromRow(',
+        `if (row.id < this.record.cursor) return void this.parts.ran.push(row.id);
+         this.record.cursor = row.id;
+         const content = fromRow(`,
+      ),
+      edit(
+        'src/durable/entity/batch.ts',
+        'this.entity = record.id;',
+        'this.entity = record.id; this.record = record;',
       ),
     ],
   },

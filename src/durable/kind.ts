@@ -166,7 +166,6 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
     input,
     schema,
     policies: KIND_POLICIES,
-    isStrict: true,
   };
   definitions.set(kind, definition);
   return definition;
@@ -184,7 +183,6 @@ export function entityKindOf(options: Options): EntityKind {
     input: options.input ?? ((key) => ({ key })),
     schema: null,
     policies: LEGACY_POLICIES,
-    isStrict: false,
     keepHistoryMs: options.history ? Math.ceil(kept(options.history.keepMs)) : null,
     feeds: [...(options.feeds ?? [])],
     index: new Map(Object.entries(options.index ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))),

@@ -1,5 +1,6 @@
 /** The texts that callers give beside an event. All follow the rule for keys. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { onceId } from '../record/request-id.ts';
 import { keyFault } from '../store/storable.ts';
 
 /** @throws InvalidEntityOptionError */
@@ -9,7 +10,7 @@ export function checkKey(key: unknown): string {
 
 /** The id of the request that has this `once`. @throws InvalidEntityOptionError */
 export function idOfOnce(once: string): string {
-  return `=${checked('once', once)}`;
+  return onceId(checked('once', once));
 }
 
 /** @throws InvalidEntityOptionError */

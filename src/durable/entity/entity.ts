@@ -10,16 +10,18 @@ import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
 import { Deferred } from '../containers/deferred.ts';
-import { isLasting } from '../executor/asks.ts';
 import { AT_ONCE, type Execution, type Refusal, type Written } from '../executor/execution.ts';
 import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import { Alarm, backoffMs, pause } from '../ownership/waits.ts';
-import { Batch, onceOf } from './batch.ts';
+import { isPersistent } from '../record/request-id.ts';
+import { Batch } from './batch.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { requestIdOf } from './incoming.ts';
 import { launch } from './launch.ts';
 import { LentQuestions } from './lent-questions.ts';
 import { after, type Result, type State } from './life.ts';
+import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { answered, DONE, failed, MOVED, type Outcome } from './outcome.ts';
 import { MAX_ATTEMPTS, Suspect } from './probation.ts';
 import {
@@ -314,11 +316,11 @@ export class Entity {
 
   /** The ids under which the table of answers may have a receipt of the request. */
   #doubtedIds({ request, isRepeated, delivered }: Entry): readonly string[] {
-    const id = onceOf(request);
+    const id = requestIdOf(request);
     if (id === null) return NO_IDS;
     if (request.type !== 'event') return [id];
     if (isRepeated || delivered !== 'no') return [id, request.callId];
-    if (isLasting(id)) return [id];
+    if (isPersistent(id)) return [id];
     const { removedAt } = this.#record;
     const spilledUntil = this.#execution?.asks.spilledUntil ?? 0;
     const until = Math.max(spilledUntil, removedAt === null ? 0 : removedAt + COPIES_MS);
@@ -400,55 +402,105 @@ export class Entity {
   // ---- running ----------------------------------------------------------------------------------
 
   #run(): Result<'running'> {
-    const queue = this.#queue;
-    const now = this.#host.clock.now();
-    if (this.#leaving) return this.#runLast();
-    let first = queue.at(0);
-    for (; first && isGivenUp(first, now); first = queue.at(0)) {
-      queue.take(1);
-      first.settle(failed('timeout', 'no', this.#record.failure));
+    if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
+    const first = this.#queue.at(0);
+    // Each preparation changes the fact that asked for it, so the loop runs at most three times.
+    for (let hasRunDelays = false; ; ) {
+      const action = nextAction(this.#factsOf(first, hasRunDelays));
+      const result = this.#perform(action, first);
+      if (result !== null) return result;
+      hasRunDelays ||= action === 'runDelays';
     }
-    // The caller of the `retry` has given up. The work must not go on without its repair.
-    if (this.#record.halted !== null && !queue.isRetrying) {
-      this.#discard();
-      return 'unknown';
+  }
+
+  #factsOf(first: Entry | undefined, hasRunDelays: boolean): RunFacts {
+    const execution = this.#execution;
+    const stored = this.#record.exists ? 'present' : 'missing';
+    return {
+      isLeaving: this.#leaving !== null,
+      isHalted: this.#record.halted !== null && !this.#queue.isRetrying,
+      record: this.#isExpired() ? 'expired' : stored,
+      startsByItself: this.#isKeptAwake && this.#cannotBegin === null,
+      hasRunDelays,
+      isIsolated: this.#suspect.isAlone,
+      machine: execution && {
+        isInvalid: execution.spoiled !== null,
+        isRestarting: execution.isDeaf,
+        hasUnstoredWork: execution.isDirty || execution.isUnsettled,
+        hasActed: execution.hasActed,
+        hasRecoveredActions: execution.hasInheritedActions,
+        hasDueDelays: execution.hasDueDelays(storedAt(first)),
+      },
+      first: first
+        ? {
+            type: first.request.type,
+            needsRead: this.#needsRead(first),
+            isSuspect: first.isSuspect,
+            hasWaited: first.hasWaited,
+          }
+        : null,
+    };
+  }
+
+  /** Null after a preparation that has succeeded. */
+  #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
+    const execution = this.#execution;
+    switch (action) {
+      case 'restore':
+        return this.#restore();
+      case 'start': {
+        const started = this.#begin();
+        return 'reason' in started ? this.#failOwnWork(started.cause) : null;
+      }
+      case 'runDelays':
+        return this.#runDelays(execution ?? unreachable(), first);
+      case 'leave':
+        return this.#runLast();
+      case 'reload':
+        this.#discard();
+        return 'unknown';
+      case 'read':
+        return 'unknown';
+      case 'forget':
+        return 'forget';
+      case 'halt':
+        return this.#failOwnWork(execution?.spoiled?.cause);
+      case 'restart':
+        return this.#runToRestart(execution ?? unreachable());
+      case 'storeOwnWork':
+        return this.#compute(0);
+      case 'flush':
+        (first ?? unreachable()).hasWaited = true;
+        execution?.touch();
+        return this.#compute(0);
+      case 'finishRetry':
+        return this.#endRetry(first ?? unreachable());
+      case 'runOne':
+        return this.#compute(1);
+      case 'runBatch':
+        return this.#compute(this.#batchSize);
     }
+  }
+
+  #restore(): 'broken' | null {
     try {
-      if (this.#isExpired()) return 'forget';
-      if (this.#record.exists) this.#execution ??= this.#restore();
+      this.#execution = this.#launch();
     } catch (error) {
       return this.#break('unreadable', error);
     }
-    if (this.#execution === null && this.#isKeptAwake && !this.#cannotBegin) {
-      const begun = this.#begin();
-      if ('reason' in begun) return this.#failOwnWork(begun.cause);
-    }
-    const execution = this.#execution;
-    // The next record clears the mark.
-    if (this.#record.isStopped) execution?.touch();
-    if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
-    if (first && this.#needsRead(first)) return 'unknown';
-    const date = storedAt(first);
-    execution?.endDelays(DURABLE.maxEventsInWrite, date);
-    if (execution?.spoiled) return this.#failOwnWork(execution.spoiled.cause);
-    if (first && execution) resetAttempts(first, execution);
-    if (execution && this.#retries(execution)) return 'inherited';
-    if (execution?.isDeaf) return this.#runToRestart(execution);
-    if (first === undefined || execution?.hasDueDelays(date)) return this.#compute(0);
-    const { type } = first.request;
-    const isAlone = type === 'forget' || type === 'retry' || first.isSuspect;
-    // After a failed write, a `retry` has begun no work, and a `forget` would drop stored actions.
-    const isUndone =
-      type === 'retry' ? !execution?.hasActed : type === 'forget' && execution?.hasInheritedActions;
-    const mustWait = !first.hasWaited || isUndone;
-    if (isAlone && mustWait && execution && (execution.isDirty || execution.isUnsettled)) {
-      first.hasWaited = true;
-      execution.touch();
-      return this.#compute(0);
-    }
-    if (type === 'forget') return 'forget';
-    if (type === 'retry') return this.#endRetry(first);
-    return this.#compute(isAlone || this.#suspect.isAlone ? 1 : this.#batchSize);
+    const { row, isStopped } = this.#record;
+    const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
+    // Only a new record clears the due time or the halted mark, even if no work comes of it.
+    if (isDue || isStopped) this.#execution.touch();
+    return null;
+  }
+
+  /** `inherited`: recovered code is about to start, and its attempt has to be counted first. */
+  #runDelays(execution: Execution, first: Entry | undefined): 'inherited' | null {
+    execution.endDelays(DURABLE.maxEventsInWrite, storedAt(first));
+    if (execution.spoiled) return null;
+    if (first) resetAttempts(first, execution);
+    return this.#retries(execution) ? 'inherited' : null;
   }
 
   /** A last record says that the effects have run. */
@@ -479,7 +531,7 @@ export class Entity {
 
   /** The work of a finished entity is done by its due time: what is left is to forget it. */
   #isExpired(): boolean {
-    const { envelope } = this.#record;
+    const envelope = this.#record.readableEnvelope;
     if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
     // A deploy may have lengthened the time since that write, or removed it.
     const keptUntil = envelope.since + (this.place.kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
@@ -491,6 +543,7 @@ export class Entity {
   #compute(most: number): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
     const batch = new Batch(this.place, this.#host, record, this.#execution, this.#begin);
+    const { dispatcher } = batch;
     const now = this.#host.clock.now();
     for (let place = 0, spoilers = 0; place < most && spoilers < MAX_SPOILERS; place += 1) {
       const entry = queue.at(place);
@@ -500,15 +553,16 @@ export class Entity {
       else batch.add(entry);
       const spoiled = this.#execution?.spoiled;
       // An answer to an `askEntity` cannot be refused: what follows from it is own work.
-      if (spoiled) return batch.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#again();
+      if (spoiled)
+        return dispatcher.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#again();
     }
-    if (!batch.mustGoOn && this.#execution && this.#retries(this.#execution)) {
+    if (!dispatcher.mustGoOn && this.#execution && this.#retries(this.#execution)) {
       // The events run again when the store has counted the attempt.
       this.#again();
       return 'inherited';
     }
     // A new entity begins with an event that it takes.
-    const isWanted = record.exists || batch.taken.length > 0 || batch.hasOwnWork;
+    const isWanted = record.exists || dispatcher.taken.length > 0 || dispatcher.hasOwnWork;
     if (!isWanted) this.#discard();
     const execution = this.#execution;
     queue.inFlight = batch.verdicts.length;
@@ -530,7 +584,8 @@ export class Entity {
   }
 
   /** No store can hold the record of the batch. Halves it until one event is to blame. */
-  #blame({ taken, verdicts, hasOwnWork }: Batch, cause: unknown): 'again' | 'broken' {
+  #blame({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'broken' {
+    const { taken, hasOwnWork } = dispatcher;
     const [only] = taken;
     if (only === undefined) return this.#failOwnWork(cause);
     if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
@@ -590,14 +645,6 @@ export class Entity {
     return spoiled ?? this.#execution;
   };
 
-  /** A record that is due gets a successor, also when its work has come to nothing. */
-  #restore(): Execution {
-    const execution = this.#launch();
-    const { due = null } = this.#record.row ?? {};
-    if (due !== null && due <= this.#host.clock.wallNow()) execution.touch();
-    return execution;
-  }
-
   #launch(input = () => this.place.kind.input?.(this.place.key)): Execution {
     return launch(this.place, this.#host, this.#record, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
@@ -626,16 +673,17 @@ export class Entity {
     const { batch, written } = this.#computed ?? unreachable();
     const [sentAt, dateSent] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
-    if (batch.ran.length > 0 && !batch.execution?.hasInheritedEffects) this.#suspect.progressed();
+    if (batch.parts.ran.length > 0 && !batch.execution?.hasInheritedEffects)
+      this.#suspect.progressed();
     const attempts = this.#attempts();
     this.#computed = null;
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
       // The entity has left after its write, so the next node never sees the refused messages.
-      if (error instanceof MovedError && record.tag !== was) batch.tellLetters('no');
+      if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // Nobody will find out whether the store has that write.
-      else if (record.isInDoubt && batch.refused.length > 0) batch.tellLetters('maybe');
+      else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
       const isRefused =
         error instanceof UnstorableTextError ||
         (error instanceof StoreError && error.reason === 'refused');
@@ -663,7 +711,8 @@ export class Entity {
     if (written && batch.execution) {
       return record.save(written, batch.execution.life, attempts, batch.partsWith(written));
     }
-    if (batch.hasParts || attempts !== record.attempts) return record.mark({ attempts }, batch);
+    if (batch.hasParts || attempts !== record.attempts)
+      return record.mark({ attempts }, batch.parts);
     // Another node may have taken over: the answers must come from the present state.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#readUpTo ? record.confirm() : null;
@@ -675,7 +724,7 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const first = queue.at(0);
     const isAsked = first?.request.type === 'forget' && !this.#needsRead(first);
-    const id = isAsked ? onceOf(first.request) : null;
+    const id = isAsked ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
       // Steps get `cancelled` only once it is certain that they do not run again.
       this.#execution?.deafen();

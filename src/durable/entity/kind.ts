@@ -14,8 +14,6 @@ export interface EntityKind {
   /** Checks each event from outside the entity. */
   readonly schema: StandardSchema | null;
   readonly policies: Policies;
-  /** True for a kind from `defineKind`. */
-  readonly isStrict: boolean;
   /** How long the steps stay in the history; null: the kind has none. */
   readonly keepHistoryMs: number | null;
   /** The names of the feeds that get each step. */

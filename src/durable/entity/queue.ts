@@ -271,6 +271,14 @@ export class Queue {
     return refused;
   }
 
+  /** Ends the requests at the head whose callers have given up, so that they do not run. */
+  dropAbandoned(now: number, cause: unknown): void {
+    for (let first = this.at(0); first && isGivenUp(first, now); first = this.at(0)) {
+      this.take(1);
+      first.settle(failed('timeout', 'no', cause));
+    }
+  }
+
   /** Ends all requests. */
   close(outcome: Outcome): void {
     this.abort(true);

@@ -6,8 +6,8 @@
 import { LRUCache } from 'lru-cache';
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { isLasting } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';
+import { isPersistent } from '../record/request-id.ts';
 import type { Entry } from './queue.ts';
 
 /** Of a node, some 200 bytes each. Most are acknowledged with the next call. */
@@ -65,7 +65,7 @@ export function refusedCalls(
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
     // A node of format 1 repeats its messages on purpose.
-    if (request.type !== 'event' || isLasting(request.callId)) return [];
+    if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isSure && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };
   });

@@ -1,7 +1,7 @@
 /** What the write that removes an entity has to carry, so that nobody waits and nothing repeats. */
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
-import { isLasting, type Receipt } from '../executor/asks.ts';
+import type { Receipt } from '../executor/asks.ts';
 import { withActors } from '../executor/logic/places.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { stateOf, stepOf } from '../executor/step-log.ts';
@@ -13,6 +13,7 @@ import type {
 } from '../record/entity-record.ts';
 import type { LastStep } from '../record/envelope.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
+import { isPersistent } from '../record/request-id.ts';
 import { FORGET_EVENT, writeContext } from '../record/step-entry.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
@@ -36,7 +37,7 @@ export function removalOf(
   const messages: Outgoing[] = [];
   for (const { id, print, until, answer, back } of record?.asks ?? []) {
     if (back && answer === null) messages.push(answerTo(back, forgotten));
-    if (back && !isLasting(id)) continue;
+    if (back && !isPersistent(id)) continue;
     const isKept = answer && (!isErased || Buffer.compare(answer, form.nothing.bytes) === 0);
     receipts.push({ id, print, until, answer: isKept ? answer : answer ? EMPTY : forgotten });
   }

@@ -4,11 +4,12 @@
  */
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
-import { isLasting, type Receipt } from '../executor/asks.ts';
+import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
 import { backoffMs, pause } from '../ownership/waits.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
+import { isOnce, isPersistent, sortOfId } from '../record/request-id.ts';
 import {
   type HistoryRow,
   type ReadAnswer,
@@ -121,6 +122,15 @@ export class StoredEntity {
     return this.#envelope;
   }
 
+  /** Null also if the record cannot be decoded, which restoring it will report. */
+  get readableEnvelope(): Envelope | null {
+    try {
+      return this.envelope;
+    } catch {
+      return null;
+    }
+  }
+
   /** The record is marked as halted or unreadable. */
   get isStopped(): boolean {
     return (this.row?.columns.halted ?? null) !== null;
@@ -140,7 +150,7 @@ export class StoredEntity {
   /** The stored answer to a request. Null without one, and undefined before a read of the id. */
   answerTo(id: string): StoredAnswer | null | undefined {
     const answer = this.#answers?.get(storedId(id));
-    const isOver = answer && id.startsWith('=') && answer.until <= this.#host.clock.wallNow();
+    const isOver = answer && isOnce(id) && answer.until <= this.#host.clock.wallNow();
     return isOver ? null : answer;
   }
 
@@ -441,8 +451,8 @@ export class StoredEntity {
   }
 
   #storedAnswer({ id, print, until, answer }: Receipt): StoredAnswer {
-    const keptMs = id.startsWith('=') ? this.#place.kind.onceForMs : DURABLE.messageForMs;
-    const kept = isLasting(id) ? this.#host.clock.wallNow() + keptMs : until;
+    const keptMs = isOnce(id) ? this.#place.kind.onceForMs : DURABLE.messageForMs;
+    const kept = isPersistent(id) ? this.#host.clock.wallNow() + keptMs : until;
     return { id: storedId(id), print: print ?? '', answer, until: kept };
   }
 }
@@ -458,7 +468,7 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
 
 /** The key of a message of format 1 begins with its sender, which may be too long for an index. */
 function storedId(id: string): string {
-  return isLasting(id) && !id.startsWith('=') ? id.slice(id.lastIndexOf('/') + 1) : id;
+  return sortOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
 }
 
 /** The life of an entity has 48 random bits. */

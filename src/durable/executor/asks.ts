@@ -4,6 +4,7 @@
  */
 import { BriefMap } from '../containers/brief-map.ts';
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
+import { isPersistent } from '../record/request-id.ts';
 
 /**
  * Receipts in a record. Askers acknowledge theirs with the next event, so only a burst goes beyond.
@@ -47,14 +48,6 @@ export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> 
   /** Since the last record. */
   readonly answered: readonly Answered[];
   readonly receipts: readonly Receipt[];
-}
-
-/**
- * Whether the answer belongs into the table of answers: the id is a `once`, or the key of a message
- * from a record of format 1. The ids of other questions have neither sign.
- */
-export function isLasting(id: string): boolean {
-  return id.startsWith('=') || id.includes('#');
 }
 
 export class Asks {
@@ -141,10 +134,10 @@ export class Asks {
       if (ask.answer === null) this.#settle(ask, held.get(ask.id), output);
       if (!isAnswered(ask)) {
         if (!isAwaited(ask, now, lentUntil)) this.#asks.delete(ask.id);
-      } else if (ask.back === null && !isLasting(ask.id) && ask.until > now) closed.push(ask);
+      } else if (ask.back === null && !isPersistent(ask.id) && ask.until > now) closed.push(ask);
       else {
         this.#asks.delete(ask.id);
-        if (isLasting(ask.id)) receipts.push(ask);
+        if (isPersistent(ask.id)) receipts.push(ask);
       }
     }
     for (const receipt of overflowOf(closed)) {
@@ -183,7 +176,7 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 
 /** The first answer to a `once`, or to another entity, counts however late the machine gives it. */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, lentUntil: number): boolean {
-  if (back === null && !isLasting(id)) return until > now;
+  if (back === null && !isPersistent(id)) return until > now;
   return !isLent || until > lentUntil;
 }
 

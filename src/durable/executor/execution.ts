@@ -17,7 +17,8 @@ import type {
   StoredQuestion,
 } from '../record/entity-record.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
-import { type Answered, type Ask, Asks, isLasting, type Reply, type StoredAsks } from './asks.ts';
+import { isPersistent } from '../record/request-id.ts';
+import { type Answered, type Ask, Asks, type Reply, type StoredAsks } from './asks.ts';
 import { CarriedQuestions } from './carried-questions.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
 import type { Fit } from './fit.ts';
@@ -494,7 +495,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   #pass(question: StoredQuestion): StoredQuestion {
     this.carried.settle(question.id);
     const ask = this.asks.get(question.id);
-    if (ask?.back && !isLasting(ask.id)) this.asks.drop(ask.id);
+    if (ask?.back && !isPersistent(ask.id)) this.asks.drop(ask.id);
     else if (ask) ask.isLent = true;
     const back = this.#addressOf(question);
     // Nobody waits for a second answer, so the receiver owes none.

@@ -38,7 +38,6 @@ const kind: EntityKind = {
   keepHistoryMs: null,
   feeds: [],
   policies: LEGACY_POLICIES,
-  isStrict: false,
   index: new Map(),
   idleMs: 60_000,
   forgetAfterMs: null,

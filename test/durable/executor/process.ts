@@ -244,7 +244,6 @@ export class Shop {
       keepHistoryMs: null,
       feeds: [],
       policies: LEGACY_POLICIES,
-      isStrict: false,
       index: new Map(),
       idleMs: 1_000,
       forgetAfterMs: null,

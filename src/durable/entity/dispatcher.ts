@@ -1,0 +1,230 @@
+/**
+ * Decides what becomes of each incoming event of one batch, by the same rules for calls and for
+ * rows of the inbox: it is a duplicate, it creates the entity, the machine takes it, or it is
+ * refused. `settle-call.ts` and `settle-row.ts` turn the decision into outcomes and stored rows.
+ */
+import type { EventObject } from 'xstate';
+import { OnceConflictError } from '../../errors/durable.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { Work } from '../../ports.ts';
+import type { Ask, Reply } from '../executor/asks.ts';
+import type { Execution, Refusal } from '../executor/execution.ts';
+import { isOfInvocation } from '../executor/logic/ask-logic.ts';
+import { isMachine } from '../executor/logic/prepare-machine.ts';
+import { markedAsWhole } from '../executor/logic/whole-events.ts';
+import { idempotencyKeyOf, isPersistent } from '../record/request-id.ts';
+import type { BatchParts } from './batch-parts.ts';
+import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { InvalidEventError, misspeltFirst } from './event-checks.ts';
+import { holds } from './expectation.ts';
+import { type Incoming, inputHashOf } from './incoming.ts';
+import type { Entry } from './queue.ts';
+import type { StoredEntity } from './stored-entity.ts';
+
+/** Makes the execution of a new entity, or says why its machine cannot start. */
+export type Start = (input?: () => unknown) => Execution | Refusal;
+
+/** What an earlier run of a request has left. `answer` is null while the request is open. */
+export interface Earlier {
+  readonly print: string | null;
+  readonly answer: Uint8Array | null;
+}
+
+export type Decision =
+  /** `wasRefused`: `earlier` is the stored refusal of this very call. */
+  | { readonly type: 'duplicate'; readonly earlier: Earlier; readonly wasRefused: boolean }
+  /** Another event has used the idempotency key. */
+  | { readonly type: 'conflict'; readonly refusal: Refusal }
+  /** The event was stored and its request was open, until the entity was forgotten. */
+  | { readonly type: 'forgotten' }
+  | Applied;
+
+export type Applied =
+  | { readonly type: 'created'; readonly execution: Execution }
+  /** A creation for an entity that was created with an equal input. */
+  | { readonly type: 'exists' }
+  | { readonly type: 'taken'; readonly work: Work | undefined }
+  | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
+
+export class Dispatcher {
+  /** The entries whose events the machine has taken. */
+  readonly taken: Entry[] = [];
+  /** A new execution would repeat or lose work. See `Execution.take`. */
+  readonly mustGoOn: boolean;
+  /** Null while the entity does not exist. */
+  execution: Execution | null;
+  /** The write also stores what the entity has done by itself. */
+  hasOwnWork: boolean;
+  /** The reply to an `askEntity` has made the execution invalid. */
+  hasFailedAnswer = false;
+  readonly #place: EntityPlace;
+  readonly #host: EntityHost;
+  readonly #record: StoredEntity;
+  readonly #parts: BatchParts;
+  readonly #start: Start;
+
+  constructor(
+    place: EntityPlace,
+    host: EntityHost,
+    record: StoredEntity,
+    parts: BatchParts,
+    execution: Execution | null,
+    start: Start,
+  ) {
+    this.#place = place;
+    this.#host = host;
+    this.#record = record;
+    this.#parts = parts;
+    this.#start = start;
+    this.execution = execution;
+    this.hasOwnWork = execution?.isDirty ?? false;
+    this.mustGoOn =
+      execution !== null && (this.hasOwnWork || execution.isUnsettled || execution.hasRunningCode);
+  }
+
+  decide(incoming: Incoming): Decision {
+    const { id, callId, hash, entry } = incoming;
+    const earlier = id === null ? null : this.#earlierRunOf(id);
+    if (id !== null && earlier) {
+      if (hash === null || earlier.print === hash) {
+        return { type: 'duplicate', earlier, wasRefused: false };
+      }
+      const cause = new OnceConflictError(idempotencyKeyOf(id));
+      return { type: 'conflict', refusal: { reason: 'once_conflict', cause } };
+    }
+    const refusal = callId === null ? null : this.#record.answerTo(callId);
+    if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
+    // Only a `forget` removes an open request.
+    return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
+  }
+
+  /** Runs an event that is no duplicate. */
+  apply(incoming: Incoming): Applied {
+    if (incoming.isCreation) return this.#create(incoming);
+    const work = incoming.trace();
+    const refusal = this.#unexpected(incoming) ?? this.#run(incoming, work);
+    return refusal ? { type: 'refused', refusal, work } : { type: 'taken', work };
+  }
+
+  /** A reply from another entity or an actor, to an `askEntity` or a request that was passed on. */
+  receiveReply(entry: Entry, id: string, reply: Reply): void {
+    const ask = this.execution?.asks.get(id);
+    if (ask) this.execution?.close(ask, reply);
+    else if (isOfInvocation(id)) this.execution?.hear(id, reply, entry.refusal);
+    else return;
+    this.hasOwnWork = true;
+    this.hasFailedAnswer = Boolean(this.execution?.spoiled);
+  }
+
+  #earlierRunOf(id: string): Earlier | null {
+    const { receipts } = this.#parts;
+    const inBatch = isPersistent(id) ? receipts.find((each) => each.id === id) : undefined;
+    return this.execution?.asks.get(id) ?? inBatch ?? this.#record.answerTo(id) ?? null;
+  }
+
+  get #exists(): boolean {
+    return this.#record.exists || this.taken.length > 0 || this.hasOwnWork;
+  }
+
+  #create({ entry, event, by }: Incoming): Applied {
+    const { input } = fieldsOf(event);
+    if (entry.refusal) return { type: 'refused', refusal: entry.refusal };
+    if (this.#exists) {
+      if (this.#wasCreatedWith(input)) return { type: 'exists' };
+      return { type: 'refused', refusal: { reason: 'exists', cause: undefined } };
+    }
+    const execution = this.#start(() => input);
+    this.execution = 'reason' in execution ? null : execution;
+    if ('reason' in execution) return { type: 'refused', refusal: execution };
+    this.#parts.inputPrint = inputHashOf(input, this.#host);
+    execution.steps?.begunBy(by);
+    this.taken.push(entry);
+    execution.touch();
+    return { type: 'created', execution };
+  }
+
+  /** An entity that an event has created matches a missing input, and the `input` of its kind. */
+  #wasCreatedWith(input: unknown): boolean {
+    const { kind, key } = this.#place;
+    const hashOf = (value: unknown) => inputHashOf(value, this.#host);
+    const hash = this.#parts.inputPrint ?? this.#record.envelope?.inputPrint;
+    if (hash) return hash === hashOf(input);
+    try {
+      return input === undefined || hashOf(input) === hashOf(kind.input?.(key));
+    } catch {
+      // The kind's input cannot be sent in a message, so no call has an equal one.
+      return false;
+    }
+  }
+
+  #unexpected({ expect }: Incoming): Refusal | null {
+    if (expect === undefined) return null;
+    const execution = this.#exists ? this.execution : null;
+    const isMet = holds(expect, execution, this.#place.kind.version, this.#host.form.outside);
+    return isMet ? null : { reason: 'unexpected', cause: undefined };
+  }
+
+  /** Sends the event to the machine, which is started if need be. Null when it takes the event. */
+  #run(incoming: Incoming, work: Work | undefined): Refusal | null {
+    const { entry, askId, by } = incoming;
+    if (entry.refusal) return entry.refusal;
+    const { input, policies, keepAwake } = this.#place.kind;
+    const isSingleton = keepAwake.has(this.#place.key);
+    if (input === null && !isSingleton && !this.#exists) {
+      return { reason: 'not_found', cause: undefined };
+    }
+    const execution = this.execution ?? this.#start();
+    if ('reason' in execution) return execution;
+    this.execution = execution;
+    const isFirst = !this.#record.exists && this.taken.length === 0;
+    const alwaysCreates = isFirst && policies.firstEvent === 'always_creates';
+    const wasFinished = execution.isFinished;
+    if (wasFinished && !alwaysCreates) return { reason: 'finished', cause: undefined };
+    let event: EventObject;
+    try {
+      event = incoming.open(execution);
+    } catch (cause) {
+      if (cause instanceof InvalidEventError) return { reason: 'invalid', cause };
+      throw cause;
+    }
+    if (policies.keptReplyTo === 'dropped') event = markedAsWhole(event);
+    execution.steps?.expect(event, by);
+    const refusal = wasFinished ? null : execution.take(event, work, this.mustGoOn);
+    if (execution.spoiled) entry.refusal = execution.spoiled;
+    const onlyCreates = alwaysCreates && refusal?.reason === 'no_transition' && askId === null;
+    if (refusal !== null && !onlyCreates) return refusal;
+    if (isFirst && !isSingleton) execution.steps?.begunBy(by);
+    this.taken.push(entry);
+    execution.touch();
+    const unused: Refusal | null = wasFinished ? { reason: 'finished', cause: undefined } : refusal;
+    return unused && this.#unusedFirstEvent(execution, event, askId, unused);
+  }
+
+  /**
+   * Under the policy `always_creates`, the event has created the entity without being handled. It
+   * counts as refused if its sender evidently meant it to run.
+   */
+  #unusedFirstEvent(
+    execution: Execution,
+    event: EventObject,
+    askId: string | null,
+    refusal: Refusal,
+  ): Refusal | null {
+    const { source } = this.#place.kind.machine;
+    const ask = askId === null ? undefined : execution.asks.get(askId);
+    if (isMachine(source)) {
+      if (source.events.includes(event.type) || isMeantToRun(event, ask)) return refusal;
+      const typo = misspeltFirst(event.type, source.events);
+      if (typo) this.#host.troubled(this.#record.id, typo);
+    }
+    if (ask) execution.close(ask, execution.output());
+    return null;
+  }
+}
+
+/** The event has a payload, or an `askEntity` would mistake the entity's output for its reply. */
+function isMeantToRun(event: EventObject, ask: Ask | undefined): boolean {
+  if (ask === undefined) return Object.keys(event).length > 1;
+  const hasFields = Object.keys(event).some((field) => field !== 'type' && field !== 'replyTo');
+  return hasFields || (ask.back !== null && isOfInvocation(ask.back.id));
+}

@@ -1,0 +1,168 @@
+/** A call of a program or a row of the inbox, in the one form that `Dispatcher` decides on. */
+import type { EventObject } from 'xstate';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { fieldsOf } from '../../fields.ts';
+import { kindOf } from '../../inspect/dead-letter.ts';
+import type { Work } from '../../ports.ts';
+import type { Reply } from '../executor/asks.ts';
+import { type Execution, idOf, type Refusal } from '../executor/execution.ts';
+import type { ReturnAddress } from '../record/entity-record.ts';
+import { eventPrint } from '../record/event-print.ts';
+import { type EventMessage, readMessage } from '../record/message.ts';
+import { isOnce, onceId } from '../record/request-id.ts';
+import type { InboxRow } from '../store/entity-store.ts';
+import type { EntityHost } from './entity-host.ts';
+import { checkEvent, passSchema } from './event-checks.ts';
+import type { Expectation } from './expectation.ts';
+import type { EntityKind } from './kind.ts';
+import type { Entry, EventRequest, Request } from './queue.ts';
+
+export interface Incoming {
+  readonly entry: Entry;
+  /** As it arrived, for dead letters. For a creation only its `input` counts. */
+  readonly event: EventObject;
+  readonly isCreation: boolean;
+  /** The id under which it may have run before; null if it cannot arrive twice. */
+  readonly id: string | null;
+  /** The payload hash of an event with an idempotency key. */
+  readonly hash: string | null;
+  /** The id under which an earlier refusal may be stored. Only calls have one. */
+  readonly callId: string | null;
+  /** The id of the request that stays open until the machine replies; null if nobody waits. */
+  readonly askId: string | null;
+  /** Who has caused the event, for the history. */
+  readonly by: string | null;
+  /** What a web request has read of the state, and needs to be unchanged. */
+  readonly expect: Expectation | undefined;
+  /** The trace in which the event runs. Called at most once. */
+  trace(): Work | undefined;
+  /**
+   * Opens the request in the execution, and returns the event for the machine.
+   *
+   * @throws InvalidEventError
+   */
+  open(execution: Execution): EventObject;
+}
+
+/** A row of the inbox holds an event, the reply to an `askEntity`, or something unusable. */
+export type RowContent =
+  | { readonly type: 'event'; readonly incoming: Incoming; readonly back: ReturnAddress | null }
+  | { readonly type: 'reply'; readonly life: string; readonly id: string; readonly reply: Reply }
+  | {
+      readonly type: 'malformed';
+      readonly event: unknown;
+      readonly back: ReturnAddress | null;
+      readonly refusal: Refusal;
+    };
+
+type Host = Pick<EntityHost, 'clock' | 'counters' | 'form'>;
+
+export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind): Incoming {
+  const { event, id, callId, print, isSent, isCreation, from, timeoutMs, until, by, expect } =
+    request;
+  return {
+    entry,
+    event,
+    isCreation,
+    id,
+    hash: print,
+    callId,
+    askId: isSent ? null : id,
+    by: by ?? null,
+    expect,
+    trace: () => entry.caller?.work,
+    open: (execution) => {
+      const valid = validated(event, kind);
+      const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
+      execution.asks.begin({ id, print, until, back: null });
+      // An actor that forwards a request has already put its own caller into `replyTo`.
+      if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
+      const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
+      // After a spread with a further field, V8 would make a new hidden class for each object.
+      return Object.assign({}, checked, { replyTo });
+    },
+  };
+}
+
+export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Host): RowContent {
+  const { form } = host;
+  let message: EventMessage | null = null;
+  let event: unknown;
+  try {
+    const read = row.body && readMessage(row.body);
+    if (read?.type === 'answer') {
+      return { type: 'reply', life: read.life, id: read.id, reply: form.readReply(read.answer) };
+    }
+    message = read;
+    event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
+    if (message?.type === 'create') {
+      // An input that cannot be hashed would create the entity, and fail afterwards.
+      inputHashOf(fieldsOf(event).input, host);
+    } else {
+      checkEvent(event);
+      // JSON allows more than a message does, such as a key `__proto__`.
+      if (message === null) form.outside.writeAsMessage(event);
+    }
+    const incoming = fromMessage(entry, event as EventObject, message, kind, host);
+    return { type: 'event', incoming, back: incoming.isCreation ? null : (message?.back ?? null) };
+  } catch (cause) {
+    const refusal = { reason: 'not_an_event', cause } as const;
+    return { type: 'malformed', event, back: message?.back ?? null, refusal };
+  }
+}
+
+/** `message`: null for a row that plain SQL has inserted. */
+function fromMessage(
+  entry: Entry,
+  event: EventObject,
+  message: EventMessage | null,
+  kind: EntityKind,
+  { clock, counters, form }: Host,
+): Incoming {
+  const back = message?.back ?? null;
+  const isCreation = message?.type === 'create';
+  // A repeated creation is recognised by its input.
+  const id = isCreation ? null : requestIdOf(entry.request);
+  return {
+    entry,
+    event,
+    isCreation,
+    id,
+    hash: id !== null && isOnce(id) ? eventPrint(event, form.outside) : null,
+    callId: null,
+    askId: back && idOf(back),
+    by: message?.from ?? null,
+    expect: undefined,
+    trace: () =>
+      message?.trace
+        ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
+        : undefined,
+    open: (execution) => {
+      // The machine gets a copy, whose `replyTo` belongs to this execution.
+      const own = message ? (execution.readEvent(message.event) as EventObject) : event;
+      const checked = validated(own, kind);
+      if (back && execution.asks.get(idOf(back))?.answer !== null) {
+        const until = clock.wallNow() + kind.onceForMs;
+        execution.asks.begin({ id: idOf(back), print: null, until, back });
+      }
+      return checked;
+    },
+  };
+}
+
+/** @throws InvalidEventError */
+function validated(event: EventObject, { schema }: EntityKind): EventObject {
+  return schema === null ? event : passSchema(schema, event);
+}
+
+/** @throws NotStorableError */
+export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): string {
+  return eventPrint({ input }, form.outside);
+}
+
+/** The id under which the request may have run before. Plain SQL inserts a bare idempotency key. */
+export function requestIdOf(request: Request): string | null {
+  if (request.type === 'event' || request.type === 'forget') return request.id;
+  if (request.type !== 'row' || request.row.once === null) return null;
+  return request.row.body ? request.row.once : onceId(request.row.once);
+}

@@ -1,0 +1,126 @@
+/** Turns the decision on a call of a program into its outcome, and into receipts. */
+import type { EntityErrorReason } from '../../errors/durable.ts';
+import type { Refusal } from '../executor/execution.ts';
+import { isPersistent } from '../record/request-id.ts';
+import type { Decision, Earlier } from './dispatcher.ts';
+import type { Incoming } from './incoming.ts';
+import { answered, DONE, failed, type Outcome } from './outcome.ts';
+import type { EventRequest } from './queue.ts';
+import { refusedCalls } from './refusals.ts';
+import { replyOfRefusal, type Settlement } from './settlement.ts';
+
+/** An outcome, or the id of the open request whose reply will be the outcome. */
+export type Verdict = Outcome | string;
+
+export function settleCall(
+  settlement: Settlement,
+  request: EventRequest,
+  incoming: Incoming,
+  decision: Decision,
+): Verdict {
+  const { dispatcher, parts, host } = settlement;
+  const { id, print, until } = request;
+  switch (decision.type) {
+    case 'duplicate': {
+      const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
+      // The receipt of an ask to a finished entity lacks the output, which the entity still has.
+      const needsOutput =
+        isFinishedFailure(verdict) &&
+        answersWithOutput(settlement, request) &&
+        dispatcher.execution?.isFinished;
+      if (!needsOutput) return verdict;
+      return settleCall(settlement, request, incoming, dispatcher.apply(incoming));
+    }
+    case 'conflict':
+      return failed('once_conflict', 'no', decision.refusal.cause);
+    case 'forgotten':
+      return failed('forgotten', 'yes', undefined);
+    case 'created':
+      // With this receipt, a late copy of the request does not undo a `forget`.
+      decision.execution.asks.begin({ id, print, until, back: null });
+      return id;
+    case 'exists':
+      // A call with an idempotency key may be repeated after a `forget`, which it must not undo.
+      if (isPersistent(id)) parts.addReceipt(id, print, host.form.nothing);
+      return DONE;
+    case 'taken':
+      parts.noteRun(id);
+      return id;
+    case 'refused':
+      return refuse(settlement, request, incoming, decision.refusal);
+  }
+}
+
+function refuse(
+  settlement: Settlement,
+  request: EventRequest,
+  { entry }: Incoming,
+  refusal: Refusal,
+): Verdict {
+  const { dispatcher, parts, host } = settlement;
+  const { execution } = dispatcher;
+  const { event, id, print, isSent, isCreation } = request;
+  const getsOutput =
+    refusal.reason === 'finished' && answersWithOutput(settlement, request) && !isSent;
+  const output = getsOutput ? execution?.output() : undefined;
+  if (output) parts.deadLetters.push({ event, refusal });
+  const ask = execution?.asks.get(id);
+  // This ask has created the entity. With a receipt, its retry does not create another one.
+  if (output && ask?.answer === null) {
+    execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
+    return id;
+  }
+  execution?.asks.drop(id);
+  parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
+  if (output) return answered(output.answer);
+  // A node of format 1 resends its message until it has stored the outcome.
+  if (!isCreation && print === null && isPersistent(id)) {
+    parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
+  }
+  return failed(refusal.reason, 'no', refusal.cause);
+}
+
+function repeatedVerdict(
+  settlement: Settlement,
+  request: EventRequest,
+  { print, answer }: Earlier,
+  wasRefused: boolean,
+): Verdict {
+  const { id, until, isSent } = request;
+  const ask = settlement.dispatcher.execution?.asks.get(id);
+  if (ask) ask.until = Math.max(ask.until, until);
+  if (answer === null) return id;
+  // A `forget` erases the answers of receipts. Where only the node has repeated the call, its
+  // caller would mistake that for the reply `undefined`. For a refusal, `print` has the reason.
+  if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
+    if (print) return failed(print as EntityErrorReason, 'no', undefined);
+    if (!isSent) return failed('forgotten', 'yes', undefined);
+  }
+  return storedOutcome(settlement, request, answer);
+}
+
+function storedOutcome(
+  { host, parts }: Settlement,
+  { event }: EventRequest,
+  bytes: Uint8Array,
+): Outcome {
+  try {
+    const { answer } = host.form.readReply(bytes);
+    // The node that stored this receipt may have died before it reported the dead letter.
+    if ('value' in answer && answer.isUnrun) {
+      parts.deadLetters.push({ event, refusal: { reason: 'finished', cause: undefined } });
+    }
+    return answered(answer);
+  } catch (error) {
+    return failed('unreadable', 'yes', error);
+  }
+}
+
+/** A web request is refused by a finished entity, whatever the policy of its kind. */
+function answersWithOutput({ kind }: Settlement, { expect }: EventRequest): boolean {
+  return kind.policies.finishedEntity === 'answers_with_output' && expect === undefined;
+}
+
+function isFinishedFailure(verdict: Verdict): boolean {
+  return typeof verdict === 'object' && verdict.type === 'failed' && verdict.reason === 'finished';
+}

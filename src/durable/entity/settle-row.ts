@@ -1,0 +1,97 @@
+/** Turns the decision on a row of the inbox into its deletion or a dead letter, and into replies. */
+import { idOf, type Refusal } from '../executor/execution.ts';
+import { isOfInvocation } from '../executor/logic/ask-logic.ts';
+import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
+import { answerTo, readMessage } from '../record/message.ts';
+import type { InboxRow } from '../store/entity-store.ts';
+import type { Decision } from './dispatcher.ts';
+import { type Incoming, requestIdOf } from './incoming.ts';
+import { replyOfRefusal, type Settlement } from './settlement.ts';
+
+export interface ReceivedRow {
+  readonly row: InboxRow;
+  readonly event: unknown;
+  /** Where the reply goes; null if the sender waits for none. */
+  readonly back: ReturnAddress | null;
+}
+
+export function settleRow(
+  settlement: Settlement,
+  received: ReceivedRow,
+  { id, hash }: Incoming,
+  decision: Decision,
+): void {
+  const { dispatcher, parts, host } = settlement;
+  const { execution } = dispatcher;
+  const { row, back } = received;
+  if (decision.type === 'refused') {
+    if (back) execution?.asks.drop(idOf(back));
+    // A node of format 1 resends its message until it has stored the outcome.
+    if (id !== null && hash === null) {
+      parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
+    }
+  }
+  if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
+  if (decision.type === 'taken' && id !== null) {
+    parts.addReceipt(id, hash, host.form.nothing);
+    parts.noteRun(id);
+  }
+  parts.ran.push(row.id);
+  if (decision.type !== 'duplicate' || back === null || id === null) return;
+  const { answer } = decision.earlier;
+  const ask = execution?.asks.get(id);
+  if (answer !== null) parts.messages.push(answerTo(back, answer));
+  else if (ask) {
+    // The request is still open, and its reply goes to the sender of this copy.
+    ask.back = back;
+    execution?.touch();
+  }
+}
+
+/** Makes the row a dead letter, and replies to everyone who waits for its event. */
+export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal: Refusal): void {
+  const { dispatcher, parts, host, kind } = settlement;
+  const { execution } = dispatcher;
+  const { row, event, back } = received;
+  parts.refuseRow(row.id, requestIdOf({ type: 'row', row }), host.clock.wallNow(), refusal);
+  parts.deadLetters.push({ event, refusal });
+  for (const nested of nestedInvocationsOf(settlement, received)) {
+    execution?.carried.settle(idOf(nested));
+    parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
+  }
+  if (back === null) return;
+  // An `askEntity` would mistake the output of a finished entity for the reply to its event.
+  const isInvocation = isOfInvocation(back.id);
+  const getsOutput =
+    refusal.reason === 'finished' &&
+    kind.policies.finishedEntity === 'answers_with_output' &&
+    !isInvocation;
+  const output = getsOutput ? execution?.output() : undefined;
+  const reply = output ?? replyOfRefusal(settlement, refusal, isInvocation);
+  parts.messages.push(answerTo(back, reply.bytes));
+}
+
+/**
+ * The return addresses of `askEntity` in other fields of the event than `replyTo`. Without a reply
+ * to the refusal, they could wait forever.
+ */
+function nestedInvocationsOf(
+  { host }: Settlement,
+  { row: { body }, back }: ReceivedRow,
+): readonly ReturnAddress[] {
+  const found: ReturnAddress[] = [];
+  const replyTo = (request: StoredQuestion) => {
+    const nested = request.back;
+    if (nested && isOfInvocation(nested.id) && nested.id !== back?.id) found.push(nested);
+    return request;
+  };
+  try {
+    const message = body && readMessage(body);
+    if (message?.type === 'event') {
+      host.form.readEvent(message.event, { placeOf: () => null, replyTo });
+    }
+  } catch {
+    // The row is being refused because it cannot be read.
+  }
+  return found;
+}

@@ -1,0 +1,27 @@
+/** What settling a call and settling an inbox row have in common. */
+import { textOf } from '../../errors/short-text.ts';
+import type { Reply } from '../executor/asks.ts';
+import type { Refusal } from '../executor/execution.ts';
+import type { BatchParts } from './batch-parts.ts';
+import type { Dispatcher } from './dispatcher.ts';
+import type { EntityHost } from './entity-host.ts';
+import type { EntityKind } from './kind.ts';
+
+export interface Settlement {
+  /** As `kind/key`. */
+  readonly entity: string;
+  readonly kind: EntityKind;
+  readonly host: Pick<EntityHost, 'clock' | 'form'>;
+  readonly dispatcher: Dispatcher;
+  readonly parts: BatchParts;
+}
+
+/** `namesEntity`: for an `askEntity`, whose error says which entity has refused it. */
+export function replyOfRefusal(
+  { entity, host }: Settlement,
+  { reason, cause }: Refusal,
+  namesEntity = false,
+): Reply {
+  const refused = `${entity} refuses the event: ${textOf(cause ?? reason)}`.toWellFormed();
+  return host.form.reply({ refused, reason, ...(namesEntity && { by: entity }) });
+}

@@ -1,0 +1,32 @@
+/**
+ * The id by which an entity recognises a repeated request. Ids are stored and sent between nodes,
+ * and their spelling says which of three sorts they are:
+ *
+ * - `once`: `=` and the caller's idempotency key.
+ * - `format1`: the key of a message from a record of format 1, which contains `#`.
+ * - `call`: generated for one call, and repeated only by the caller's node. It has neither sign.
+ */
+type RequestIdSort = 'once' | 'format1' | 'call';
+
+export function sortOfId(id: string): RequestIdSort {
+  if (id.startsWith('=')) return 'once';
+  return id.includes('#') ? 'format1' : 'call';
+}
+
+export function isOnce(id: string): boolean {
+  return sortOfId(id) === 'once';
+}
+
+/** Whether the receipt belongs into the table of answers, because it must outlast its call. */
+export function isPersistent(id: string): boolean {
+  return sortOfId(id) !== 'call';
+}
+
+export function onceId(idempotencyKey: string): string {
+  return `=${idempotencyKey}`;
+}
+
+/** The inverse of `onceId`. */
+export function idempotencyKeyOf(id: string): string {
+  return id.slice(1);
+}

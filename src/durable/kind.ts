@@ -161,12 +161,7 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
   if (known) return known;
   const options: Options = Reflect.get(kind, OPTIONS);
   const { input = null, schema = null } = options;
-  const definition = {
-    ...entityKindOf(options),
-    input,
-    schema,
-    policies: KIND_POLICIES,
-  };
+  const definition = { ...entityKindOf(options), input, schema, policies: KIND_POLICIES };
   definitions.set(kind, definition);
   return definition;
 }

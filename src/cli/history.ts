@@ -3,13 +3,13 @@ import { storedHistory } from '../durable/mesh/history.ts';
 import type { HistoryEntry } from '../durable/record/step-entry.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
-import { isSecretName } from '../inventory/redaction.ts';
+import { hidden, isSecretName } from '../inventory/redaction.ts';
 import { HISTORY } from '../limits.ts';
 import type { BaseCall, Command } from './call.ts';
 import { NoEffectError } from './failures.ts';
 import { glance, missingEntity } from './no-effect.ts';
 import { oneLine } from './printer.ts';
-import { type Hide, hidden, hiding } from './secrets.ts';
+import { type Hide, hiding } from './secrets.ts';
 import { entityIn, findEntity } from './targets.ts';
 
 type ReadPage = (page: { after: number; limit: number }) => Promise<readonly HistoryEntry[]>;

@@ -5,8 +5,6 @@ import { hidden, isSecretName } from '../inventory/redaction.ts';
 import type { Call } from './call.ts';
 import { askNode } from './nodes.ts';
 
-export { hidden };
-
 export interface Hide {
   value(value: unknown): unknown;
   /** For the text of an error. */

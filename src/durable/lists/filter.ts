@@ -24,7 +24,7 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   const wrong = (reason: string) => new InvalidEntityOptionError(`${call}(): ${reason}`);
   const must = (name: string, rule: string, value: unknown) =>
     wrong(`${name} must be ${rule}, got ${preview(value)}`);
-  if (!isPlain(filter)) throw must('the filter', 'a plain object', filter);
+  if (!isOrdinaryObject(filter)) throw must('the filter', 'a plain object', filter);
   const given = fieldsOf(filter);
   const unknown = unknownName(Object.keys(given), OPTIONS[call]);
   if (unknown !== null) throw wrong(unknown);
@@ -34,7 +34,8 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   if (paths !== null && !paths.every((path) => typeof path === 'string')) {
     throw must('in', "a state such as 'open.unpaid', or a list of states", given.in);
   }
-  if (!isPlain(where)) throw must('where', 'a plain object with values of the index', where);
+  if (!isOrdinaryObject(where))
+    throw must('where', 'a plain object with values of the index', where);
   const fields = Object.entries(fieldsOf(where)).map(([field, value]): FieldValue => {
     const fault = indexFault(value);
     if (fault !== null) throw wrong(`${preview(field)} in where is ${fault}`);
@@ -62,7 +63,10 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   };
 }
 
-/** A `Map`, a promise or `URLSearchParams` would pass as a filter without conditions. */
-function isPlain(value: unknown): boolean {
+/**
+ * Unlike `isPlain`, this accepts an instance of a user's class. It refuses a `Map`, a promise or
+ * `URLSearchParams`, which would pass as a filter without conditions.
+ */
+function isOrdinaryObject(value: unknown): boolean {
   return Object.prototype.toString.call(value) === '[object Object]';
 }

@@ -730,7 +730,10 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       ]);
     });
 
-    test('10,000 messages of one write keep their order', { timeout: 60_000 }, async () => {
+    test('10,000 messages of one write keep their order', {
+      tags: 'slow',
+      timeout: 60_000,
+    }, async () => {
       const { read, write, send } = await post();
       const numbers = Array.from({ length: 10_000 }, (_, index) => `${index}`);
       await send(numbers.map((each) => newMessage('a', each)));

@@ -197,11 +197,11 @@ function tell(from, to, sums, failures, seconds) {
         `${sums.asks} asks, spawns and stops settled; ${sums.requests} keyed requests; ${sums.entityEvents} events for entities; ${sums.names} names given, ${sums.ends} ends ` +
         'told by monitors.',
       'Faults for 170 virtual seconds a seed, and then a calm end. One seed in fifty beats ten ' +
-        'times a second, for one minute. In one of fifty, nodes only stand still at times. One in ' +
-        '23 serves entities, with faults for 80 seconds. In one of ten a node dies for good, and ' +
+        'times a second, for one minute. In one of fifty, nodes only stand still at times. A third ' +
+        'serve entities, with faults for 80 seconds. In one of ten a node dies for good, and ' +
         'in one of ten nodes learn how long to wait from the rhythm of the beats (phi accrual): ' +
-        'these take ten minutes. One in ten has a secret, with real keys and an intruder; the ' +
-        'others exchange cheap keys.',
+        'these take ten minutes. Seeds with entities and one in ten of the rest have a secret, ' +
+        'with real keys and an intruder; the others exchange cheap keys.',
     ],
   });
 }

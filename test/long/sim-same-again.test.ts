@@ -8,8 +8,8 @@ const fingerprint = async (seed: number) => {
 };
 
 describe('a run', () => {
-  // One each: without a secret, with one, with a heartbeat of 100 ms, and with shards.
-  it.each([15, 33, 7, 18])('is the same again with the seed %i', async (seed) => {
+  // One each: without a secret, with one, with a heartbeat of 100 ms, with shards, and with entities.
+  it.each([14, 13, 7, 18, 15])('is the same again with the seed %i', async (seed) => {
     const once = await fingerprint(seed);
     expect(once.breach).toBeNull();
     expect(await fingerprint(seed)).toEqual(once);

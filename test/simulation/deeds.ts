@@ -1,8 +1,7 @@
 /** Does what the plan says, and remembers it as an excuse. */
-import { STORE, wayToStore } from './entities/entities.ts';
 import type { Member } from './member.ts';
 import type { Action, Direction } from './step.ts';
-import { node, pair } from './troubles.ts';
+import { node, pair, STORE, wayToStore } from './troubles.ts';
 import type { TapListener } from './wiretap.ts';
 import type { World } from './world.ts';
 

@@ -1,11 +1,11 @@
 /** Who dials whom: only those who are known, not too many at once, and again after a loss. */
-import { FIXED } from '../../src/limits.ts';
+import { FIXED, LISTING } from '../../src/limits.ts';
 import type { NodeDownReason } from '../../src/membership/node-info.ts';
-import type { SocketAddress } from '../../src/ports.ts';
+import type { ListedNode, SocketAddress } from '../../src/ports.ts';
 import { indexOf } from './member.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
-import { node, pair } from './troubles.ts';
+import { node, pair, STORE, wayToStore } from './troubles.ts';
 import type { Watch, Word } from './watch.ts';
 
 /** Until a resolver has answered, and the end of the turn. */
@@ -13,6 +13,8 @@ const SLACK_MS = 5;
 const WINDOW_MS = 10_000;
 /** Until TCP has answered, and as long again for a handshake. */
 const CONNECT_MS = 5_000;
+/** Until a node has read the store again, and its dials from the former reading have begun. */
+const READING_MS = 5_000;
 
 interface Dialled {
   readonly atMs: number;
@@ -26,6 +28,8 @@ export class Dials {
   readonly #dialled = new WeakMap<Watch, Dialled[]>();
   /** Addresses that users of a node have asked for, and until when that may be dialled. */
   readonly #asked = new Map<string, number>();
+  /** By host: the last reading of the store that showed a living node there. */
+  readonly #listedAtMs = new Map<string, number>();
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -43,11 +47,17 @@ export class Dials {
     return untilMs !== undefined && this.#scene.now() <= untilMs;
   }
 
+  /** A node has read these entries in the store. */
+  listed(nodes: readonly ListedNode[]): void {
+    for (const { id, ageMs } of nodes) {
+      if (ageMs < LISTING.deadMs) this.#listedAtMs.set(hostOf(id), this.#scene.now());
+    }
+  }
+
   /** I11: a chart that outlives its node would look it up for ever, and only then not dial it. */
   resolving(watch: Watch, host: string): void {
     const { index } = watch.member;
-    if (watch.status !== 'running' || this.#isSeed(index, host) || this.isAsked(index, host))
-      return;
+    if (watch.status !== 'running' || this.#isWanted(index, host)) return;
     const isKnown = watch.cluster.getNodes().some(({ id }) => this.#mayBeAt(id, host));
     if (!isKnown) this.#note(watch, 'I11', `looks ${host} up for nobody`);
   }
@@ -57,7 +67,7 @@ export class Dials {
     const now = this.#scene.now();
     const address = `${to.host}:${to.port}`;
     const { member, status } = watch;
-    const isWanted = this.#isSeed(member.index, to.host) || this.isAsked(member.index, to.host);
+    const isWanted = this.#isWanted(member.index, to.host);
     if (status === 'stopping' || status === 'stopped') {
       this.#note(watch, 'I11', `dials ${address} while it is ${status}`);
     }
@@ -157,6 +167,20 @@ export class Dials {
   #mayBeAt(id: string, host: string): boolean {
     const member = this.#scene.members[indexOf(id)];
     return hostOf(id) === host || member?.hasMovedTo(id, host) === true;
+  }
+
+  #isWanted(own: number, host: string): boolean {
+    return this.#isSeed(own, host) || this.isAsked(own, host) || this.#isListed(own, host);
+  }
+
+  /** A node goes by its last reading of the store, which is old if the next one has failed. */
+  #isListed(own: number, host: string): boolean {
+    const atMs = this.#listedAtMs.get(host);
+    if (atMs === undefined) return false;
+    const { troubles, now } = this.#scene;
+    const sinceMs = now() - READING_MS;
+    const isStale = (whom: string) => troubles.touched(whom, sinceMs, now());
+    return atMs >= sinceMs || [STORE, wayToStore(own), node(own)].some(isStale);
   }
 
   #isSeed(own: number, host: string): boolean {

@@ -87,7 +87,8 @@ export class Member {
     };
     this.actors = new WatchedActors(this.index, lives);
     const { tap: network, actors } = this;
-    return { keys, resolver, network, actors, faults: this.#faults() };
+    // As in production, kinds have no store but that of `start`.
+    return { keys, resolver, network, actors, faults: this.#faults(), storeOfKinds: undefined };
   }
 
   #faults(): Faults {

@@ -47,7 +47,7 @@ export interface Plan {
   readonly isBalanced?: boolean;
   /** Whether the seeds have further names, for which the name server never answers. */
   readonly hasMuteNames?: boolean;
-  /** For each node, the nodes it has as seeds. */
+  /** For each node, the nodes it has as seeds. Nodes with entities use their store instead. */
   readonly seeds: readonly (readonly number[])[];
   /** When each node is started for the first time. */
   readonly joinsMs: readonly number[];
@@ -98,7 +98,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const nodes = options.nodes ?? (isServing ? Math.min(drawn, MOST_NODES) : drawn);
   const intervalMs = isFast ? 100 : whole(random, 1_000, 5_000);
   const threshold = whole(random, 2, 4);
-  const isBalanced = seed % 10 === 8;
+  const isBalanced = seed % 10 === 8 && !isServing;
   const rhythm = seed % 10 === 9 ? rhythmOf(random.fork('rhythm'), intervalMs) : null;
   const learnedMs = rhythm === null ? 0 : mostMs(rhythm, intervalMs, true);
   const silenceLimitMs = Math.max(intervalMs * threshold, learnedMs);
@@ -114,16 +114,18 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
     reconnectBaseDelayMs,
     reconnectMaxDelayMs: Math.max(reconnectBaseDelayMs, whole(random, 1_000, 10_000)),
     flapDamping: chance(random, 0.8),
-    secret: seed % 10 === 3 ? 'a secret of the simulation' : null,
+    // A node with a store and without a secret listens only on loopback.
+    secret: seed % 10 === 3 || isServing ? 'a secret of the simulation' : null,
     limits: limitsOf(random, seed, isFast),
     isDecoded: seed % 4 === 0 || seed % 20 === 3,
     isStreamed: chance(random, 0.25),
     // Without names, nodes could not find a seed with another address.
     hasNames: chance(random, 0.5) || isReaddressed(seed),
     isBalanced,
-    hasMuteNames: seed % 10 === 5,
+    hasMuteNames: seed % 10 === 5 && !isServing,
     seeds: Array.from({ length: nodes }, (_, node) => {
       const drawn = seedsOf(random, node, nodes);
+      if (isServing) return [];
       return isBalanced ? Array.from({ length: nodes }, (_, seed) => seed) : drawn;
     }),
     // Nearly at once, or the first ones would be a cluster to which the others are led.

@@ -88,3 +88,7 @@ export function pair(a: number, b: number): string {
 export function node(index: number): string {
   return `${index}`;
 }
+
+/** Of the whole store, and of the way of one node to it. */
+export const STORE = 'store';
+export const wayToStore = (index: number) => `${STORE} ${index}`;

@@ -1,6 +1,8 @@
 /** Machines, a network between them, and everything that is done to them. */
+import type { EntityStore } from '../../src/durable/store/entity-store.ts';
 import type { NodeClock } from '../../src/testing/clock/node-clock.ts';
 import type { SimulatedNode } from '../../src/testing/simulation/simulated-node.ts';
+import type { SimulatedStore } from '../../src/testing/simulation/simulated-store.ts';
 import { createSimulation, type Simulation } from '../../src/testing/simulation/simulation.ts';
 import type { SimulatedConfig } from '../../src/testing/simulation/simulation-options.ts';
 import { Agreement } from './agreement.ts';
@@ -230,10 +232,11 @@ export class World implements Scene {
         reconnectMaxDelayMs: 60_000,
       },
     };
+    const config = plan.entities ? { store: deferredStore(() => this.entities.store) } : {};
     return createSimulation({
       seed: plan.seed,
       nodes: [
-        ...this.members.map(({ index, name }) => ({ name, seeds: this.#seedsOf(index) })),
+        ...this.members.map(({ index, name }) => ({ name, seeds: this.#seedsOf(index), config })),
         ...(plan.secret === null ? [] : [{ ...stranger, seeds: ['n0', 'n1', 'n2'] }]),
       ],
       config: configOf(plan),
@@ -277,6 +280,18 @@ export class World implements Scene {
   #memberOf({ name }: SimulatedNode): Member | undefined {
     return this.members.find((member) => member.name === name);
   }
+}
+
+/** The store needs the clock of the simulation, so it is made after the options that name it. */
+function deferredStore(store: () => SimulatedStore): EntityStore {
+  return {
+    name: 'memory',
+    get simulation() {
+      return store().simulation;
+    },
+    open: (cluster, clock) => store().open(cluster, clock),
+    addressOf: (cluster) => store().addressOf(cluster),
+  };
 }
 
 function configOf(plan: Plan): SimulatedConfig {

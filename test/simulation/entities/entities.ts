@@ -6,7 +6,7 @@ import { Asks } from '../asks.ts';
 import { indexOf } from '../member.ts';
 import type { Scene } from '../scene.ts';
 import type { Throng } from '../step.ts';
-import { node } from '../troubles.ts';
+import { node, STORE, wayToStore } from '../troubles.ts';
 import type { Watch } from '../watch.ts';
 import { EntityHost } from './entity-host.ts';
 import { Ledger } from './ledger.ts';
@@ -15,10 +15,6 @@ import { WatchedTables } from './watched-tables.ts';
 
 /** What goes wrong may show so much later. */
 const AFTERMATH_MS = 20_000;
-
-/** Of the whole store, and of the way of one node to it. */
-export const STORE = 'store';
-export const wayToStore = (index: number) => `${STORE} ${index}`;
 
 export class Entities {
   readonly ledger: Ledger;
@@ -47,6 +43,7 @@ export class Entities {
     const createTables = () => {
       const tables = new WatchedTables({
         broken,
+        listed: (nodes) => scene.dials.listed(nodes),
         now: scene.now,
         awayMs: (sinceMs) => troubles.within(STORE, 'away', sinceMs, scene.now()).lastedMs,
         wasCalm: (id, sinceMs) =>

@@ -1,5 +1,6 @@
 /** The program of one process that serves entities, and asks them. */
-import { entities, type Entities as Served } from '../../../src/durable/index.ts';
+import { defineKind, type EntitiesOf, entities } from '../../../src/durable/index.ts';
+import { entity } from '../../../src/machine.ts';
 import type { Timer } from '../../../src/ports.ts';
 import type { SeededRandom } from '../../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from '../draw.ts';
@@ -9,14 +10,7 @@ import type { Watch } from '../watch.ts';
 import type { Entities } from './entities.ts';
 import type { Asked } from './ledger.ts';
 import type { EntitiesPlan } from './plan.ts';
-import {
-  type Clerk,
-  type Diary,
-  type Job,
-  type PostMachine,
-  postMachine,
-  type Take,
-} from './post.ts';
+import { type Clerk, type Diary, type Job, postMachine, type Take } from './post.ts';
 
 const KIND = 'posts';
 /** Long enough for every entity to have another owner. */
@@ -24,13 +18,18 @@ const PATIENCE_MS = 10_000;
 /** Of a handshake, if the address answers. */
 const DIAL_MS = 10_000;
 
+/** With `input`, the first event creates an entity, also when a message is faster than `create`. */
+function postKind(clerk: Clerk, idleMs: number) {
+  return defineKind({ name: KIND, machine: postMachine(clerk), input: (key) => ({ key }), idleMs });
+}
+
 export class EntityHost implements Clerk {
   readonly watch: Watch;
   readonly #scene: Scene;
   readonly #world: Entities;
   readonly #plan: EntitiesPlan;
   readonly #random: SeededRandom;
-  readonly #served: Served<PostMachine>;
+  readonly #served: EntitiesOf<ReturnType<typeof postKind>>;
   readonly #timers = new Set<Timer>();
   /** Ends with the node. */
   #life = new AbortController();
@@ -54,9 +53,7 @@ export class EntityHost implements Clerk {
         return cluster.roundTrip(target, options);
       },
     };
-    this.#served = entities(asking, {
-      ...{ name: KIND, machine: postMachine(this), store: world.store, idleMs },
-    });
+    this.#served = entities(asking, postKind(this, idleMs));
     cluster.onStatusChange((status) => {
       if (status === 'running') this.#goOn();
       if (status === 'stopped') this.#hush();
@@ -74,7 +71,7 @@ export class EntityHost implements Clerk {
   }
 
   next(key: string) {
-    return this.#served.get(this.#world.nextOf(key));
+    return entity(KIND, this.#world.nextOf(key));
   }
 
   acted(entity: string, number: number, effectKey: unknown): void {
@@ -129,11 +126,29 @@ export class EntityHost implements Clerk {
       if (this.#scene.now() > this.#scene.plan.calmMs) return;
       this.#goOn();
       const key = pick(this.#random, ['e0', ...this.#world.keys]);
+      if (chance(this.#random, 0.2)) void this.#create(key);
       if (chance(this.#random, 0.3)) void this.read(key);
       for (let count = pick(this.#random, [1, 1, 3]); count > 0; count -= 1) {
         void this.#ask(key, pick(this.#random, ['none', 'ring', 'work', 'send']));
       }
     });
+  }
+
+  /** A repeated creation must change nothing: the ledger would miss the earlier events. */
+  async #create(key: string): Promise<void> {
+    const { asks, ledger } = this.#world;
+    const open = asks.begin(this.watch, this.#node, `the creation of ${key}`, PATIENCE_MS);
+    try {
+      await this.#served.create(
+        key,
+        { key },
+        { timeoutMs: PATIENCE_MS, signal: this.#life.signal },
+      );
+    } catch (error) {
+      ledger.creationFailed(key, error);
+    } finally {
+      asks.end(open);
+    }
   }
 
   async #ask(key: string, wish: Take['wish']): Promise<boolean> {

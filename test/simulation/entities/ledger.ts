@@ -89,10 +89,23 @@ export class Ledger {
   }
 
   failed({ number, key }: Asked, error: unknown): void {
-    if (!(error instanceof EntityError) || !EXCUSABLE.includes(error.reason)) {
+    if (!this.#isExcusable(error)) {
       return this.#host.broken('E1', `${key} refuses ${number}: ${String(error)}`);
     }
     this.#refused.set(number, error.delivered === 'no' && this.#refused.get(number) !== false);
+  }
+
+  creationFailed(key: string, error: unknown): void {
+    if (!this.#isExcusable(error))
+      this.#host.broken('E1', `${key} is not created: ${String(error)}`);
+  }
+
+  /** A caller cannot tell the loss of three owners in a row from an event that crashes them. */
+  #isExcusable(error: unknown): error is EntityError {
+    if (!(error instanceof EntityError)) return false;
+    const nowMs = this.#host.now();
+    if (error.reason === 'crashed') return !this.#host.wasCalm(nowMs, nowMs);
+    return EXCUSABLE.includes(error.reason);
   }
 
   acted(entity: string, number: number, key: unknown): void {

@@ -14,11 +14,15 @@ export interface EntitiesPlan {
 /** Nodes cost more with entities, so these clusters are small. */
 export const MOST_NODES = 4;
 
+/** 8 of 23. The divisor is a prime, so entities meet every feature that other divisors choose. */
+const SERVING = new Set([5, 10, 15, 16, 19, 20, 21, 22]);
+
 /**
- * Few seeds, of every kind. Those that beat ten times a second are over before a silent owner is.
+ * A third of the seeds have entities. Seeds with ten heartbeats a second have none, since they end
+ * before the lease of a silent owner does.
  */
 export function hasEntities(seed: number, isFast: boolean): boolean {
-  return seed % 23 === 5 && !isFast;
+  return SERVING.has(seed % 23) && !isFast;
 }
 
 export function entitiesPlanOf(random: SeededRandom): EntitiesPlan {

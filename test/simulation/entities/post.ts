@@ -11,7 +11,8 @@ import {
 } from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import { type EntityRef, invocationKey } from '../../../src/durable/index.ts';
+import { invocationKey } from '../../../src/durable/index.ts';
+import type { entity } from '../../../src/machine.ts';
 
 export interface Take {
   readonly type: 'take';
@@ -79,7 +80,7 @@ export interface Diary {
 export interface Clerk {
   /** The time of the simulation, whatever the date of the node. */
   now(): number;
-  next(key: string): EntityRef<Parcel>;
+  next(key: string): ReturnType<typeof entity>;
   acted(entity: string, number: number, effectKey: unknown): void;
   /** Resolves with the number of the job; ends with the signal. */
   work(job: Job, effectKey: unknown, signal: AbortSignal): Promise<number>;
@@ -90,8 +91,6 @@ const child = createMachine({
   entry: sendParent({ type: 'heard', number: 0 }),
   on: { heard: { actions: sendParent(({ event }) => event) } },
 });
-
-export type PostMachine = ReturnType<typeof postMachine>;
 
 export function postMachine(clerk: Clerk) {
   const noted = ['note', 'tellChild', 'act', 'answerKept'] as const;

@@ -8,8 +8,11 @@ import type {
   WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import type { ListedNode } from '../../../src/ports.ts';
 
 export interface TablesHost {
+  /** Somebody has read the table of nodes. */
+  listed(nodes: readonly ListedNode[]): void;
   now(): number;
   broken(rule: string, what: string): void;
   /** How long the whole store was away since then. */
@@ -48,6 +51,12 @@ export class WatchedTables extends MemoryTables {
       super.end(life, null);
       this.#lives.delete(life);
     }
+  }
+
+  override nodes(): readonly ListedNode[] {
+    const nodes = super.nodes();
+    this.#host.listed(nodes);
+    return nodes;
   }
 
   override join(life: Life, name: string, serves: readonly Served[], shards: number): void {

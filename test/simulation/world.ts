@@ -232,7 +232,9 @@ export class World implements Scene {
         reconnectMaxDelayMs: 60_000,
       },
     };
-    const config = plan.entities ? { store: deferredStore(() => this.entities.store) } : {};
+    const config: SimulatedConfig & { readonly store?: EntityStore } = plan.entities
+      ? { store: deferredStore(() => this.entities.store) }
+      : {};
     return createSimulation({
       seed: plan.seed,
       nodes: [

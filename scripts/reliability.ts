@@ -139,6 +139,11 @@ const SUMMARIES: Readonly<Record<string, Summary>> = {
     goal: '99 % of the answers',
     figure: 'answers: 99 % within',
   },
+  'entities-steps': {
+    about: '5,000 steps run through table locks, a scale-up and a rolling deploy',
+    goal: 'steps that are called twice',
+    figure: 'steps that called it more than once',
+  },
   networks: {
     about: 'Hosts lose power, freeze, move; networks part, reset, lose and delay packets',
     goal: 'scenarios that fail',

@@ -13,6 +13,7 @@ export const COMMANDS = {
     'entities-idle': 'campaigns/entities/idle.mjs',
     'entities-locked': 'campaigns/entities/locked.mjs',
     'entities-rolling': 'campaigns/entities/rolling.mjs',
+    'entities-steps': 'campaigns/entities/steps.mjs',
     'entities-versions': 'campaigns/entities/versions.mjs',
     flap: 'campaigns/flap/run.mjs',
     'hostile-codec': 'campaigns/hostile/codec.mjs',

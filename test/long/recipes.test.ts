@@ -35,7 +35,9 @@ const RECIPES = {
 
 async function expectPrints([programs, outputs]: (readonly string[])[], variables = {}) {
   const program = runProgram(programs?.[0] ?? '', { env: { ...process.env, ...variables } });
-  expect([await program.exit(), program.stderr], program.log).toEqual([0, '']);
+  expect(await program.exit(), program.log).toBe(0);
+  // Some recipes show steps that fail, which the default log reports.
+  expect(program.stderr.replace(/^chartmesh \[(LAST_)?ATTEMPT_FAILED].*\n/gm, '')).toBe('');
   expect([program.stdout]).toEqual(outputs);
 }
 

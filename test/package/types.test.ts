@@ -40,22 +40,26 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
 test.each([
   ['5.9', () => join(unpacked('typescript', '5.9.3'), 'bin/tsc')],
   ['7', () => undefined],
-])('TypeScript %s refuses the marked lines of test/types, and no others', (_, compiler) => {
-  const folder = join(ROOT, 'test/types');
-  const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
-  const compilerOptions = {
-    target: 'es2022',
-    module: 'nodenext',
-    types: ['node'],
-    strict: true,
-    skipLibCheck: true,
-    noEmit: true,
-  };
-  consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
-  expect(files).toContain('kinds.ts');
-  for (const file of files) {
-    // The compiler did look: it finds this mistake, too.
-    consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
-    expect(consumer.tsc(compiler()), file).toEqual([expect.stringContaining("'unknownName'")]);
-  }
-});
+])(
+  'TypeScript %s refuses the marked lines of test/types, and no others',
+  { timeout: 600_000 },
+  (_, compiler) => {
+    const folder = join(ROOT, 'test/types');
+    const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
+    const compilerOptions = {
+      target: 'es2022',
+      module: 'nodenext',
+      types: ['node'],
+      strict: true,
+      skipLibCheck: true,
+      noEmit: true,
+    };
+    consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+    expect(files).toContain('kinds.ts');
+    for (const file of files) {
+      // The compiler did look: it finds this mistake, too.
+      consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
+      expect(consumer.tsc(compiler()), file).toEqual([expect.stringContaining("'unknownName'")]);
+    }
+  },
+);

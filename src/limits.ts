@@ -283,6 +283,13 @@ export const DURABLE = {
   handOverMs: 5_000,
   /** The time of a request for the next state of an entity. The asker then asks again. */
   watchMs: 60_000,
+  /**
+   * A node keeps the output of a finished entity this long despite a shorter `forgetAfterMs`, for
+   * calls of `result()` that are on their way to it.
+   */
+  endingMs: 10_000,
+  /** The memory for those outputs on one node. The oldest ones leave first. */
+  maxEndingBytes: 16_777_216,
   /** Until a statement without a reply counts as unknown: a healthy store answers within 50 ms. */
   statementTimeoutMs: 1_000,
   /** Until the server ends a slow statement undone: this sure answer precedes the limit above. */

@@ -1,5 +1,5 @@
 /** Machines by key, whose state outlives every process. */
-import type { AnyActorLogic, InputFrom, SnapshotFrom } from 'xstate';
+import type { AnyActorLogic, InputFrom, OutputFrom, SnapshotFrom } from 'xstate';
 import { type ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
@@ -57,7 +57,7 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
   /** Resolves when this node knows which nodes serve which entities. */
   readonly started: Promise<void>;
   /** Starts nothing: an entity starts with its first event. */
-  get(key: string): EntityRef<MessageOf<TMachine>, EntityState<TMachine>>;
+  get(key: string): EntityRef<MessageOf<TMachine>, EntityState<TMachine>, OutputFrom<TMachine>>;
   /** Hands the entities of this node to the remaining nodes, like `Cluster.stop()`. */
   stop(): Promise<void>;
 }
@@ -70,7 +70,7 @@ export type StateOf<TKind extends AnyKind> = EntityState<TKind['machine']> & {
 
 /** An entity of a kind, with the types of its events, answers and state. */
 export interface Entity<TKind extends AnyKind>
-  extends Omit<EntityRef<EventOf<TKind>, StateOf<TKind>>, 'ask' | 'post' | 'history'> {
+  extends Omit<EntityRef<EventOf<TKind>, StateOf<TKind>, OutputFrom<TKind['machine']>>, 'ask' | 'post' | 'history'> {
   /** Sends an event, and resolves once the new state is stored. @throws EntityError */
   ask<TType extends EventOf<TKind>[keyof EventOf<TKind> & 'type']>(
     event: { readonly type: TType } & Question<EventOf<TKind>>,

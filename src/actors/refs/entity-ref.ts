@@ -40,6 +40,7 @@ export interface EntityRouter {
   post(kind: string, key: string, event: unknown, options?: EntityPostOptions): Promise<void>;
   snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown>;
   snapshots(kind: string, key: string): Observable<unknown>;
+  result(kind: string, key: string, options?: AskOptions): Promise<unknown>;
   history(kind: string, key: string, page: unknown): Promise<unknown[]>;
   /** Returns a function to end the monitor. */
   monitor(kind: string, key: string, handler: EntityEndHandler): () => void;
@@ -55,7 +56,7 @@ export interface EntityRefHost {
  * leads to the present node of the entity. Machines may use the reference as the target of
  * `sendTo`. Messages and contexts may hold references.
  */
-export class EntityRef<TMessage = unknown, TState = unknown> extends ActorRefBase {
+export class EntityRef<TMessage = unknown, TState = unknown, TOutput = unknown> extends ActorRefBase {
   /** The name given to `entities`. */
   readonly kind: string;
   readonly key: string;
@@ -126,6 +127,18 @@ export class EntityRef<TMessage = unknown, TState = unknown> extends ActorRefBas
    */
   get snapshots$(): Observable<TState> {
     return this.#router.snapshots(this.kind, this.key) as Observable<TState>;
+  }
+
+  /**
+   * Resolves to the output when the entity has reached a final state, however long ago or from now.
+   * It has no time limit by default, and outlasts moves and crashes. It only reads: it does not
+   * start the entity, and a timeout or an abort leaves the entity running.
+   *
+   * @throws EntityError, with the reason `halted`, `unreadable`, `not_found`, `forgotten`,
+   *   `timeout`, `cancelled` or `stopped`; `not_served` if no node has answered for a minute
+   */
+  async result(options?: AskOptions): Promise<TOutput> {
+    return this.#router.result(this.kind, this.key, options) as Promise<TOutput>;
   }
 
   /**

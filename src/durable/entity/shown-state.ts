@@ -35,6 +35,8 @@ export interface ShownState {
   readonly delays: readonly ShownDelay[];
   /** Of the record, for the error of a reader that it is too large for. */
   readonly bytes: number;
+  /** The state's `halted` says that the record does not fit. The field does not travel. */
+  readonly isUnreadable?: boolean;
 }
 
 export function noState(tag: Tag | null): ShownState {
@@ -80,6 +82,7 @@ function readState(
     version: misfits.length > 0 ? version : kind.version,
     delays: shownDelays(delays, kind),
     bytes: record.length,
+    isUnreadable: row.columns.halted === null ? halted !== null : row.columns.status === 'unreadable',
   };
 }
 

@@ -2,12 +2,18 @@
 import type { Clock } from '../../ports.ts';
 import { Deferred } from '../containers/deferred.ts';
 import { ByShard } from './by-shard.ts';
+import { Endings } from './endings.ts';
 import type { EntityPlace } from './entity-host.ts';
 import { MOVED, type Outcome } from './outcome.ts';
 import type { ShownState } from './shown-state.ts';
+import type { StoredEntity } from './stored-entity.ts';
 
 type Next = ShownState | Outcome;
-type End = (next: Next | null) => void;
+
+interface Watcher {
+  isWanted(record: StoredEntity): boolean;
+  end(next: Next | null): void;
+}
 
 export interface Watch {
   /** Resolves with the next stored state; null when there is none within the limit. */
@@ -16,41 +22,50 @@ export interface Watch {
 }
 
 export class Watchers {
+  readonly endings: Endings;
   readonly #clock: Clock;
-  readonly #waiting = new ByShard<Set<End>>();
+  readonly #waiting = new ByShard<Set<Watcher>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.endings = new Endings(clock);
   }
 
-  watch(kind: string, shard: number, key: string, limitMs: number): Watch {
+  /** The watch skips the records for which `isWanted` returns false. */
+  watch(kind: string, shard: number, key: string, limitMs: number, isWanted: Watcher['isWanted'] = () => true): Watch {
     const { promise: next, resolve } = new Deferred<Next | null>();
-    const end: End = (state) => {
+    const end = (state: Next | null) => {
       this.#clock.clearTimeout(timer);
       const others = this.#waiting.get(kind, shard, key);
-      others?.delete(end);
+      others?.delete(watcher);
       if (others?.size === 0) this.#waiting.delete(kind, shard, key);
       resolve(state);
     };
+    const watcher = { isWanted, end };
     const timer = this.#clock.setTimeout(() => end(null), limitMs);
-    const present = this.#waiting.get(kind, shard, key) ?? new Set<End>();
-    this.#waiting.set(kind, shard, key, present.add(end));
+    const present = this.#waiting.get(kind, shard, key) ?? new Set<Watcher>();
+    this.#waiting.set(kind, shard, key, present.add(watcher));
     return { next, cancel: () => end(null) };
   }
 
   /** `read` is called only when somebody watches, and once for all of them. */
-  changed({ kind, shard, key }: EntityPlace, _record: unknown, read: () => Next): void {
-    const ends = this.#waiting.get(kind.name, shard, key);
-    if (ends === undefined) return;
-    const state = read();
-    for (const end of [...ends]) end(state);
+  changed(place: EntityPlace, record: StoredEntity, read: () => Next): void {
+    this.endings.changed(place, record);
+    const watchers = this.#waiting.get(place.kind.name, place.shard, place.key);
+    if (watchers === undefined) return;
+    let state: Next | undefined;
+    for (const { isWanted, end } of [...watchers]) {
+      if (!isWanted(record)) continue;
+      state ??= read();
+      end(state);
+    }
   }
 
   lost(kind: string, shard: number): void {
-    for (const ends of this.#waiting.take(kind, shard)) for (const end of [...ends]) end(MOVED);
+    for (const all of this.#waiting.take(kind, shard)) for (const { end } of [...all]) end(MOVED);
   }
 
   stop(): void {
-    for (const ends of this.#waiting.all()) for (const end of [...ends]) end(MOVED);
+    for (const all of this.#waiting.all()) for (const { end } of [...all]) end(MOVED);
   }
 }

@@ -38,6 +38,8 @@ export interface Exchange {
   answered(answer: EntityAnswer, hasCopy: boolean): void;
   /** `cause`: what the node of the entity has said that the request waits for. */
   timedOut(delivered: Delivered, cause: unknown): void;
+  /** For a request without an event: gets what the node reports while the request waits there. */
+  readonly noticed?: ((value: unknown) => void) | undefined;
   /** The request cannot be sent at all. */
   refused(error: unknown): void;
   /** No node serves the entity before the problem is solved. */
@@ -240,6 +242,7 @@ export class Channel {
           this.#answered(node, pending, answer, departure);
         },
         noticed: (delivered, cause) => {
+          if (delivered === 'yes' && exchange.noticed) return exchange.noticed(cause);
           if (delivered === 'yes') pending.delivered = delivered;
           if (delivered === 'yes') this.#endTurn(pending);
           pending.cause = cause;

@@ -52,6 +52,7 @@ import {
 } from './frames.ts';
 import { Post } from './post.ts';
 import { answerQuery, type ServedKind } from './queries.ts';
+import { waitForResult } from './result-wait.ts';
 import { StoreHealth } from './store-health.ts';
 import { StoredKind, type StoredKindHost } from './stored-kind.ts';
 import { unservedIn } from './unserved.ts';
@@ -225,7 +226,8 @@ export class EntityServer {
     if (turn === null) return response.answer(this.#elsewhere(kind, key));
     const respond: Respond = (outcome) => {
       const isMoved = outcome.type === 'moved';
-      if (request.type === 'read') tellCause(outcome, response);
+      if (request.type === 'read' || request.type === 'result') tellCause(outcome, response);
+      if (request.type === 'forget') this.table.watchers.endings.erase(kind, key);
       const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
       if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
       this.#arrivals.ended(turn);
@@ -233,6 +235,7 @@ export class EntityServer {
     };
     if (request.type === 'read') return void this.table.read(kind, key).then(respond);
     if (request.type === 'next') return void this.#next(kind, key, request.tag).then(respond);
+    if (request.type === 'result') return void this.#result(kind, key, response).then(respond);
     let queued: Request;
     try {
       queued = request.type === 'ask' ? this.#eventRequest(request, frame, response) : request;
@@ -333,6 +336,16 @@ export class EntityServer {
   async #next(kind: string, key: string, tag: number | null): Promise<Outcome | ShownState> {
     const found = await this.table.next(kind, key, tag, DURABLE.watchMs * WATCH_SHARE);
     return found ?? noState(tag);
+  }
+
+  async #result(kind: string, key: string, response: Response): Promise<Parameters<Respond>[0]> {
+    const limitMs = DURABLE.watchMs * WATCH_SHARE;
+    const found = (life: string | null) => response.notify('yes', life);
+    const outcome = await waitForResult(
+      { ...this.#forQueries, table: this.table },
+      { kind, key, limitMs, found },
+    );
+    return outcome.type === 'answer' ? { ...outcome, isResult: true } : outcome;
   }
 
   async #query(name: string, request: QueryRequest, response: Response): Promise<void> {

@@ -9,12 +9,10 @@ import type { Clock } from '../../ports.ts';
 import type { ShownState } from '../entity/shown-state.ts';
 import { pause } from '../ownership/waits.ts';
 import { isRetryable } from './channel.ts';
-import type { EntityAnswer, EntityRequest } from './frames.ts';
+import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
 /** Until the next request after a failure. Without a store that opens, each one fails at once. */
 const AGAIN_MS = 500;
-/** No state has this tag, so the state after it is the present one. */
-const NO_TAG = -1;
 
 export interface StateSink {
   next(state: unknown): void;

@@ -19,6 +19,9 @@ export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
+/** No state has this tag, so the state after it is the present one. */
+export const NO_TAG = -1;
+
 /** The id is a user's `once`. No id that a node makes begins like that. */
 export function isOnce(id: string): boolean {
   return id.startsWith('=');
@@ -48,6 +51,8 @@ export type EntityRequest =
   | { readonly type: 'read' }
   /** The next state after the one with the tag. */
   | { readonly type: 'next'; readonly tag: number | null }
+  /** The end of the entity. It travels as a `next` with a flag, which earlier releases skip. */
+  | { readonly type: 'result'; readonly tag: number | null }
   /** `id`: the same in each repetition. Null from a release that gives none. */
   | (Order & { readonly id: string | null })
   | RelayRequest
@@ -166,6 +171,9 @@ export function writeRequest(
     case 'next':
       wire.push(request.tag);
       break;
+    case 'result':
+      wire.push(request.tag, true);
+      break;
     case 'retry':
       wire.push(request.repair ?? null, request.id, request.restarts || null, timeoutMs);
       break;
@@ -180,6 +188,7 @@ export function writeRequest(
 
 /** A node that would skip a part of the request does not know its type, and refuses it. */
 function wireTypeOf(request: EntityRequest): string {
+  if (request.type === 'result') return 'next';
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
   if (request.type === 'retry' && request.repair) return 'repair';
   if (request.type === 'retry' && request.resetsAttempts) return 'resetAttempts';
@@ -220,7 +229,7 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
     case 'query':
       return isText(id) ? { type, name: id, args: first } : null;
     case 'next':
-      return { type, tag: typeof first === 'number' ? first : null };
+      return { type: id === true ? 'result' : type, tag: typeof first === 'number' ? first : null };
     case 'read':
       return { type };
     case 'retry':

@@ -36,9 +36,12 @@ import { Followers } from './followers.ts';
 import { type AskMode, type EntityAnswer, type EntityRequest, errorOf, isOnce } from './frames.ts';
 import { checkHistoryPage } from './history.ts';
 import type { QueryName, QueryResult } from './queries.ts';
+import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
 
 /** Idle channels stay, since the next request for the entity may follow soon. */
 const MAX_IDLE = 1_000;
+/** Requests that change nothing. */
+const READS: readonly EntityRequest['type'][] = ['read', 'next', 'result', 'query'];
 
 export interface RouterHost {
   readonly clock: Clock;
@@ -207,6 +210,16 @@ export class Router implements EntityRouter {
     );
   }
 
+  result(kind: string, key: string, options?: AskOptions): Promise<unknown> {
+    return new ResultCall({
+      entity: `${kind}/${key}`,
+      clock: this.clock,
+      isRunning: () => this.mesh !== null,
+      hasEvents: () => this.#channels.get(`events/${kind}/${key}`)?.isIdle === false,
+      request: (request, given) => this.#request(kind, key, request, given, (answer) => answer),
+    }).output(options);
+  }
+
   monitor(kind: string, key: string, handler: EntityEndHandler): () => void {
     return this.followers.add(kind, key, {
       next: () => {},
@@ -306,7 +319,7 @@ export class Router implements EntityRouter {
     kind: string,
     key: string,
     request: EntityRequest,
-    options: AskOptions,
+    options: RequestOptions,
     read: (answer: EntityAnswer) => TAnswer,
   ): Promise<TAnswer> {
     return new Promise((resolve, reject) => {
@@ -318,7 +331,7 @@ export class Router implements EntityRouter {
         request.type !== 'ask' || request.mode === 'create' || isOnce(request.id);
       const isQuery = request.type === 'query';
       const about = isQuery ? kind : `${kind}/${key}`;
-      const subject = isQuery ? `The call ${request.name}() for ${kind}` : undefined;
+      const subject = subjectOf(request, about);
       let detach: (() => void) | undefined;
       const ended = () => {
         detach?.();
@@ -343,6 +356,7 @@ export class Router implements EntityRouter {
         request,
         until,
         refused,
+        noticed: options.noticed,
         unserved: (problem, delivered) => fail('not_served', delivered, problem),
         timedOut: (delivered, cause) =>
           fail(this.#silence(kind), delivered, cause ?? this.#problemOf(kind, key)),
@@ -362,7 +376,7 @@ export class Router implements EntityRouter {
   /** Only what changes the state needs an order. Reads come back when the store fails. */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
     // Neither a lane nor a kind has a slash, and a key may hold anything.
-    const lane = type === 'read' || type === 'next' || type === 'query' ? type : 'events';
+    const lane = READS.includes(type) ? type : 'events';
     // A query that the store holds up must not hold up the others.
     const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;
     const present = this.#channels.get(name);
@@ -411,6 +425,12 @@ export class Router implements EntityRouter {
     this.#last += 1;
     return `${this.#name}${this.#last.toString(36)}`;
   }
+}
+
+/** How an error names a call that is no event. */
+function subjectOf(request: EntityRequest, about: string): string | undefined {
+  if (request.type === 'result') return resultSubject(about);
+  return request.type === 'query' ? `The call ${request.name}() for ${about}` : undefined;
 }
 
 function valueIn(answer: EntityAnswer): unknown {

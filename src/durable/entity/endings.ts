@@ -1,0 +1,43 @@
+/**
+ * The last rows of entities that have just finished, for kinds that forget them at once. A call of
+ * `result()` may be between two requests at that moment, or on its way to a new owner.
+ */
+import { LRUCache } from 'lru-cache';
+import { DURABLE } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import type { EntityPlace } from './entity-host.ts';
+import type { StoredEntity } from './stored-entity.ts';
+
+/** The memory of an entry beside its record. */
+const ENTRY_BYTES = 1_000;
+
+type Ending = Pick<StoredEntity, 'tag' | 'row'> & { readonly until: number };
+
+export class Endings {
+  readonly #clock: Clock;
+  /** By `kind/key`. */
+  readonly #endings = new LRUCache<string, Ending>({
+    maxSize: DURABLE.maxEndingBytes,
+    sizeCalculation: ({ row }) => ENTRY_BYTES + (row?.body?.length ?? 0),
+  });
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  changed({ kind: { forgetAfterMs } }: EntityPlace, { id, tag, row }: StoredEntity): void {
+    if (forgetAfterMs === null || forgetAfterMs >= DURABLE.endingMs || !row?.body) return;
+    if (row.columns.status !== 'done') this.#endings.delete(id);
+    else this.#endings.set(id, { tag, row, until: this.#clock.now() + DURABLE.endingMs });
+  }
+
+  get(kind: string, key: string): Ending | undefined {
+    const ending = this.#endings.get(`${kind}/${key}`);
+    return ending && this.#clock.now() < ending.until ? ending : undefined;
+  }
+
+  /** A call of `forget` erases the output, too. */
+  erase(kind: string, key: string): void {
+    this.#endings.delete(`${kind}/${key}`);
+  }
+}

@@ -1,0 +1,82 @@
+/**
+ * The owner's side of `result()`. It reads the record once, and then watches the writes of this
+ * node. It never loads the entity, which may sleep and wake meanwhile.
+ */
+import { StoreError } from '../../errors/stores.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { EntityHost } from '../entity/entity-host.ts';
+import type { EntityTable } from '../entity/entity-table.ts';
+import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
+import { readOf } from '../entity/read-of.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { type ShownState, shownState } from '../entity/shown-state.ts';
+import type { StoredEntity } from '../entity/stored-entity.ts';
+
+export interface ResultHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes'> {
+  readonly table: EntityTable;
+}
+
+export interface ResultWait {
+  readonly kind: string;
+  readonly key: string;
+  readonly limitMs: number;
+  /** The entity exists and has not ended. With its life, the caller can detect a replacement. */
+  found(life: string | null): void;
+}
+
+/** An answer without a value makes the caller ask again. */
+const AGAIN: Outcome = { type: 'answer', value: undefined };
+
+/** The value of an answer is `{ life, output }`. */
+export async function waitForResult(host: ResultHost, call: ResultWait): Promise<Outcome> {
+  const { table } = host;
+  const { kind, key, limitMs } = call;
+  let isMissing = false;
+  const isWanted = (record: StoredEntity) => isMissing || mayHaveEnded(record);
+  const watch = table.watchers.watch(kind, shardOf(key), key, limitMs, isWanted);
+  const present = await table.read(kind, key);
+  let outcome = endIn(present);
+  if (outcome === null && present.type === 'state') {
+    isMissing = present.state === undefined;
+    if (isMissing) outcome = await outcomeOfMissing(host, call);
+    else call.found(present.life);
+  }
+  if (outcome !== null) watch.cancel();
+  // The entity may have finished and been removed during the reads.
+  const next = await watch.next;
+  return (next && endIn(next)) ?? outcome ?? AGAIN;
+}
+
+/** The columns show this without the cost of decoding the record. */
+function mayHaveEnded({ row }: StoredEntity): boolean {
+  return row?.columns.status !== 'active';
+}
+
+/** Null for an entity that is still at work, or missing. */
+function endIn(shown: ShownState | Outcome): Outcome | null {
+  if (shown.type !== 'state') return shown;
+  const { status, output, halted } = fieldsOf(shown.state);
+  if (status === 'done') return { type: 'answer', value: { life: shown.life, output } };
+  if (typeof halted !== 'string') return null;
+  return failed(shown.isUnreadable ? 'unreadable' : 'halted', 'no', new Error(halted));
+}
+
+/** Null if the entity may be about to begin. */
+async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Outcome | null> {
+  const { table, store } = host;
+  const { key } = call;
+  const kind = table.kindOf(call.kind);
+  if (kind === undefined) return MOVED;
+  try {
+    // A creation in a transaction is a row of the inbox, until the write that stores the entity.
+    const { body, inbox } = await store.read({ ...readOf(kind.name, key), inbox: 1 });
+    if (body !== null) return AGAIN;
+    if (inbox.length > 0) table.nudge(kind.name, key);
+    if (inbox.length > 0 || kind.keepAwake.has(key)) return null;
+  } catch (cause) {
+    const mayPass = cause instanceof StoreError && (cause.retryable || cause.reason === 'closed');
+    return mayPass ? { type: 'moved', cause } : failed('store', 'no', cause);
+  }
+  const ending = table.watchers.endings.get(kind.name, key);
+  return (ending && endIn(shownState(ending, kind, host))) ?? failed('not_found', 'no', undefined);
+}

@@ -1,0 +1,280 @@
+/** `result()` on simulated nodes, and from a guest of real ones. */
+import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
+import { assign, setup } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import type { TransactionRow } from '../../../src/durable/store/letters.ts';
+import type { Transaction } from '../../../src/durable/store/transaction.ts';
+import { createCluster, createGuest } from '../../../src/index.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { freePort } from '../../support/free-port.ts';
+
+function fail(): never {
+  throw new Error('a bug');
+}
+
+const machine = setup({
+  types: {
+    context: {} as { count: number; ms: number },
+    events: {} as { type: 'add' | 'close' | 'break' },
+    input: {} as { ms?: number; isBad?: boolean },
+    output: {} as { total: number },
+  },
+  delays: { deadline: ({ context }) => context.ms },
+}).createMachine({
+  context: ({ input }) => (input.isBad ? fail() : { count: 0, ms: input.ms ?? 86_400_000 }),
+  initial: 'open',
+  states: {
+    open: {
+      on: {
+        add: { actions: assign({ count: ({ context }) => context.count + 1 }) },
+        close: 'closed',
+        break: 'breaking',
+      },
+      after: { deadline: 'closed' },
+    },
+    breaking: { after: { 10: { guard: fail } } },
+    closed: { type: 'final' },
+  },
+  output: ({ context }) => ({ total: context.count }),
+});
+
+const kind = defineKind({ name: 'tabs', machine });
+
+interface Options {
+  readonly nodes?: number;
+  readonly forgetAfterMs?: number;
+  readonly idleMs?: number;
+  readonly input?: () => object;
+}
+
+/** The last node only asks, so it outlives every owner. */
+async function start({ nodes = 1, ...options }: Options = {}) {
+  const asker = `n${nodes + 1}`;
+  const served = { kind: defineKind({ name: 'tabs', machine, ...options }) };
+  const sim = createSimulation({
+    seed: 1,
+    nodes: nodes + 1,
+    onLife: ({ name, cluster }) => {
+      if (name === asker) entities(cluster, { name: 'tabs' });
+      else entities(cluster, served.kind);
+    },
+  });
+  const reads = { count: 0 };
+  const open = sim.store.open.bind(sim.store);
+  sim.store.open = async (...given) => {
+    const session = await open(...given);
+    const read = session.read.bind(session);
+    session.read = (request) => {
+      reads.count += 1;
+      return read(request);
+    };
+    return session;
+  };
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.waitForConvergence();
+  await sim.advance(2_000);
+  const tabs = entities<typeof kind>(sim.node(asker).cluster, { name: 'tabs' });
+  const settle = <T>(promise: Promise<T>) => sim.settle(promise, { withinMs: 120_000 });
+  return { sim, tabs, settle, reads, served };
+}
+
+/** `now` has the output, or the reason of the rejection. */
+function track(result: Promise<unknown>): { now: unknown } {
+  const outcome: { now: unknown } = { now: 'waits' };
+  result
+    .catch(({ reason }) => reason)
+    .then((value) => {
+      outcome.now = value;
+    });
+  return outcome;
+}
+
+test('a waiting caller and a later one get the output, with its type', async () => {
+  const { sim, tabs, settle } = await start();
+  const tab = await settle(tabs.create('a', {}));
+  const waiting = tab.result();
+  expectTypeOf(waiting).toEqualTypeOf<Promise<{ total: number }>>();
+  await settle(tab.ask({ type: 'add' }));
+  await settle(tab.ask({ type: 'close' }));
+  expect(await settle(waiting)).toEqual({ total: 1 });
+  await sim.skip(3_600_000);
+  expect(await settle(tab.result())).toEqual({ total: 1 });
+});
+
+test('the wait costs one read, however many transitions it spans', async () => {
+  const { sim, tabs, settle, reads } = await start();
+  const readsOf = async (key: string, isAwaited: boolean) => {
+    const tab = await settle(tabs.create(key, {}));
+    const before = reads.count;
+    const result = isAwaited ? tab.result() : undefined;
+    for (const type of ['add', 'add', 'add', 'add', 'close'] as const) {
+      await sim.advance(100);
+      await settle(tab.ask({ type }));
+    }
+    await settle(Promise.resolve(result));
+    return reads.count - before;
+  };
+  expect((await readsOf('awaited', true)) - (await readsOf('alone', false))).toBe(1);
+});
+
+test('the wait neither loads the entity nor keeps it loaded', async () => {
+  const { sim, tabs, settle, reads } = await start({ idleMs: 1_000 });
+  const tab = await settle(tabs.create('a', {}));
+  const outcome = track(tab.result());
+  // The request is renewed just before the end of this time.
+  await sim.advance(48_500);
+  const readsOfAsk = async () => {
+    const before = reads.count;
+    await settle(tab.ask({ type: 'add' }));
+    return reads.count - before;
+  };
+  expect([await readsOfAsk(), await readsOfAsk(), outcome.now]).toEqual([1, 0, 'waits']);
+  await settle(tab.ask({ type: 'close' }));
+  await sim.advance(100);
+  expect(outcome.now).toEqual({ total: 2 });
+});
+
+test('a halt ends the wait, and later ones', async () => {
+  const { tabs, settle } = await start();
+  const tab = await settle(tabs.create('a', {}));
+  const waiting = tab.result().catch((error) => error);
+  await settle(tab.ask({ type: 'break' }));
+  expect(await settle(waiting)).toMatchObject({
+    reason: 'halted',
+    message: 'The call result() for tabs/a failed: its own work has thrown',
+    cause: { message: expect.stringContaining('a bug') },
+  });
+  await expect(settle(tab.result())).rejects.toMatchObject({ reason: 'halted' });
+});
+
+test('a record that the next version cannot read ends the wait', async () => {
+  const { sim, tabs, settle, served } = await start();
+  const outcome = track((await settle(tabs.create('a', {}))).result());
+  await sim.advance(100);
+  const other = setup({}).createMachine({ initial: 'other', states: { other: {} } });
+  Object.assign(served, { kind: defineKind({ name: 'tabs', machine: other, version: 2 }) });
+  sim.kill('n1', { power: false });
+  sim.start('n1');
+  await sim.advance(15_000);
+  expect(outcome.now).toBe('unreadable');
+});
+
+test('an abort or a timeout ends the wait, and leaves the entity running', async () => {
+  const { sim, tabs, settle } = await start();
+  const tab = await settle(tabs.create('a', {}));
+  const abort = new AbortController();
+  const aborted = track(tab.result({ signal: abort.signal }));
+  const late = track(tab.result({ timeoutMs: 70_000 }));
+  await sim.advance(69_000);
+  expect([aborted.now, late.now]).toEqual(['waits', 'waits']);
+  abort.abort();
+  await sim.advance(1_100);
+  expect([aborted.now, late.now]).toEqual(['cancelled', 'timeout']);
+  await settle(tab.ask({ type: 'add' }));
+  await settle(tab.ask({ type: 'close' }));
+  expect(await settle(tab.result())).toEqual({ total: 1 });
+});
+
+test('a stop of the calling node ends the wait', async () => {
+  const { sim, tabs, settle } = await start();
+  const outcome = track((await settle(tabs.create('a', {}))).result());
+  await sim.advance(100);
+  await settle(sim.node('n2').cluster.stop());
+  expect(outcome.now).toBe('stopped');
+});
+
+test('a missing entity, a kind that nobody serves and wrong options are refused', async () => {
+  const { sim, tabs, settle } = await start();
+  const misspelt = entities(sim.node('n2').cluster, { name: 'tbas' }).get('a');
+  await expect(settle(tabs.get('a').result())).rejects.toMatchObject({ reason: 'not_found' });
+  await expect(settle(misspelt.result())).rejects.toMatchObject({ reason: 'not_served' });
+  await expect(tabs.get('a').result({ timeoutMs: -1 })).rejects.toThrow('a positive number');
+  await expect(tabs.get('a').result({ timeout: 1 } as object)).rejects.toThrow('timeoutMs');
+});
+
+test('`forget` ends the wait, also when the key is used again at once', async () => {
+  const { sim, tabs, settle } = await start();
+  const outcomes = [];
+  for (const key of ['gone', 'again']) {
+    outcomes.push(track((await settle(tabs.create(key, {}))).result()));
+  }
+  await sim.advance(100);
+  await settle(Promise.all([tabs.forget('gone'), tabs.forget('again'), tabs.create('again', {})]));
+  await sim.advance(500);
+  expect(outcomes).toEqual([{ now: 'forgotten' }, { now: 'forgotten' }]);
+});
+
+test('a creation in a transaction that is still in the inbox is not `not_found`', async () => {
+  const { sim, tabs, settle } = await start();
+  const session = await sim.store.open('default', sim.clock);
+  const own = entities<typeof kind>(sim.node('n1').cluster, { name: 'tabs' });
+  // The memory store has transactions only in feeds. This one commits when the test says so.
+  const rows: TransactionRow[] = [];
+  const receiver = { id: session.id, post: (row: TransactionRow) => rows.push(row) };
+  const tx = { query: async () => ({ rows: [receiver] }) } as Transaction;
+  await settle(own.create('a', { ms: 500 }, { tx }));
+  await settle(own.create('bad', { isBad: true }, { tx }));
+  await sim.advance(30_000);
+  await settle(Promise.all(rows.map((row, id) => session.post({ ...row, callId: `p${id}`, until: 0 }))));
+  const outcomes = [track(tabs.get('a').result()), track(tabs.get('bad').result())];
+  await sim.advance(1_000);
+  expect(outcomes).toEqual([{ now: { total: 0 } }, { now: 'not_found' }]);
+});
+
+test('an entity whose first event is still on its way is not `not_found`', async () => {
+  const { tabs, settle } = await start({ input: () => ({}) });
+  tabs.get('a').send({ type: 'close' });
+  expect(await settle(tabs.get('a').result())).toEqual({ total: 0 });
+});
+
+test('a short `forgetAfterMs` robs no caller, wherever its requests are', async () => {
+  const { sim, tabs, settle } = await start({ forgetAfterMs: 1 });
+  // The first finishes before the call arrives, and others while a request is renewed.
+  const times = [0, 500, ...Array.from({ length: 20 }, (_, ms) => 47_998 + ms)];
+  const results = times.map(async (ms) => (await tabs.create(`t${ms}`, { ms })).result());
+  expect(await settle(Promise.all(results))).toEqual(times.map(() => ({ total: 0 })));
+  await sim.advance(1_000);
+  expect(await settle(tabs.get('t48000').snapshot())).toBeUndefined();
+  expect(await settle(tabs.get('t48000').result())).toEqual({ total: 0 });
+  await settle(tabs.forget('t48000'));
+  await expect(settle(tabs.get('t48000').result())).rejects.toMatchObject({ reason: 'not_found' });
+  await expect(settle(tabs.get('t500').result())).rejects.toMatchObject({ reason: 'not_found' });
+});
+
+test('the wait outlasts a hand-over, kills, and a time without any owner', async () => {
+  const { sim, tabs, settle } = await start({ nodes: 2 });
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
+  const all = await settle(Promise.all(keys.map((key) => tabs.create(key, {}))));
+  const outcome = track(Promise.all(all.map((tab) => tab.result())));
+  const tell = (type: 'add' | 'close') => settle(Promise.all(all.map((tab) => tab.ask({ type }))));
+  await sim.advance(100);
+  await settle(sim.node('n1').cluster.stop());
+  await tell('add');
+  sim.kill('n2', { power: false });
+  await sim.advance(70_000);
+  sim.start('n2');
+  await tell('add');
+  sim.kill('n2', { power: true });
+  sim.start('n2');
+  await sim.advance(10_000);
+  expect(outcome.now).toBe('waits');
+  await tell('close');
+  await sim.advance(100);
+  expect(outcome.now).toEqual(keys.map(() => ({ total: 2 })));
+});
+
+test('a guest gets the result', async () => {
+  const store = memoryStore();
+  const node = createCluster();
+  await node.start({ store, port: await freePort(), host: '127.0.0.1' });
+  onTestFinished(() => node.stop());
+  const tab = await entities(node, kind).create('a', {});
+  const guest = await createGuest({ store });
+  onTestFinished(() => guest.stop());
+  const seen = entities<typeof kind>(guest, { name: 'tabs' }).get('a');
+  const result = seen.result();
+  await seen.ask({ type: 'add' });
+  await tab.ask({ type: 'close' });
+  expect(await result).toEqual({ total: 1 });
+});

@@ -1,5 +1,6 @@
 /** What an entity needs of its node. */
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { Inspect } from '../../actors/running/launch.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -41,6 +42,8 @@ export interface EntityHost {
   readonly refusals: Refusals;
   /** What this node runs. */
   readonly inventory: Inventory | null;
+  /** Gets the inspection events of entities. Missing without the option `inspect`. */
+  readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
   /** The store has these messages, or may have them: their receivers should look. */
   posted(rows: readonly SentRow[]): void;

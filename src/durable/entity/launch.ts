@@ -52,6 +52,7 @@ export function launch(
     gate: given.gate,
     attempts: host.attempts,
     ownedSince: since,
+    inspect: host.inspect,
     form,
     node,
     lentMs: kind.onceForMs,

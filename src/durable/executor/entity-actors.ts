@@ -5,6 +5,7 @@
 
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { Inspect } from '../../actors/running/launch.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { preview } from '../../errors.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
@@ -45,6 +46,8 @@ export interface ActorsHost {
   /** Missing where no node runs the entity, as in a dry run. */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
+  /** With any inspector, XState makes several objects for each transition. */
+  readonly inspect?: Inspect | undefined;
   /** The last record is marked as halted or unreadable. */
   readonly wasHalted: boolean;
   /** The reference of the entity itself, for messages that hold its `self`. */
@@ -146,12 +149,13 @@ export class EntityActors implements EffectHost {
     this.delays = new Delays(host.clock, host.wake);
     this.machineClock = new MachineClock(host.clock);
     this.machineClock.firedAt = stored?.firedAt ?? 0;
-    const { id, input } = host;
+    const { id, input, inspect } = host;
     const root = createRoot(this, () =>
       createActor(machine.logic, {
         id,
         input,
         clock: this.machineClock,
+        ...(inspect && { inspect }),
         ...(stored && { snapshot: persisted(stored.root) }),
       }),
     );

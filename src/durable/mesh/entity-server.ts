@@ -16,6 +16,7 @@ import { EntityTable } from '../entity/entity-table.ts';
 import { checkEvent } from '../entity/event-checks.ts';
 import type { IdleCache } from '../entity/idle-cache.ts';
 import { forgetNotes } from '../entity/indexed-fields.ts';
+import { redactingInspector } from '../entity/inspected.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
 import type { Probation } from '../entity/probation.ts';
@@ -128,6 +129,7 @@ export class EntityServer {
       this.#post.posted(rows);
       this.#feeds.posted(rows);
     };
+    const isSecret = node.inventory?.isSecret ?? isSecretName;
     const isLocking = name === 'sqlite';
     this.#feeds = new StoreFeeds(host.feeds, { store, clock, isLocking, troubled });
     this.#storeName = name;
@@ -153,6 +155,7 @@ export class EntityServer {
         idle: host.idle,
         refusals: new Refusals(),
         inventory: node.inventory,
+        inspect: node.inspect ? redactingInspector(node.inspect, isSecret) : undefined,
         refTo,
         troubled,
         halted: (entity, error) => reporter.entityHalted(entity, error),
@@ -201,7 +204,7 @@ export class EntityServer {
       random,
       address: home.addressOf?.(life.clusterName) ?? null,
       maxBytes: limits.maxMessageBytes,
-      isSecret: node.inventory?.isSecret ?? isSecretName,
+      isSecret,
       posted,
     };
     this.#forPeople = {

@@ -1,5 +1,5 @@
 /** Machines by key, whose state outlives every process. */
-import type { AnyActorLogic, InputFrom, OutputFrom, SnapshotFrom } from 'xstate';
+import type { AnyActorLogic, AnyStateMachine, InputFrom, OutputFrom, SnapshotFrom, StateValue, StateValueFrom } from 'xstate';
 import { type ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
@@ -49,6 +49,8 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
   OpenWork & {
     /** Why the entity is halted or unreadable. Missing while it works. */
     readonly halted?: string;
+    /** As in XState. The method is not enumerable, so a copy of the state lacks it. */
+    matches(state: TMachine extends AnyStateMachine ? StateValueFrom<TMachine> : StateValue): boolean;
   };
 
 export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>

@@ -64,3 +64,11 @@ export function guardsIn(guard: unknown): readonly unknown[] | null {
   const guards = fieldsOf(guard).guards;
   return Array.isArray(guards) ? guards : null;
 }
+
+/**
+ * Whether only XState itself makes events of this type. From outside, such an event would end a
+ * delay or an invocation that has not ended. `xstate.route` is meant to be sent.
+ */
+export function isInternalEvent(type: string): boolean {
+  return type.startsWith('xstate.') && type !== 'xstate.route';
+}

@@ -6,6 +6,7 @@ import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { ReplyTo } from '../association/reply-to.ts';
 import { EntityRef, type EntityRefHost } from './entity-ref.ts';
+import { withMatchesIfLogic } from './matches.ts';
 import type { Answer, Question } from './messages.ts';
 import { askAboutActor } from './state-subscriptions.ts';
 
@@ -115,7 +116,8 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
    */
   snapshot(options?: AskOptions): Promise<unknown> {
     const { number } = this;
-    return askAboutActor(this.#association(), number, ['snapshot', number], options);
+    const asked = askAboutActor(this.#association(), number, ['snapshot', number], options);
+    return asked.then(withMatchesIfLogic);
   }
 
   /**

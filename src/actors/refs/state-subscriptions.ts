@@ -7,6 +7,7 @@ import { type Pause, pauseBefore } from '../association/planned.ts';
 import { isSent, RetryQueue } from '../association/retry-queue.ts';
 import type { SendHandlers, ServicePart } from '../association/service.ts';
 import type { ServiceAsk } from '../association/service-messages.ts';
+import { withMatchesIfLogic } from './matches.ts';
 import type { Sink } from './observe.ts';
 import { RETRY_MS } from './state-publisher.ts';
 
@@ -60,7 +61,7 @@ export class StateSubscriptions implements ServicePart {
       const subscription = this.#find(token, from);
       if (subscription === undefined) return this.#refuseUnknown(token, from);
       subscription.isGranted = true;
-      subscription.sink.next(state);
+      subscription.sink.next(withMatchesIfLogic(state));
       this.#requestNext(subscription);
     },
     'observed.end': ([token, reason, cause], from) => {

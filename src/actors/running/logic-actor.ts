@@ -1,8 +1,9 @@
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorRef, StateValue } from 'xstate';
 import { failed } from '../../inventory/tap.ts';
 import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
+import { SNAPSHOT_FIELDS } from '../refs/matches.ts';
 import { actsOn, droppedEvent, hasPendingWork, isEvent } from './actor-facts.ts';
 
 export class LogicActor implements LocalActor {
@@ -133,14 +134,14 @@ export interface LogicSnapshot<TContext = unknown> {
   readonly context?: TContext;
   readonly output?: unknown;
   readonly error?: unknown;
+  /** As in XState. The method is not enumerable, so a copy of the snapshot lacks it. */
+  matches(state: StateValue): boolean;
 }
-
-const FIELDS = ['status', 'value', 'context', 'output', 'error'] as const;
 
 /** Leaves out fields without a value. */
 function stateOf(snapshot: object): Readonly<Record<string, unknown>> {
   const state: Record<string, unknown> = {};
-  for (const field of FIELDS) {
+  for (const field of SNAPSHOT_FIELDS) {
     const value: unknown = Reflect.get(snapshot, field);
     if (value !== undefined) state[field] = value;
   }

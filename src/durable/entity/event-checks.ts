@@ -7,18 +7,15 @@ import { textOf } from '../../errors/short-text.ts';
 import { nearest } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
+import { isInternalEvent } from '../../xstate/logic.ts';
 
 export class InvalidEventError extends TypeError {}
 
-/**
- * The events of XState would end a delay or an invocation that has not ended.
- *
- * @throws TypeError
- */
+/** @throws TypeError */
 export function checkEvent(event: unknown): asserts event is EventObject {
   const type: unknown = typeof event === 'object' && event !== null && Reflect.get(event, 'type');
   if (typeof type !== 'string') throw new TypeError('an entity takes events: objects with a type');
-  if (type.startsWith('xstate.')) {
+  if (isInternalEvent(type)) {
     throw new TypeError(`only the machine itself makes events of the type ${preview(type)}`);
   }
 }

@@ -1,4 +1,5 @@
 /** The caller's side of `list`: one page from as many messages as it needs. */
+import { withMatches } from '../../actors/refs/matches.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { checkFilter } from './filter.ts';
 import type { ListedItem, PagePart } from './listing.ts';
@@ -18,7 +19,7 @@ export async function wholePage(
     const wanted = Math.min(most, limit - items.length);
     try {
       const part = await ask({ ...query, after, limit: wanted });
-      items.push(...part.items);
+      items.push(...part.items.map(withMatches));
       if (part.next === null) break;
       after = part.next;
     } catch (error) {

@@ -13,6 +13,7 @@ import { InvalidArgumentError } from '../../errors/actors.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
+import { isInternalEvent } from '../../xstate/logic.ts';
 
 /**
  * The events of each kind that machines name. While it is empty, all names and events compile.
@@ -84,7 +85,7 @@ export function askEntity<TName extends KindName, TType extends EventOfKind<TNam
 >;
 export function askEntity(kind: string, type: string): AnyActorLogic {
   checkKind(kind);
-  if (typeof type !== 'string' || type.startsWith('xstate.')) {
+  if (typeof type !== 'string' || isInternalEvent(type)) {
     const reason = `askEntity takes the type of an event of your own, got ${preview(type)}`;
     throw new InvalidArgumentError(reason, 'type');
   }

@@ -14,6 +14,7 @@ import type {
   EntityEndHandler,
   EntityRouter,
 } from '../../actors/refs/entity-ref.ts';
+import { withMatches } from '../../actors/refs/matches.ts';
 import { stream } from '../../actors/refs/observe.ts';
 import type { Delivered } from '../../errors/actors.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
@@ -189,7 +190,7 @@ export class Router implements EntityRouter {
   readonly post: EntityRouter['post'] = (...call) => this.#host.post(...call);
 
   async snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown> {
-    return (await this.read(kind, key, options)).state;
+    return withMatches((await this.read(kind, key, options)).state);
   }
 
   async read(kind: string, key: string, options?: AskOptions): Promise<ShownState> {
@@ -202,7 +203,7 @@ export class Router implements EntityRouter {
   snapshots(kind: string, key: string): Observable<unknown> {
     return stream((sink) =>
       this.followers.add(kind, key, {
-        next: (state) => sink.next(state),
+        next: (state) => sink.next(withMatches(state)),
         complete: () => sink.complete(),
         removed: () => sink.complete(),
         error: (error) => sink.error(error),

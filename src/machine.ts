@@ -9,6 +9,7 @@ export type { StepArgs } from './durable/machine/attempts.ts';
 export { cron } from './durable/machine/cron.ts';
 export { now } from './durable/machine/now.ts';
 export {
+  type AskEntityOptions,
   askEntity,
   type EntityAddress,
   entity,

@@ -1,10 +1,12 @@
 /** `show`: one node, actor or entity as a whole. */
+
 import { inspect } from 'node:util';
 import { isActorName } from '../actors/names/entry.ts';
 import { readNumbered } from '../api/inventory/ids.ts';
 import { NotKnownError } from '../api/inventory/not-known.ts';
 import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
 import { entities } from '../durable/entities.ts';
+import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
 import type { Work } from '../inventory/view.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
@@ -109,7 +111,8 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
   const now = systemClock.wallNow();
   const { state, since, node, halted, delays, invocations, events, context, steps, hasAllSteps } =
     view;
-  const nameOf = (event: string) => (readable[event] ?? event) || 'unknown';
+  const known: Names = { ...readable, [ANSWERED]: 'the timeout of a question' };
+  const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
   if (view.oldVersion !== undefined) lines.push(`stored with the old version ${view.oldVersion}`);

@@ -1,5 +1,13 @@
 /** Machines by key, whose state outlives every process. */
-import type { AnyActorLogic, AnyStateMachine, InputFrom, OutputFrom, SnapshotFrom, StateValue, StateValueFrom } from 'xstate';
+import type {
+  AnyActorLogic,
+  AnyStateMachine,
+  InputFrom,
+  OutputFrom,
+  SnapshotFrom,
+  StateValue,
+  StateValueFrom,
+} from 'xstate';
 import { type ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
@@ -50,7 +58,9 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     /** Why the entity is halted or unreadable. Missing while it works. */
     readonly halted?: string;
     /** As in XState. The method is not enumerable, so a copy of the state lacks it. */
-    matches(state: TMachine extends AnyStateMachine ? StateValueFrom<TMachine> : StateValue): boolean;
+    matches(
+      state: TMachine extends AnyStateMachine ? StateValueFrom<TMachine> : StateValue,
+    ): boolean;
   };
 
 export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
@@ -72,7 +82,10 @@ export type StateOf<TKind extends AnyKind> = EntityState<TKind['machine']> & {
 
 /** An entity of a kind, with the types of its events, answers and state. */
 export interface Entity<TKind extends AnyKind>
-  extends Omit<EntityRef<EventOf<TKind>, StateOf<TKind>, OutputFrom<TKind['machine']>>, 'ask' | 'post' | 'history'> {
+  extends Omit<
+    EntityRef<EventOf<TKind>, StateOf<TKind>, OutputFrom<TKind['machine']>>,
+    'ask' | 'post' | 'history'
+  > {
   /** Sends an event, and resolves once the new state is stored. @throws EntityError */
   ask<TType extends EventOf<TKind>[keyof EventOf<TKind> & 'type']>(
     event: { readonly type: TType } & Question<EventOf<TKind>>,

@@ -56,7 +56,11 @@ export interface EntityRefHost {
  * leads to the present node of the entity. Machines may use the reference as the target of
  * `sendTo`. Messages and contexts may hold references.
  */
-export class EntityRef<TMessage = unknown, TState = unknown, TOutput = unknown> extends ActorRefBase {
+export class EntityRef<
+  TMessage = unknown,
+  TState = unknown,
+  TOutput = unknown,
+> extends ActorRefBase {
   /** The name given to `entities`. */
   readonly kind: string;
   readonly key: string;

@@ -82,7 +82,8 @@ function readState(
     version: misfits.length > 0 ? version : kind.version,
     delays: shownDelays(delays, kind),
     bytes: record.length,
-    isUnreadable: row.columns.halted === null ? halted !== null : row.columns.status === 'unreadable',
+    isUnreadable:
+      row.columns.halted === null ? halted !== null : row.columns.status === 'unreadable',
   };
 }
 

@@ -32,7 +32,13 @@ export class Watchers {
   }
 
   /** The watch skips the records for which `isWanted` returns false. */
-  watch(kind: string, shard: number, key: string, limitMs: number, isWanted: Watcher['isWanted'] = () => true): Watch {
+  watch(
+    kind: string,
+    shard: number,
+    key: string,
+    limitMs: number,
+    isWanted: Watcher['isWanted'] = () => true,
+  ): Watch {
     const { promise: next, resolve } = new Deferred<Next | null>();
     const end = (state: Next | null) => {
       this.#clock.clearTimeout(timer);

@@ -11,6 +11,7 @@ import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Answer } from '../../actors/refs/messages.ts';
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { EntityError } from '../../errors/durable.ts';
+import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { isInternalEvent } from '../../xstate/logic.ts';
@@ -60,8 +61,16 @@ export function entity<TName extends KindName>(
   return new EntityRef(NO_NODE, kind, key);
 }
 
+export interface AskEntityOptions {
+  /**
+   * After this time `onError` gets an `EntityError` with the reason `timeout`. The deadline is
+   * stored, and outlasts crashes. The receiver may still run the event. Default: no time limit.
+   */
+  readonly timeoutMs?: number | undefined;
+}
+
 /** What the logic of `askEntity` asks. */
-export interface Asked {
+export interface Asked extends AskEntityOptions {
   readonly kind: string;
   readonly type: string;
 }
@@ -71,34 +80,50 @@ const ASKED = Symbol.for('chartmesh.askEntity');
 
 /**
  * Logic for `invoke` that asks another entity once. `onDone` gets the answer, `onError` an
- * `EntityError`. It has no time limit: give the state an `after`. Leaving the state does not take
- * the event back. In plain XState it fails, unless `provide` replaces it.
+ * `EntityError`. Neither a timeout nor leaving the state withdraws the event. In plain XState it
+ * fails, unless `provide` replaces it.
  *
  * @throws InvalidArgumentError
  */
 export function askEntity<TName extends KindName, TType extends EventOfKind<TName>['type']>(
   kind: TName,
   type: TType,
+  options?: AskEntityOptions,
 ): PromiseActorLogic<
   Answer<EventOfKind<TName>, { readonly type: TType }>,
   { readonly key: string; readonly payload: Payload<EventOfKind<TName>, TType> }
 >;
-export function askEntity(kind: string, type: string): AnyActorLogic {
+export function askEntity(kind: string, type: string, options?: AskEntityOptions): AnyActorLogic {
   checkKind(kind);
   if (typeof type !== 'string' || isInternalEvent(type)) {
     const reason = `askEntity takes the type of an event of your own, got ${preview(type)}`;
     throw new InvalidArgumentError(reason, 'type');
   }
+  const timeoutMs = timeoutIn(options);
   const logic = fromPromise(async ({ input }) => {
     const cause = new Error('askEntity works only in an entity: replace it with machine.provide');
     throw new EntityError(`${kind}/${fieldsOf(input).key}`, 'not_used', 'no', { cause });
   });
-  return Object.assign({}, logic, { [ASKED]: { kind, type } });
+  return Object.assign({}, logic, { [ASKED]: { kind, type, timeoutMs } });
 }
 
 /** Undefined for logic that is not of `askEntity`. */
 export function askedBy(logic: AnyActorLogic): Asked | undefined {
   return Reflect.get(logic, ASKED);
+}
+
+function timeoutIn(options: AskEntityOptions = {}): number | undefined {
+  if (typeof options !== 'object' || options === null) {
+    const reason = `the options of askEntity must be an object, got ${preview(options)}`;
+    throw new InvalidArgumentError(reason, 'options');
+  }
+  const unknown = unknownName(Object.keys(options), ['timeoutMs']);
+  if (unknown) throw new InvalidArgumentError(unknown, 'options');
+  const { timeoutMs } = options;
+  if (timeoutMs === undefined || timeoutMs === Number.POSITIVE_INFINITY) return undefined;
+  if (typeof timeoutMs === 'number' && timeoutMs > 0) return timeoutMs;
+  const reason = `timeoutMs must be a positive number, got ${preview(timeoutMs)}`;
+  throw new InvalidArgumentError(reason, 'timeoutMs');
 }
 
 function checkKind(kind: unknown): void {

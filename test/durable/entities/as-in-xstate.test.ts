@@ -88,7 +88,11 @@ test('the snapshots of an actor have `matches`, and the state of a server stays 
     expect(Object.keys(state)).toEqual(['status', 'value', 'context']);
   }
   const state = { status: 'active', goals: 2 };
-  const server = { init: () => state, handleCall: () => [0, state] as const, handleCast: () => state };
+  const server = {
+    init: () => state,
+    handleCall: () => [0, state] as const,
+    handleCast: () => state,
+  };
   cluster.actors.behaviors.register('score', server);
   const score = await sim.settle(cluster.actors.spawn('score'));
   expect(await sim.settle(score.snapshot())).not.toHaveProperty('matches');

@@ -17,7 +17,7 @@ import { askEntity, entity, reply } from '../../../src/machine.ts';
 import { fail, keepError, keepOutput, Site } from './site.ts';
 
 /** These tests name any kind and key, whatever other files add to `Kinds`. */
-const ask = askEntity as (kind: string, type: string) => AnyActorLogic;
+const ask = askEntity as (kind: string, type: string, options?: unknown) => AnyActorLogic;
 const at = entity as (kind: string, key: unknown) => AnyActorRef;
 
 const note = assign({ seen: ({ context, event }) => `${context.seen} ${event.n}`.trim() });
@@ -252,4 +252,50 @@ test('onError hears of each refusal by a kind of defineKind', async () => {
   expect([await reasonFor('one'), await reasonFor(2)]).toEqual(['invalid', '2']);
   await tell('offices/d', 'close');
   expect(await reasonFor(3)).toBe('finished');
+});
+
+test('`timeoutMs` fails a question at its stored deadline, across a crash and sleep', async () => {
+  const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 600_000 }));
+  const { site, tell, result, state } = await startClerk(() => clerk);
+  await tell('clerks/c', 'go');
+  await site.crash('n1', 10_000);
+  await site.sim.skip(585_000);
+  expect(await state()).toMatchObject({ value: 'asking' });
+  await site.sim.advance(5_000);
+  expect(await result()).toMatchObject({
+    ...{ code: 'ENTITY_FAILED', reason: 'timeout', entity: 'desks/d' },
+    ...{ delivered: 'maybe', retryable: false },
+  });
+  await tell('desks/d', 'answer');
+  expect(await result()).toMatchObject({ reason: 'timeout' });
+  expect([site.letters, site.told]).toEqual([[], []]);
+});
+
+test('a timeout without `onError` halts the asker, and says that the event may still run', async () => {
+  const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 100 }), false);
+  const { tell, state } = await startClerk(() => clerk);
+  await tell('clerks/c', 'go');
+  expect(await state()).toMatchObject({
+    halted: expect.stringContaining('within 100 ms, and may still run the event'),
+  });
+});
+
+test('the deadline of an answered or abandoned question does not end the next one', async () => {
+  const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 6_500 }));
+  const { site, tell, result, state } = await startClerk(() => clerk);
+  await tell('clerks/c', 'go');
+  await tell('desks/d', 'answer');
+  for (const type of ['go', 'cancel', 'go']) await tell('clerks/c', type);
+  await site.sim.advance(5_000);
+  expect(await state()).toMatchObject({ value: 'asking' });
+  expect(await result()).toEqual({ type: 'at last' });
+});
+
+test.each([
+  [{ timeoutMs: 0 }, 'a positive number'],
+  [{ timeoutMs: '5' }, 'a positive number'],
+  [{ timeout: 5 }, 'timeoutMs'],
+  [5_000, 'must be an object'],
+])('askEntity refuses the options %o', (options, message) => {
+  expect(() => ask('desks', 'later', options)).toThrow(message);
 });

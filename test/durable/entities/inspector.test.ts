@@ -52,7 +52,7 @@ async function payOrder(inspect: ClusterConfig['inspect']) {
   const failures: unknown[] = [];
   cluster.events$.subscribe((event) => event.type === 'observer.failed' && failures.push(event));
   const config = { port: await freePort(), host: '127.0.0.1', secretNames: ['nickname'] };
-  await cluster.start({ ...config, store: memoryStore(), inspect, logger: { ...console, warn() {}, error() {}, info() {}, debug() {} } });
+  await cluster.start({ ...config, store: memoryStore(), inspect });
   onTestFinished(() => cluster.stop());
   const orders = entities(cluster, defineKind({ name: 'orders', machine }));
   const order = await orders.create('o-17', { cents: 5, nickname: 'LEAK-context' });
@@ -93,7 +93,8 @@ test('@statelyai/inspect gets the chart, its children and its states, without se
 test('no inspection event of any type leads to a secret', async () => {
   const events: InspectionEvent[] = [];
   await payOrder((event) => events.push(event));
-  const { rootId } = events.find(({ actorRef }) => Reflect.get(actorRef, 'id') === 'orders/o-17') ?? {};
+  const { rootId } =
+    events.find(({ actorRef }) => Reflect.get(actorRef, 'id') === 'orders/o-17') ?? {};
   const own = events.filter((event) => event.rootId === rootId);
   expect([...new Set(own.map(({ type }) => type))].sort()).toEqual([
     ...['@xstate.action', '@xstate.actor', '@xstate.event'],

@@ -216,7 +216,9 @@ test('a creation in a transaction that is still in the inbox is not `not_found`'
   await settle(own.create('a', { ms: 500 }, { tx }));
   await settle(own.create('bad', { isBad: true }, { tx }));
   await sim.advance(30_000);
-  await settle(Promise.all(rows.map((row, id) => session.post({ ...row, callId: `p${id}`, until: 0 }))));
+  await settle(
+    Promise.all(rows.map((row, id) => session.post({ ...row, callId: `p${id}`, until: 0 }))),
+  );
   const outcomes = [track(tabs.get('a').result()), track(tabs.get('bad').result())];
   await sim.advance(1_000);
   expect(outcomes).toEqual([{ now: { total: 0 } }, { now: 'not_found' }]);

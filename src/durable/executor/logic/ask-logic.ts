@@ -17,13 +17,18 @@ import { keyFault } from '../../store/storable.ts';
 import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, tellSelf, without } from './invoked-state.ts';
 
-const ANSWERED = 'xstate.ask.answered';
+/**
+ * A deadline is a delayed event of this type, with a refusal as its answer. So it is stored like
+ * any delay, and a release without `timeoutMs` keeps it, too.
+ */
+export const ANSWERED = 'xstate.ask.answered';
+const DEADLINE_ID = 'deadline';
 /** Begins the id of the question, and that of no other question. */
 const ID_PREFIX = '?';
 
 const wrapped = new WeakSet<AnyActorLogic>();
 
-export function wrapAsk({ kind, type }: Asked): AnyActorLogic {
+export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
   const ask = (state: CodeState, scope: AnyActorScope): CodeState => {
     const { key, payload = {} } = fieldsOf(state.input);
     const fault = inputFault(key, payload);
@@ -32,7 +37,15 @@ export function wrapAsk({ kind, type }: Asked): AnyActorLogic {
       return ended(state, { error: new InvalidArgumentError(reason, 'input') });
     }
     const to = new EntityRef({ entities: null }, kind, String(key));
-    hostOf(scope).ask(to, { ...fieldsOf(payload), type }, questionOf(state));
+    const host = hostOf(scope);
+    host.ask(to, { ...fieldsOf(payload), type }, questionOf(state));
+    // After a repair the question is asked anew, and the first one may have left its deadline.
+    host.cancel(scope.self, DEADLINE_ID);
+    if (timeoutMs !== undefined) {
+      const refused = `${to.id} has not answered within ${timeoutMs} ms, and may still run the event`;
+      const event = { type: ANSWERED, answer: { refused, reason: 'timeout' } };
+      host.schedule(scope.self, { id: DEADLINE_ID, event, delay: timeoutMs });
+    }
     return { ...state, asked: to.id };
   };
 
@@ -52,7 +65,8 @@ export function wrapAsk({ kind, type }: Asked): AnyActorLogic {
       hostOf(scope).touch();
       if (event.type === STOP_EVENT) return { ...state, status: 'stopped', input: undefined };
       if (event.type === GO_ON) return ask(state, scope);
-      return event.type === ANSWERED ? ended(state, resultOf(state, event.answer)) : state;
+      const isAnswer = event.type === ANSWERED && state.asked !== undefined;
+      return isAnswer ? ended(state, resultOf(state, event.answer)) : state;
     },
   };
   wrapped.add(logic);
@@ -70,7 +84,8 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
   // Otherwise the receiver has taken the event, and then failed to answer or passed it on.
-  const delivered = answer.by === asked ? 'no' : 'yes';
+  const known = answer.by === asked ? 'no' : 'yes';
+  const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);
   return { error: new EntityError(asked, reason, delivered, { cause }) };
 }

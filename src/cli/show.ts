@@ -123,7 +123,7 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
   const names = invocations.map(({ name }) => name).join(', ');
   if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
   const work = halted === null ? invocations.flatMap((each) => each.work ?? []) : [];
-  lines.push(...work.map((each) => workLine(each, now)));
+  lines.push(...work.flatMap((each) => [workLine(each, now), ...progressLines(each)]));
   // A halted entity refuses all events.
   if (events.length > 0 && halted === null) lines.push(`waits for: ${events.join(', ')}`);
   if (context !== undefined) {
@@ -145,6 +145,12 @@ function workLine(
   const next = retryAt === null ? 'waits for a turn' : dueText(retryAt, now);
   const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
   return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
+}
+
+function progressLines({ name, progress }: Work): readonly string[] {
+  if (progress === undefined) return [];
+  const text = inspect(progress, { depth: null, breakLength: CONTEXT_WIDTH });
+  return `${name}: progress ${text}`.split('\n');
 }
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {

@@ -4,7 +4,7 @@ import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import { deadline, pause } from './deadline.ts';
 import { CLIENT } from './limits.ts';
-import type { Frame, Reason, State } from './protocol.ts';
+import type { Frame, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
 export interface ConnectionState {
@@ -22,6 +22,8 @@ export interface Watcher {
   /** A request begins. Its states are no older than all that the entity has got so far. */
   begin(): void;
   take(state: State): void;
+  /** Only these fields differ from the last state that the request has brought. */
+  advance(change: Pick<Visible, 'revision' | 'progress'>): void;
   /** No request vouches for the state any longer. */
   doubt(): void;
 }
@@ -160,6 +162,11 @@ export function connectionTo(server: Server): Connection {
             watcher.take(frame.state);
           }
           if (isRefreshDue) refresh();
+        } else if (frame.type === 'progress') {
+          for (const watcher of asked) {
+            if (watcher.kind === frame.kind && watcher.key === frame.key)
+              watcher.advance(frame.state);
+          }
         }
         renew(quietMs);
       }

@@ -196,6 +196,11 @@ export function entityOf(
     kind,
     key,
     take,
+    advance(change) {
+      if (streamed.life === undefined) return;
+      const { progress: _, ...rest } = streamed;
+      take({ ...rest, ...change });
+    },
     doubt,
     begin() {
       hasBegun = true;

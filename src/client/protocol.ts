@@ -45,7 +45,12 @@ export interface Visible {
   readonly tags: readonly string[];
   readonly can: readonly string[];
   readonly delays: Readonly<Record<string, number>>;
+  /** Missing while the caller sees no report. */
+  readonly progress?: Progress | undefined;
 }
+
+/** By the name of each step. */
+export type Progress = Readonly<Record<string, unknown>>;
 
 /** `missing`: there is no entity, or no right to read it. Only a client is `loading`. */
 export interface Absent {
@@ -82,4 +87,11 @@ export type Frame =
       readonly pingMs: number;
     }
   | { readonly type: 'state'; readonly kind: string; readonly key: string; readonly state: State }
+  /** Replaces these fields in the last state of the response. Earlier clients skip the frame. */
+  | {
+      readonly type: 'progress';
+      readonly kind: string;
+      readonly key: string;
+      readonly state: Pick<Visible, 'revision' | 'progress'>;
+    }
   | { readonly type: 'ping' | 'bye' };

@@ -8,6 +8,8 @@ export interface Shape {
   view: unknown;
   answers: unknown;
   delay: string;
+  /** The rules by the name of each step. */
+  progress?: unknown;
   /** The arguments of `create` before its options; `never` if the kind offers none. */
   creation: readonly unknown[];
 }
@@ -29,6 +31,14 @@ export type AsJson<T> = T extends { toJSON(): infer TJson }
     : T extends object
       ? { readonly [TKey in keyof T]: AsJson<T[TKey]> }
       : T;
+
+export type ProgressOf<TShape extends Shape> = {
+  readonly [TName in keyof TShape['progress']]?: TShape['progress'][TName] extends (
+    ...args: never[]
+  ) => infer TShown
+    ? AsJson<TShown>
+    : never;
+};
 
 export type AnswerTo<TShape extends Shape, TType> = TType extends keyof TShape['answers']
   ? TShape['answers'][TType] extends (...args: never[]) => infer TAnswer

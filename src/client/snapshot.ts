@@ -3,7 +3,7 @@ import type { SnapshotFrom, StateValue, StateValueFrom, TagsFrom } from 'xstate'
 import { fieldsOf } from '../fields.ts';
 import type { AskError } from './ask-error.ts';
 import type { State, Visible } from './protocol.ts';
-import type { AsJson, Shape } from './shape.ts';
+import type { AsJson, ProgressOf, Shape } from './shape.ts';
 
 /** Its status is never `error`, for which `useSelector` would throw. */
 export type EntitySnapshot<TShape extends Shape> = {
@@ -15,6 +15,8 @@ export type EntitySnapshot<TShape extends Shape> = {
   readonly failure: AskError | undefined;
   /** When they end, by `client.now()`. */
   readonly delays: { readonly [TName in TShape['delay']]?: number };
+  /** By the name of a step: its last report, as the rule `progress` shows it. It ends with the step. */
+  readonly progress: ProgressOf<TShape>;
   matches(state: StateValueFrom<TShape['machine']>): boolean;
   hasTag(tag: TagsFrom<TShape['machine']>): boolean;
   /** By the type alone. True as well if the outcome depends on the data of the event. */
@@ -45,13 +47,14 @@ export interface Parts {
   readonly failure: AskError | undefined;
 }
 
-const NO_DELAYS = Object.freeze({});
+const NONE = Object.freeze({});
 
 export function snapshotOf({ state, ...own }: Parts): object {
   const {
     can,
     tags,
-    delays = NO_DELAYS,
+    delays = NONE,
+    progress = NONE,
     ...shown
   }: Partial<Omit<Visible, 'status' | 'life'>> & {
     readonly status: string;
@@ -62,6 +65,7 @@ export function snapshotOf({ state, ...own }: Parts): object {
     // Solid's store would replace the events with copies, which the client could never remove.
     pending: Object.freeze(own.pending),
     delays,
+    progress,
     matches: (wanted: StateValue) => matches(wanted, shown.value),
     hasTag: (tag: string) => tags?.includes(tag) === true,
     can: ({ type }: { type: string }) => can?.includes(type) === true,

@@ -1,6 +1,7 @@
-/** Rows, views and causes as they leave a node: without secrets in the texts of their errors. */
+/** Rows, views and causes as they leave a node: without secrets in errors and reports. */
 import type { InstanceRow } from './instances.ts';
 import { redactedText } from './redacted-text.ts';
+import { shown } from './redaction.ts';
 import type { StoredTrouble } from './stored.ts';
 import type { InstanceView } from './view.ts';
 
@@ -21,7 +22,9 @@ export function redactedTrouble(trouble: StoredTrouble, isSecret: IsSecret): Sto
 export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceView {
   const invocations = view.invocations.map((invocation) => {
     const work = invocation.work?.map((each) => {
-      return { ...each, lastError: each.lastError && redactedText(each.lastError, isSecret) };
+      const lastError = each.lastError && redactedText(each.lastError, isSecret);
+      const progress = shown(each.progress, isSecret);
+      return { ...each, lastError, ...(progress !== undefined && { progress }) };
     });
     return work ? { ...invocation, work } : invocation;
   });

@@ -34,6 +34,8 @@ export interface Work {
   readonly attempt: number;
   readonly lastError: string | null;
   readonly retryAt: number | null;
+  /** The last report of a step: short, and without secrets. */
+  readonly progress?: unknown;
 }
 
 export interface PastStep {

@@ -5,7 +5,7 @@ import type { Exposed } from '../client/shape.ts';
 import { type LiveKind, liveKindOf } from '../durable/live.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
 import { isThenable } from '../wire/payload/realm.ts';
 import { isMachine } from '../xstate/machines.ts';
 import type { CreationOf, MachineIn, Rules, Schema, Schemas, Sent } from './rules.ts';
@@ -20,6 +20,7 @@ export interface Exposure {
   readonly events: ReadonlyMap<string, StandardSchema | null>;
   readonly answers: ReadonlyMap<string, Rule>;
   readonly delays: ReadonlySet<unknown>;
+  readonly progress: ReadonlyMap<string, Rule>;
   readonly view: Rule;
   readonly mayRead: Right;
   readonly maySend: Right;
@@ -32,7 +33,7 @@ export interface Exposure {
   } | null;
 }
 
-const RULES = ['read', 'view', 'events', 'send', 'create', 'answers', 'delays'];
+const RULES = ['read', 'view', 'events', 'send', 'create', 'answers', 'delays', 'progress'];
 
 const exposures = new WeakMap<object, Exposure>();
 
@@ -48,9 +49,10 @@ export function expose<
   TAnswers = Record<never, never>,
   const TDelay extends string = never,
   TData extends Schema | null = never,
+  TProgress = Record<never, never>,
 >(
   handle: THandle,
-  rules: Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData>,
+  rules: Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress>,
 ): Exposed<
   NoInfer<{
     machine: MachineIn<THandle>;
@@ -58,6 +60,7 @@ export function expose<
     view: TView;
     answers: TAnswers;
     delay: TDelay;
+    progress: TProgress;
     creation: CreationOf<TData>;
   }>
 >;
@@ -92,6 +95,7 @@ export function expose(handle: unknown, rules: unknown): object {
       }),
     ),
     delays: new Set(delays),
+    progress: progressRulesOf(fieldsOf(rules).progress, machine),
     view: ruleOf(view, 'view'),
     mayRead: rightOf(read, 'read'),
     maySend: rightOf(send, 'send'),
@@ -120,6 +124,27 @@ function eventOf([type, schema]: [string, unknown]): [string, StandardSchema | n
     throw wrong(`the event ${preview(type)} cannot be exposed: name each of your own events`);
   }
   return [type, schemaOf(schema, `events.${type}`)];
+}
+
+function progressRulesOf(rules: unknown = {}, machine: AnyStateMachine): Exposure['progress'] {
+  if (!isPlain(rules)) throw wrong('`progress` must be an object with a function for each step');
+  checkNames(rules, [...actorNamesIn(machine)], 'an actor of the machine');
+  return new Map(
+    Object.entries(rules).map(([name, rule]) => [name, ruleOf(rule, `progress.${name}`)]),
+  );
+}
+
+/** With those of child machines, which may name each other. */
+function actorNamesIn(root: AnyStateMachine): ReadonlySet<string> {
+  const names = new Set<string>();
+  const machines = new Set([root]);
+  for (const machine of machines) {
+    for (const [name, logic] of Object.entries(machine.implementations.actors)) {
+      names.add(name);
+      if ('transition' in logic && isMachine(logic)) machines.add(logic);
+    }
+  }
+  return names;
 }
 
 function creationOf(create: unknown): Exposure['creation'] {

@@ -87,8 +87,13 @@ export interface Creation<TMachine extends AnyStateMachine, TData> {
   readonly input: (facts: CreationFacts<NoInfer<TData>>) => InputFrom<TMachine>;
 }
 
+/** A method, so that a rule may declare the type of its step's reports. */
+interface ProgressRule {
+  show(facts: { caller: Caller; progress: unknown }): unknown;
+}
+
 /** Rules are synchronous, and only `true` allows. Look things up in `caller`. */
-export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData> {
+export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress = NoData> {
   read(facts: Facts<MachineIn<THandle>>): boolean;
   /** The context that this caller gets. */
   view(facts: Facts<MachineIn<THandle>>): TView;
@@ -108,4 +113,9 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData> {
   };
   /** The named delays whose ends clients may know. */
   readonly delays?: readonly TDelay[];
+  /**
+   * Reports of steps stay on the server, unless a function here shows them. By the name of the step
+   * in `setup({ actors })`. Pages read the result as `state.progress[name]`.
+   */
+  readonly progress?: TProgress & Readonly<Record<string, ProgressRule['show']>>;
 }

@@ -32,8 +32,8 @@ export class Stream {
    * state, so that a slow reader gets those in the order of its request.
    */
   readonly #waiting = new Map<Wanted, (() => Shown) | null>();
-  /** The last state of each entity, without its revision. */
-  readonly #sent = new Map<Wanted, string>();
+  /** The last state that was sent of each entity. */
+  readonly #sent = new Map<Wanted, Shown>();
   readonly #unwatches: (() => void)[] = [];
   #wanted: readonly Wanted[] = [];
   #isPoll = false;
@@ -152,14 +152,19 @@ export class Stream {
       if (!make) continue;
       this.#waiting.delete(wanted);
       const state = make();
-      // A step of which this caller sees nothing makes no frame.
-      if (this.#sent.get(wanted) === state.looks) continue;
-      this.#sent.set(wanted, state.looks);
+      const { kind, key } = wanted;
+      const last = this.#sent.get(wanted);
+      this.#sent.set(wanted, state);
+      if (last?.looks === state.looks) {
+        // A step of which this caller sees nothing makes no frame.
+        if (last.progress === state.progress) continue;
+        return jsonWith({ type: 'progress', kind, key }, { ...state, looks: '{}' });
+      }
       this.#hasUnavailable ||= state === UNAVAILABLE;
       // An earlier end would cut off the same slow entities in each stream of the page.
       const hasToldAll = this.#sent.size === this.#wanted.length;
       if (this.#hasUnavailable && hasToldAll) this.#endWithin(WEB.unavailableMs);
-      return jsonWith({ type: 'state', kind: wanted.kind, key: wanted.key }, state);
+      return jsonWith({ type: 'state', kind, key }, state);
     }
     if (this.#isOver) return BYE;
     if (!this.#isPingDue) return undefined;

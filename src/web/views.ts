@@ -8,15 +8,17 @@ import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
-import { ownContext, quickContext } from './own-context.ts';
+import { copyOf, ownContext, quickContext } from './own-context.ts';
 import { isForLog, type Report } from './refusal.ts';
 
 /**
  * A `State` for one caller. It is written only once, since each watcher costs that at each step.
  */
 export interface Shown {
-  /** The JSON of all but the revision, so two states that look the same have the same text. */
+  /** The JSON of all but the revision and the progress: equal for states that look the same. */
   readonly looks: string;
+  /** As JSON. It is kept apart, so that a report travels without the unchanged view. */
+  readonly progress?: string | undefined;
   readonly revision?: number;
 }
 
@@ -24,9 +26,13 @@ export const MISSING: Shown = { looks: '{"status":"missing"}' };
 export const UNAVAILABLE: Shown = { looks: '{"status":"unavailable"}' };
 
 /** The JSON of `fields`, which are at least one, and of a further field `state`. */
-export function jsonWith(fields: object, { looks, revision }: Shown): string {
-  const state = revision === undefined ? looks : `{"revision":${revision},${looks.slice(1)}`;
-  return `${jsonOf(fields).slice(0, -1)},"state":${state}}`;
+export function jsonWith(fields: object, { looks, revision, progress }: Shown): string {
+  const parts = [
+    revision !== undefined && `"revision":${revision}`,
+    looks.slice(1, -1),
+    progress && `"progress":${progress}`,
+  ];
+  return `${jsonOf(fields).slice(0, -1)},"state":{${parts.filter(Boolean).join(',')}}}`;
 }
 
 /** No misuse: each deploy that changes `version` has such entities for a while. */
@@ -60,7 +66,9 @@ export class Views {
     try {
       const visible = this.#visible(caller, key, seen);
       // A view that JSON cannot hold fails here, and spares the other entities of its stream.
-      return visible ? { looks: jsonOf(visible), revision: seen.revision } : MISSING;
+      if (!visible) return MISSING;
+      const progress = this.#progress(caller, seen);
+      return { looks: jsonOf(visible), revision: seen.revision, progress };
     } catch (error) {
       return this.failed(error);
     }
@@ -129,6 +137,16 @@ export class Views {
         shownDelays.sort((a, b) => b.due - a.due).map(({ name, due }) => [name, due]),
       ),
     };
+  }
+
+  /** Of several steps with one name, the first with a report counts. */
+  #progress(caller: Caller, { state: { steps = [] } }: Seen): string | undefined {
+    const shown = [...this.exposure.progress].flatMap(([name, rule]) => {
+      const step = steps.find((each) => each.name === name && each.progress !== undefined);
+      const value = step && rule({ caller, progress: copyOf(step.progress) });
+      return value === undefined ? [] : [[name, value]];
+    });
+    return shown.length > 0 ? jsonOf(Object.fromEntries(shown)) : undefined;
   }
 
   #snapshotOf(seen: Seen, value: StateValue, type?: string): AnyMachineSnapshot {

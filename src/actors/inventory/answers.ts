@@ -124,6 +124,7 @@ const work = v.object({
   attempt: v.number(),
   lastError: textOrNull,
   retryAt: v.nullable(v.number()),
+  progress: v.optional(v.unknown()),
 });
 
 const step = { at: v.number(), event: v.string(), state: v.string(), edges: v.array(v.number()) };

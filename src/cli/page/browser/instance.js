@@ -25,6 +25,7 @@ export function instancePanel({ chart }) {
     <p>${whereabouts(one)}</p>
     ${one.halted && html`<p class="common"><b>It stands still:</b> <bdi>${one.halted}</bdi></p>`}
     ${waits.length > 0 && html`<h3>Waits for</h3>${waits}`}
+    ${progress(one)}
     ${command(place, one)}
     </div><div class="past">
     ${one.history ? history(chart, one.history) : lastEvents(chart, place, one)}
@@ -44,6 +45,17 @@ function whereabouts({ status, node, since, halted, isAwake, isUnreadable }) {
     return html`Asleep for now: an event or a delay wakes it${where}. In its state for ${ago(since)}.`;
   }
   return html`Runs${where}, for ${ago(since)} without a change of state.`;
+}
+
+/** The last report of each open step that has made one. */
+function progress({ invocations = [] }) {
+  return invocations
+    .flatMap(({ work = [] }) => work)
+    .filter((step) => step.progress !== undefined)
+    .map(
+      (step) => html`<h3>Progress of <bdi>${step.name}</bdi></h3>
+        <div class="context">${value(step.progress)}</div>`,
+    );
 }
 
 /** The page only reads. People act by the program. */

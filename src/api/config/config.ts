@@ -112,8 +112,9 @@ export interface ClusterConfig {
    */
   readonly logger?: Logger | false | undefined;
   /**
-   * Receives the inspection events of the node's charts, and of the XState actors of `spawn` and
-   * `actorHandler` with their children, like the option `inspect` of XState.
+   * Receives the inspection events of the node's charts, of its entities, and of the XState actors
+   * of `spawn` and `actorHandler` with their children, like the option `inspect` of XState. Those
+   * of entities are redacted: see `secretNames`.
    */
   readonly inspect?: Inspector | undefined;
   /** Changes single limits, as in `{ maxNodes: 4_096 }`. Default: the values of `LIMITS`. */

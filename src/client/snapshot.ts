@@ -15,7 +15,7 @@ export type EntitySnapshot<TShape extends Shape> = {
   readonly failure: AskError | undefined;
   /** When they end, by `client.now()`. */
   readonly delays: { readonly [TName in TShape['delay']]?: number };
-  /** By the name of a step: its last report, as the rule `progress` shows it. It ends with the step. */
+  /** By the name of each open step: its last report, as the rule `progress` shows it. */
   readonly progress: ProgressOf<TShape>;
   matches(state: StateValueFrom<TShape['machine']>): boolean;
   hasTag(tag: TagsFrom<TShape['machine']>): boolean;

@@ -177,7 +177,7 @@ export class Entity {
   #obstacle(): unknown {
     if (this.#state === 'waiting') return 'all places of `maxAwake` are taken';
     if (this.#state !== 'probation') return this.#record.failure;
-    return 'processes have died during its work, so the entity waits to run on probation';
+    return 'processes have died or lost their lease during its work, so the entity waits to run on probation';
   }
 
   /** Stops running code, which may run elsewhere by now. It runs again when the store is back. */

@@ -1,4 +1,4 @@
-/** Turns the decision on a row of the inbox into its deletion or a dead letter, and into replies. */
+/** Turns the decision on an inbox row into its deletion or a dead letter, and into replies. */
 import { idOf, type Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';

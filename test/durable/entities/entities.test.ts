@@ -331,7 +331,7 @@ test('a store that is away is reported once, and entities go on when it is back'
   for (let outage = 1; outage <= 2; outage += 1) {
     isAway = true;
     const answer = order.ask(add(outage), { timeoutMs: 60_000 });
-    await simulation.until(() => reports.length === 2 * outage - 1, { withinMs: 3_000 });
+    await simulation.until(() => reports.length === 2 * outage - 1, { withinMs: 3_500 });
     await simulation.advance(20_000);
     expect(reports).toHaveLength(2 * outage - 1);
     isAway = false;

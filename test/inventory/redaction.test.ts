@@ -1,5 +1,11 @@
 import { expect, test } from 'vitest';
-import { hidden, isSecretName, redactedError, shown } from '../../src/inventory/redaction.ts';
+import {
+  hidden,
+  isErrorName,
+  isSecretName,
+  redactedError,
+  shown,
+} from '../../src/inventory/redaction.ts';
 
 test('usual names of secrets are known, however they are written', () => {
   const secret = ['password', 'apiKey', 'API_KEY', 'x-access-token', 'cardNumber', 'eMail', 'pin'];
@@ -56,4 +62,9 @@ test.each([
   ['40 arrays', JSON.parse(`${'['.repeat(40)}{"token":"s3cr3t"}${']'.repeat(40)}`)],
 ])('an error does not quote a secret that its event holds in %s', (_, event) => {
   expect(redactedError('got s3cr3t', event, isSecretName)).toBe('got [hidden]');
+});
+
+test('the names of fields that hold the text of an error are known', () => {
+  const names = ['halted', 'error', 'lastError', 'errorMessage', 'errorText', 'errorCount', 'note'];
+  expect(names.filter((name) => !isErrorName(name))).toEqual(['errorCount', 'note']);
 });

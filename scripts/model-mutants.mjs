@@ -1,5 +1,5 @@
-// Checks that the model campaign finds faults of histories, feeds, indexes and posts. This plants
-// known mistakes into copies of the program, one at a time, and plays seeds until one fails.
+// Checks that the model campaign finds faults of steps, histories, feeds, indexes and posts. It
+// plants known mistakes into copies of the program, one at a time, and plays seeds until one fails.
 // A mistake that is out of reach for the seeds names a test, which has to fail instead.
 //
 //   npm run campaign -- model-mutants                  all mistakes, up to 300 seeds each

@@ -12,13 +12,19 @@ export class Diary {
   calls = [];
   /** `{ id, step, key, at }` for each run of an action or a promise. */
   effects = [];
+  /** `{ id, step, ms, node, process, at }` for each attempt of a `step`. */
+  attempts = [];
+  /** `{ process, life, sentAt, at }` for each renewal of a lease that the store has confirmed. */
+  renewals = [];
+  /** `{ process, life, at }`: a node has given its lease up. */
+  releases = [];
   /** `{ entity, id, error, at }` for each dead letter. */
   letters = [];
   /** `{ entity, at }`: a delayed event has thrown. */
   fuses = [];
   /** `{ entity, error, at }`: a node has told of a halt. */
   halts = [];
-  /** `{ type, from, to }` for each fault. */
+  /** `{ type, node, process, kind, from, to }` for each fault. */
   faults = [];
   /** `{ process, at, isKilled }` for each process that has ended. */
   exits = [];

@@ -1,13 +1,20 @@
 // Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
 // with a planted mistake, and runs it:  node <bundle> <first seed> <last seed>
 import * as xstate from 'xstate';
-import { defineKind, entities, invocationKey, memoryStore } from '../../src/durable/index.ts';
+import {
+  defineKind,
+  entities,
+  invocationKey,
+  memoryStore,
+  StoreError,
+} from '../../src/durable/index.ts';
 import { reply } from '../../src/index.ts';
+import { step } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
 import { planFor, play } from './play.mjs';
 
-const durable = { defineKind, entities, invocationKey, memoryStore };
+const durable = { defineKind, entities, invocationKey, memoryStore, StoreError, step };
 const chartmesh = { ...durable, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
 for (let seed = first; seed <= last; seed += 1) {

@@ -7,6 +7,7 @@
 //   loss      something stored or sent is gone, and nobody was told
 //   wrong     any other difference from the model
 import { groupBy, historiesOf } from './history.mjs';
+import { judgeAttempts } from './rules/attempts.mjs';
 import { judgeCall } from './rules/calls.mjs';
 import { judgeFate, judgeOrder, offersOf } from './rules/events.mjs';
 import { isOverflow } from './rules/failures.mjs';
@@ -41,6 +42,8 @@ export function judge(plan, diary) {
   const sound = [...histories.values()].filter(({ isBroken }) => !isBroken);
   const offersTo = groupBy(offers.values(), ({ history }) => history);
   const effects = groupBy(diary.effects, ({ step }) => diary.steps[step].entity);
+  const attempts = groupBy(diary.attempts, ({ step }) => diary.steps[step].entity);
+  const ofAttempts = { attempts: 0, judged: 0, judgedInFaults: 0 };
   const fed = groupBy(diary.fed, ({ entity }) => entity);
   const factsOf = (history) => ({
     ...facts,
@@ -53,6 +56,8 @@ export function judge(plan, diary) {
     judgeOrder(own, offersTo.get(history) ?? []);
     judgeRemovals(own, offersTo.get(history) ?? []);
     judgeEffects(own, effects.get(history.entity) ?? []);
+    const counts = judgeAttempts(own, attempts.get(history.entity) ?? []);
+    for (const [name, count] of Object.entries(counts)) ofAttempts[name] += count;
     judgeBirths(own, offersTo.get(history) ?? []);
     judgeStandstill(own);
     judgeRest(own);
@@ -70,7 +75,7 @@ export function judge(plan, diary) {
   const messages = [...offers.values()].filter(({ cause }) => cause).length;
   return {
     findings,
-    counts: { calls: diary.calls.length, messages, steps, fed: diary.fed.length },
+    counts: { calls: diary.calls.length, messages, steps, fed: diary.fed.length, ...ofAttempts },
   };
 }
 

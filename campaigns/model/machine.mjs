@@ -17,11 +17,11 @@ export function named(event) {
 /** Beyond the limit of a record, which is 20 MiB. */
 const EXCESS = { bytes: 22_000_000 };
 
-/** `host` has the `clock` of the process, the `diary`, and `refTo(entity)`. */
+/** `host` has the `node`, its `process` and `clock`, the `diary`, and `refTo(entity)`. */
 export function machineOf(chartmesh, design, host) {
   const { setup, assign, emit } = chartmesh.xstate;
   const emitted = design.isKind ? [emit(({ context: { step } }) => ({ type: 'step', step }))] : [];
-  const job = jobOf(chartmesh, host);
+  const job = jobOf(chartmesh, design, host);
   const states = Object.entries(design.states);
   return setup({
     actors: { job, helper: helperOf(chartmesh, job) },
@@ -148,13 +148,20 @@ function actionsOf({ xstate, reply }, { diary, refTo }, emitted) {
   };
 }
 
-function jobOf({ xstate, invocationKey }, { clock, diary }) {
-  return xstate.fromPromise(({ input: { id, step, ms }, self, signal }) => {
-    diary.effect({ id, step, key: invocationKey(self) });
+function jobOf({ xstate, invocationKey, step }, { hasSteps }, { node, process, clock, diary }) {
+  const run = ({ id, step, ms }, key, signal) => {
+    diary.effect({ id, step, key });
     return new Promise((resolve) => {
       const timer = clock.setTimeout(() => resolve(id), ms);
       signal.addEventListener('abort', () => clock.clearTimeout(timer));
     });
+  };
+  if (!hasSteps) {
+    return xstate.fromPromise(({ input, self, signal }) => run(input, invocationKey(self), signal));
+  }
+  return step(({ input, key, signal }) => {
+    diary.attempts.push({ ...input, node, process, at: diary.now() });
+    return run(input, key, signal);
   });
 }
 

@@ -7,9 +7,10 @@ export async function loadPackage(folder) {
   const require = createRequire(join(resolve(folder), 'package.json'));
   const load = (name) => import(pathToFileURL(require.resolve(name)).href);
   const { reply } = await load('chartmesh');
-  const { defineKind, entities, invocationKey, memoryStore } = await load('chartmesh/durable');
+  const durable = await load('chartmesh/durable');
+  // A release without kinds has no steps either.
+  const { step } = durable.defineKind ? await load('chartmesh/machine') : {};
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
   const xstate = require('xstate');
-  const durable = { defineKind, entities, invocationKey, memoryStore };
-  return { ...durable, reply, createSimulation, seededRandom, xstate };
+  return { ...durable, step, reply, createSimulation, seededRandom, xstate };
 }

@@ -4,6 +4,7 @@ import { consume, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './k
 import { machineOf, named } from './machine.mjs';
 import { DONE, exceedsMessage } from './model.mjs';
 import { LONGEST_DELAY_MS, planOf } from './plan.mjs';
+import { StoreTap, withSteps } from './steps.mjs';
 
 /** Longer than the hand-over of entities and the leaving of a node together. */
 const STOP_MS = 12_000;
@@ -58,6 +59,9 @@ const FAULTS = {
   outage({ sim }, { forMs }) {
     sim.store.restart({ downMs: forMs });
   },
+  lock({ tap }, { forMs }) {
+    tap.lock(forMs);
+  },
   lostReply({ sim }, { node }) {
     sim.store.loseReply(node);
     // The node may have written nothing meanwhile, and a later write must not meet the fault.
@@ -70,10 +74,12 @@ const FAULTS = {
   },
 };
 
-/** The plan of the seed, with kinds if that chartmesh has them. */
+/** The plan of the seed, with kinds and steps if that chartmesh has them. */
 export function planFor({ seededRandom, defineKind }, seed) {
   const plan = planOf(seededRandom(seed).fork('plan'));
-  return defineKind ? withKinds(plan, seededRandom(seed).fork('kinds')) : plan;
+  if (!defineKind) return plan;
+  const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
+  return withSteps(ofKinds, seededRandom(seed).fork('steps'));
 }
 
 /** Resolves to the diary. */
@@ -127,11 +133,12 @@ async function perform(stage, plan) {
 }
 
 function cuesOf(stage, fault) {
-  const { type, at, forMs } = fault;
+  const { type, node, kind, at, forMs } = fault;
   const to = at + forMs + (type === 'deploy' ? STOP_MS : 0);
   let end;
   const begin = () => {
-    stage.diary.faults.push({ type, from: at, to });
+    const process = stage.processes.get(node).name;
+    stage.diary.faults.push({ type, node, process, kind, from: at, to });
     end = FAULTS[type](stage, fault);
   };
   return [
@@ -213,6 +220,8 @@ class Stage {
   processes = new Map();
   sim;
   diary;
+  /** Only a plan with steps has one. */
+  tap;
 
   constructor(chartmesh, { nodes, designs }, seed) {
     const ownStore = chartmesh.memoryStore();
@@ -228,6 +237,10 @@ class Stage {
         this.processes.set(node.name, process);
       },
     });
+    if (designs.some(({ hasSteps }) => hasSteps)) {
+      const processOf = (node) => this.processes.get(node).name;
+      this.tap = new StoreTap(chartmesh, this.sim.store, this.diary, processOf);
+    }
     if (designs.some(({ isKind }) => isKind)) {
       const { diary } = this;
       this.sim.store.onCommit(({ values: [fed] }) => diary.fed.push({ ...fed, at: diary.now() }));
@@ -267,7 +280,8 @@ class Process {
     this.name = `${name}.${lives}`;
     this.#diary = diary;
     this.#isKind = (kind) => designs.find((each) => each.name === kind).isKind;
-    const host = { clock, diary, refTo: (entity) => this.#refTo(entity) };
+    const refTo = (entity) => this.#refTo(entity);
+    const host = { node: name, process: this.name, clock, diary, refTo };
     this.#serve = (kind) => {
       const design = designs.find((each) => each.name === kind);
       const { idleMs, forgetAfterMs } = design;

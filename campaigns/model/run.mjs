@@ -43,6 +43,9 @@ report({
     unjudged('messages between entities', sum('messages')),
     unjudged('stored steps replayed on the model', sum('steps')),
     unjudged('steps that feeds have written', sum('fed')),
+    unjudged('attempts of steps', sum('attempts')),
+    unjudged('attempts that must not be repeated', sum('judged')),
+    unjudged('of these, attempts that met a fault', sum('judgedInFaults')),
     unjudged('faults of nodes, links and the store', sum('faults')),
   ],
 });
@@ -79,6 +82,7 @@ function printDiary({ nodes, designs }, diary, entity) {
     call: diary.calls.filter(isMeant),
     step: diary.steps.filter(isMeant),
     effect: diary.effects.filter(({ step }) => isMeant(diary.steps[step])),
+    attempt: diary.attempts.filter(({ step }) => isMeant(diary.steps[step])),
     letter: diary.letters.filter((letter) => isMeant(letter) || ids.has(letter.id)),
     fuse: diary.fuses.filter(isMeant),
     halt: diary.halts.filter(isMeant),

@@ -1,4 +1,4 @@
-// Known mistakes in histories, feeds, indexes and posts, which the model campaign or a test finds.
+// Known mistakes in steps, histories, feeds, indexes and posts, for the model campaign or a test.
 import { edit } from './bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
@@ -18,6 +18,17 @@ const untied = (part) =>
  * a race that seeds hardly ever play.
  */
 export const KIND_MUTANTS = [
+  {
+    name: 'a failed statement discards the attempts of steps',
+    seed: 8,
+    edits: [
+      edit(
+        'src/durable/entity/stored-entity.ts',
+        'return this.retriesFailures ? this.#untilDone(statement) : statement();',
+        'return statement();',
+      ),
+    ],
+  },
   {
     name: 'the history of a refused write is stored',
     seed: 66,

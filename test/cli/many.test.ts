@@ -1,7 +1,7 @@
 /** `retry`, `send` and `forget`, with the filters of `ls` and without them. */
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
-import { entities, memoryStore } from '../../src/durable/index.ts';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
 import { openShop, typed } from './shop.ts';
@@ -208,4 +208,27 @@ test('a restart gives a step a further attempt under its key, also after its las
   }
   await expect.poll(() => attempts).toHaveLength(11);
   expect(new Set(attempts).size).toBe(1);
+});
+
+test.each([
+  [[], 4],
+  [['--reset-attempts'], 6],
+])('after three failed attempts, `retry` with %j makes it %i', async (flags, total) => {
+  const { cli, node } = await openShop();
+  let attempts = 0;
+  const fail = step(
+    async () => {
+      attempts += 1;
+      throw new Error(`attempt ${attempts}`);
+    },
+    { retries: 2, minDelayMs: 1, maxDelayMs: 1 },
+  );
+  const machine = setup({ actors: { fail } }).createMachine({ invoke: { src: 'fail' } });
+  const kind = defineKind({ name: 'jobs', machine });
+  const job = await entities(node.cluster, kind, { store: memoryStore() }).create('j');
+  const halted = () => expect.poll(async () => (await job.snapshot())?.halted);
+  await halted().toContain('attempt 3');
+  await cli('retry', 'jobs/j', ...flags);
+  await halted().toContain(`attempt ${total}`);
+  expect(attempts).toBe(total);
 });

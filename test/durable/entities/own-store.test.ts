@@ -89,7 +89,8 @@ describeSqlite('a kind with its own store', () => {
       const { node, files, parcels, main, own, isPacked } = await depot();
       const guest = await createGuest({ store: sqliteStore(files.main) });
       onTestFinished(() => guest.stop());
-      const store = sqliteStore(files.own);
+      // A store for the same path would be the node's own object, which is open already.
+      const store = sqliteStore(own);
       const poster = by === 'node' ? parcels : entities(guest, parcelKind, { store });
       await poster.started;
       const postIn = (tx: typeof own) => {

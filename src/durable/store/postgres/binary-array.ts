@@ -1,6 +1,6 @@
 /**
- * Arrays as PostgreSQL takes them in its binary format. As text, a body of 100 KB would be 200 KB
- * of digits, which both sides would have to write and read.
+ * Encodes array parameters in PostgreSQL's binary format. In the text format, a body of 100 KB
+ * would take 200 KB of hex digits, which the client would have to encode and the server to parse.
  */
 const INT8 = 20;
 const TEXT = 25;
@@ -12,25 +12,25 @@ const INT8_BYTES = 8;
 const NULL_LENGTH = -1;
 const TWO_32 = 2 ** 32;
 
-/** For `bigint[]`, of whole numbers that JavaScript holds exactly. */
+/** Encodes a `bigint[]` parameter. The values must be safe integers. */
 export function int8Array(values: readonly (number | null)[]): Buffer {
   const size = values.reduce<number>((sum, value) => sum + (value === null ? 0 : INT8_BYTES), 0);
-  const buffer = begin(INT8, values, size);
+  const buffer = allocate(INT8, values, size);
   let at = HEADER_BYTES;
   for (const value of values) {
     at = buffer.writeInt32BE(value === null ? NULL_LENGTH : INT8_BYTES, at);
     if (value === null) continue;
-    // Without a `BigInt` for each number.
+    // Write two 32-bit halves, to avoid allocating a `BigInt` for each number.
     at = buffer.writeInt32BE(Math.floor(value / TWO_32), at);
     at = buffer.writeInt32BE(value | 0, at);
   }
   return buffer;
 }
 
-/** For `text[]`. */
+/** Encodes a `text[]` parameter. */
 export function textArray(values: readonly (string | null)[]): Buffer {
   const lengths = values.map((text) => (text === null ? NULL_LENGTH : Buffer.byteLength(text)));
-  const buffer = begin(TEXT, values, lengths.reduce(plusLength, 0));
+  const buffer = allocate(TEXT, values, lengths.reduce(plusLength, 0));
   let at = HEADER_BYTES;
   values.forEach((text, index) => {
     at = buffer.writeInt32BE(lengths[index] ?? NULL_LENGTH, at);
@@ -39,10 +39,10 @@ export function textArray(values: readonly (string | null)[]): Buffer {
   return buffer;
 }
 
-/** For `bytea[]`. */
+/** Encodes a `bytea[]` parameter. */
 export function bytesArray(values: readonly (Uint8Array | null)[]): Buffer {
   const size = values.reduce((sum, bytes) => plusLength(sum, bytes?.length ?? 0), 0);
-  const buffer = begin(BYTEA, values, size);
+  const buffer = allocate(BYTEA, values, size);
   let at = HEADER_BYTES;
   for (const bytes of values) {
     at = buffer.writeInt32BE(bytes?.length ?? NULL_LENGTH, at);
@@ -57,10 +57,13 @@ function plusLength(sum: number, length: number): number {
   return sum + Math.max(0, length);
 }
 
-/** `size`: of all values, without their lengths. */
-function begin(type: number, values: readonly unknown[], size: number): Buffer {
+/**
+ * Allocates the buffer and writes the array header. `size` is the total bytes of the values,
+ * without their length prefixes.
+ */
+function allocate(type: number, values: readonly unknown[], size: number): Buffer {
   const buffer = Buffer.allocUnsafe(HEADER_BYTES + LENGTH_BYTES * values.length + size);
-  // The number of dimensions, a flag for nulls, the type, the length, and the first index.
+  // Header fields: dimension count, has-nulls flag, element type OID, length, lower bound.
   const header = [1, values.includes(null) ? 1 : 0, type, values.length, 1];
   let at = 0;
   for (const word of header) at = buffer.writeInt32BE(word, at);

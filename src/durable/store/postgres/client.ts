@@ -2,12 +2,15 @@ import { StoreSetupError } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { LimitedStatement } from './statement.ts';
 
-/** A pool of `pg`. The store uses its options and its `connect` listeners, and no connection. */
+/**
+ * A `pg` pool. The store uses its options and its `connect` listeners, but never takes a connection
+ * from it.
+ */
 export interface PostgresPool {
   readonly options: object;
 }
 
-/** A query with the options of `pg`. */
+/** A query config object, as `client.query()` of `pg` takes it. */
 export interface PlainQuery {
   readonly text: string;
 }
@@ -16,10 +19,10 @@ interface PlainResult {
   rows: Record<string, unknown>[];
 }
 
-/** A text with several statements has a result for each. */
+/** `pg` returns an array of results when the query string contains several statements. */
 export type PlainResults = PlainResult | PlainResult[];
 
-/** The used part of a client of `pg`. */
+/** The part of the `pg` client API that the store uses. */
 export interface PostgresClient {
   connect(): Promise<unknown>;
   query(statement: LimitedStatement): unknown;
@@ -27,12 +30,12 @@ export interface PostgresClient {
   query(query: PlainQuery): Promise<PlainResults>;
   end(): Promise<void>;
   on(event: 'error' | 'end', listener: () => void): unknown;
-  /** As the server has named its process. A pooler makes up a number of its own. */
+  /** The backend process id reported at connection time. A pooler reports a made-up id. */
   readonly processID?: number | null;
   readonly connection: { readonly stream: { destroy(): unknown } };
 }
 
-/** The options that the pool or the store applies. A client reads the others by itself. */
+/** The pool options that the store applies itself. The `pg` client reads all other options. */
 interface PoolOptions {
   readonly connectionTimeoutMillis?: number;
   readonly maxLifetimeSeconds?: number;
@@ -53,8 +56,9 @@ interface Pool {
 const KEEP_ALIVE_MS = 60_000;
 
 /**
- * Makes connections as the pool does, outside of the pool: renewals of a node must not wait while
- * the program keeps its pool busy. Like the pool, it reads the options anew for each connection.
+ * Creates connections with the pool's configuration, but outside the pool: lease renewals must not
+ * wait while the application keeps its pool busy. Like the pool, the dialer reads the options again
+ * for each connection.
  */
 export class Dialer {
   readonly #pool: Pool;
@@ -95,20 +99,24 @@ export class Dialer {
     // The pool makes the password non-enumerable, and a plain copy would lose the password.
     const copy = Object.defineProperties({}, Object.getOwnPropertyDescriptors(options));
     const own = Object.assign(copy, {
-      // For people who look at the connections of the server; `application_name` takes precedence.
+      // Identifies the connection in `pg_stat_activity`; `application_name` takes precedence.
       fallback_application_name: options.fallback_application_name ?? 'chartmesh',
-      // The store keeps this limit by its own clock, and includes `onConnect` and the listeners.
+      // The store enforces this timeout itself, so that it also covers `onConnect` and the
+      // `connect` listeners.
       connectionTimeoutMillis: 0,
-      // Firewalls forget silent connections after some minutes.
+      // TCP keepalive is on by default because firewalls drop idle connections after some minutes.
       keepAlive: options.keepAlive ?? true,
       keepAliveInitialDelayMillis: options.keepAliveInitialDelayMillis ?? KEEP_ALIVE_MS,
-      // Each connection has one statement at a time.
+      // The store runs one statement at a time on each connection.
       pipeline: false,
     });
     return new Client(own);
   }
 
-  /** Statements that the listeners begin at once run before those of the store. */
+  /**
+   * Connects, and runs the pool's `onConnect` hook and `connect` listeners. Queries that a listener
+   * issues synchronously run before those of the store.
+   */
   async connect(client: PostgresClient): Promise<void> {
     await client.connect();
     await this.#pool.options.onConnect?.(client);
@@ -116,7 +124,10 @@ export class Dialer {
   }
 }
 
-/** The client of pg-native has no `getStartupConf`, and takes no statements in parts. */
+/**
+ * Accepts only a pool of the JavaScript `pg` client. The pg-native client, which has no
+ * `getStartupConf`, cannot send parse, bind and execute messages separately.
+ */
 function isPool(pool: unknown): pool is Pool {
   if (typeof pool !== 'object' || pool === null) return false;
   if (!('Client' in pool && 'options' in pool && 'emit' in pool)) return false;

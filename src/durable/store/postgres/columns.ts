@@ -1,4 +1,4 @@
-/** Values from the columns of a row, which arrive as text. */
+/** Parsers for column values, which all arrive as strings. */
 import type { EntityStatus } from '../entity-store.ts';
 
 type Column = string | null | undefined;

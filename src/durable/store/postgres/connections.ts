@@ -12,62 +12,81 @@ export interface ConnectionsOptions {
   readonly dialer: Dialer;
   readonly clock: Clock;
   readonly max: number;
-  /** Of the tables; null leaves them to the `search_path`. */
+  /** The schema that contains the tables. Null means that the `search_path` decides. */
   readonly schema: string | null;
 }
 
 interface Connection {
   readonly client: PostgresClient;
-  /** Begins each statement, and so shows in `pg_stat_activity`, also behind PgBouncer. */
+  /**
+   * A SQL comment with a unique id, prepended to each statement. It identifies the connection's
+   * statements in `pg_stat_activity`, even behind PgBouncer.
+   */
   comment: string;
   readonly expiresAt: number;
-  /** Null behind a pooler, where each transaction may reach another process of the server. */
+  /**
+   * The prepared statement cache. Null behind a pooler, where each transaction may run on a
+   * different backend.
+   */
   prepared: PreparedStatements | null;
-  /** Its default isolation is stricter than `read committed`. */
+  /** True if the connection's default isolation level is not `read committed`. */
   isStrict: boolean;
 }
 
-/** A connection that one caller has for a whole transaction. */
+/** A connection checked out by one caller for a whole transaction. */
 export interface Lent {
-  /** Rejects with the error of `pg`. Without an answer within the limit, the connection ends. */
+  /**
+   * Runs a query, and rejects with the original `pg` error if it fails. After `limitMs` without a
+   * reply, it closes the connection and rejects with a `StoreError`.
+   */
   query(query: PlainQuery, limitMs: number): Promise<PlainResults>;
   /**
-   * `isClean`: no transaction is open. Otherwise the connection ends. Only the first call counts.
+   * Returns the connection for reuse if `isClean` (no transaction is open), and closes it
+   * otherwise. Calls after the first do nothing.
    */
   giveBack(isClean: boolean): void;
 }
 
-const GREETING = `
+const SESSION_INFO = `
 select gen_random_uuid(), pg_backend_pid(), current_setting('default_transaction_isolation')`;
 
-/** A process that waits for its client has no work left, and ends when it notices that. */
+/**
+ * Finds the abandoned statements that the server is still running. A backend that waits for its
+ * client does not count: it has no work left, and exits once it notices the disconnect.
+ */
 const STILL_RUNNING = `
 select comment, pid, wait_event from unnest($1::text[]) comment
 join pg_stat_activity on starts_with(query, comment)
 where state = 'active' and wait_event_type is distinct from 'Client'`;
 
-/** The server's limit precedes the node's, since its answer tells that nothing was changed. */
-const SERVER_SHARE = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutMs;
+/**
+ * The server's `statement_timeout` as a fraction of the client-side timeout. The server must time
+ * out first, because only its error proves that the statement changed nothing.
+ */
+const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutMs;
 
 /**
- * A few connections, each with one statement at a time. A connection is made when needed, and
- * stays.
+ * A small connection pool. Each connection runs one statement at a time; it is opened on demand and
+ * then kept.
  *
- * The limit holds in the server, too. A commit that waits for a synchronous standby outlasts its
- * time limit and its connection, so a statement that was given up keeps its place for as long as
- * the server runs it. It is never cancelled: that would show a commit which the standby does not
- * have.
+ * The `max` limit also covers backends on the server. A commit that waits for a synchronous standby
+ * outlives its timeout and its connection, so an abandoned statement counts against the limit for
+ * as long as the server runs it. The statement is never cancelled, because that would expose a
+ * commit which the standby does not have.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
   readonly #searchPath: string | null;
   readonly #open = new Set<Connection>();
   #idle: Connection[] = [];
-  /** The comments of the connections that have ended without the answer to a statement. */
-  readonly #givenUp = new Set<string>();
-  /** Those that were given up have left no place. Nobody asks the server again before `until`. */
-  #crowded: { readonly error: StoreError; readonly until: number } | null = null;
-  /** Calls that wait for a connection, in their order. A call that ends hands its place on. */
+  /** The identifying SQL comments of connections that closed before a statement's reply arrived. */
+  readonly #abandoned = new Set<string>();
+  /**
+   * Set when abandoned statements have used up the connection limit. Before the time `until`,
+   * connection attempts fail with `error` without contacting the server.
+   */
+  #saturated: { readonly error: StoreError; readonly until: number } | null = null;
+  /** Calls waiting for a slot, in FIFO order. A call that finishes passes its slot to the next. */
   readonly #waiting: (() => void)[] = [];
   #busy = 0;
   #whenIdle: () => void = () => {};
@@ -79,8 +98,9 @@ export class Connections {
   }
 
   /**
-   * Runs a statement, and repeats it after a deadlock while there is time. `isFrequent`: the
-   * statement is prepared, so its plan must not depend on its values.
+   * Runs a statement. Until `limitMs` has passed, it retries after a deadlock, a serialization
+   * failure or a lost prepared statement. With `isFrequent` the statement is prepared, so its plan
+   * must not depend on its parameter values.
    *
    * @throws StoreError
    */
@@ -94,7 +114,7 @@ export class Connections {
     const until = clock.now() + limitMs;
     for (;;) {
       try {
-        return await this.#with(limitMs, (on) =>
+        return await this.#withConnection(limitMs, (on) =>
           this.#query(on, text, values, limitMs, isFrequent),
         );
       } catch (error) {
@@ -108,44 +128,44 @@ export class Connections {
   /** Runs several statements without parameters in one transaction. @throws StoreError */
   async script(text: string): Promise<void> {
     const settings = [
-      // After waiting for another node, the script has to see what that node has done.
+      // After waiting for another node's lock, the script must see that node's changes.
       'set transaction isolation level read committed',
-      `set local statement_timeout = ${DURABLE.openTimeoutMs * SERVER_SHARE}`,
+      `set local statement_timeout = ${DURABLE.openTimeoutMs * SERVER_TIMEOUT_RATIO}`,
       ...(this.#searchPath === null ? [] : [`set local search_path = ${this.#searchPath}`]),
     ];
-    await this.#with(DURABLE.openTimeoutMs, ({ client, comment }) =>
+    await this.#withConnection(DURABLE.openTimeoutMs, ({ client, comment }) =>
       client.query(`${comment}${settings.join(';')};${text}`),
     );
   }
 
   /** @throws StoreError */
   async lend(): Promise<Lent> {
-    if (!this.#hasPlace()) await this.#nextPlace();
+    if (!this.#tryAcquireSlot()) await this.#waitForSlot();
     let connection: Connection;
     try {
       if (this.#isClosed) throw failure('closed', 'undone');
       connection = this.#takeIdle() ?? (await this.#connect());
     } catch (error) {
-      this.#leave();
+      this.#releaseSlot();
       throw error;
     }
-    let isLent = true;
+    let isCheckedOut = true;
     const giveBack = (isClean: boolean) => {
-      if (!isLent) return;
-      isLent = false;
+      if (!isCheckedOut) return;
+      isCheckedOut = false;
       if (isClean) this.#release(connection);
       else void this.#end(connection);
-      this.#leave();
+      this.#releaseSlot();
     };
     const query = async (given: PlainQuery, limitMs: number) => {
-      if (!isLent) throw failure('connection_lost', 'undone');
+      if (!isCheckedOut) throw failure('connection_lost', 'undone');
       const { client, comment } = connection;
-      const answered = client.query({ ...given, text: comment + given.text });
+      const reply = client.query({ ...given, text: comment + given.text });
       try {
-        return await this.#within(limitMs, answered, () => failure('timeout', 'unknown'));
+        return await this.#withTimeout(limitMs, reply, () => failure('timeout', 'unknown'));
       } catch (error) {
         if (StoreError.is(error)) {
-          this.#givenUp.add(comment);
+          this.#abandoned.add(comment);
           giveBack(false);
         }
         throw error;
@@ -154,7 +174,7 @@ export class Connections {
     return { query, giveBack };
   }
 
-  /** Waits for the statements under way. */
+  /** Waits for the running statements, then closes all connections. */
   async close(): Promise<void> {
     this.#isClosed = true;
     if (this.#busy > 0) {
@@ -178,7 +198,10 @@ export class Connections {
       text,
       values,
       prepared: isFrequent ? prepared : null,
-      serverLimitMs: Math.min(limitMs * SERVER_SHARE, this.#options.dialer.statementLimitMs),
+      serverLimitMs: Math.min(
+        limitMs * SERVER_TIMEOUT_RATIO,
+        this.#options.dialer.statementLimitMs,
+      ),
       searchPath: this.#searchPath,
       isStrict,
     };
@@ -194,27 +217,27 @@ export class Connections {
     });
   }
 
-  async #with<Answer>(
+  async #withConnection<Result>(
     limitMs: number,
-    use: (connection: Connection) => Promise<Answer>,
-  ): Promise<Answer> {
-    if (!this.#hasPlace()) await this.#nextPlace();
+    use: (connection: Connection) => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.#tryAcquireSlot()) await this.#waitForSlot();
     try {
       if (this.#isClosed) throw failure('closed', 'undone');
       return await this.#use(this.#takeIdle() ?? (await this.#connect()), limitMs, use);
     } finally {
-      this.#leave();
+      this.#releaseSlot();
     }
   }
 
-  /** Takes a place, if one is free. */
-  #hasPlace(): boolean {
+  /** Acquires a connection slot. Returns false if none is free. */
+  #tryAcquireSlot(): boolean {
     if (this.#busy >= this.#options.max) return false;
     this.#busy += 1;
     return true;
   }
 
-  #nextPlace(): Promise<void> {
+  #waitForSlot(): Promise<void> {
     return new Promise((resolve) => void this.#waiting.push(resolve));
   }
 
@@ -227,7 +250,7 @@ export class Connections {
     return this.#takeIdle();
   }
 
-  #leave(): void {
+  #releaseSlot(): void {
     const next = this.#waiting.shift();
     if (next !== undefined) {
       next();
@@ -237,21 +260,21 @@ export class Connections {
     if (this.#busy === 0) this.#whenIdle();
   }
 
-  async #use<Answer>(
+  async #use<Result>(
     connection: Connection,
     limitMs: number,
-    use: (connection: Connection) => Promise<Answer>,
-  ): Promise<Answer> {
+    use: (connection: Connection) => Promise<Result>,
+  ): Promise<Result> {
     try {
-      const answer = await this.#within(limitMs, use(connection), () =>
+      const result = await this.#withTimeout(limitMs, use(connection), () =>
         failure('timeout', 'unknown'),
       );
       this.#release(connection);
-      return answer;
+      return result;
     } catch (error) {
       const problem = StoreError.is(error) ? error : failureOf(error);
-      if (problem.outcome === 'unknown') this.#givenUp.add(connection.comment);
-      // After a change of servers the next connection may lead to the new primary.
+      if (problem.outcome === 'unknown') this.#abandoned.add(connection.comment);
+      // Discard a read-only connection: after a failover, a new one may reach the new primary.
       const isUsable = problem.outcome === 'undone' && problem.reason !== 'read_only';
       if (isUsable) this.#release(connection);
       else void this.#end(connection);
@@ -261,14 +284,18 @@ export class Connections {
 
   async #connect(): Promise<Connection> {
     const { dialer, clock } = this.#options;
-    if (this.#crowded !== null && clock.now() < this.#crowded.until) throw this.#crowded.error;
+    if (this.#saturated !== null && clock.now() < this.#saturated.until)
+      throw this.#saturated.error;
     const limitMs = dialer.connectLimitMs;
-    const late = () =>
+    const timedOut = () =>
       new Error(`no connection within ${limitMs} ms (\`connectionTimeoutMillis\` of the pool)`);
     let connection: Connection | undefined;
     try {
       connection = this.#newConnection();
-      this.#admit(connection, await this.#within(limitMs, this.#greet(connection), late));
+      this.#admit(
+        connection,
+        await this.#withTimeout(limitMs, this.#handshake(connection), timedOut),
+      );
       return connection;
     } catch (error) {
       if (connection !== undefined) void this.#end(connection);
@@ -285,27 +312,28 @@ export class Connections {
       isStrict: false,
       expiresAt: clock.now() + dialer.lifetimeMs,
     };
-    // An idle connection may end at any time. On a busy connection the statement fails, too.
+    // An idle connection can close at any time, so remove it from the pool. On a busy connection,
+    // the running statement also fails and reports the error.
     connection.client.on('error', () => this.#forget(connection));
     connection.client.on('end', () => this.#forget(connection));
     return connection;
   }
 
-  /** Connects, and returns the rows of `STILL_RUNNING`. */
-  async #greet(connection: Connection): Promise<readonly Row[]> {
+  /** Connects and inspects the session. Returns the abandoned statements that are still running. */
+  async #handshake(connection: Connection): Promise<readonly Row[]> {
     const { dialer } = this.#options;
     await dialer.connect(connection.client);
-    const ask = (text: string, ...values: readonly Parameter[]) =>
+    const query = (text: string, ...values: readonly Parameter[]) =>
       this.#query(connection, text, values, dialer.connectLimitMs);
-    const [[name, pid, isolation] = []] = await ask(GREETING);
+    const [[name, pid, isolation] = []] = await query(SESSION_INFO);
     connection.isStrict = isolation !== 'read committed';
     connection.comment = `/* chartmesh ${name} */`;
     const isDirect = Number(pid) === connection.client.processID;
     if (isDirect) connection.prepared = new PreparedStatements(`${name}`);
-    const asked = [...this.#givenUp];
-    const rows = asked.length > 0 ? await ask(STILL_RUNNING, textArray(asked)) : [];
-    for (const comment of asked) {
-      if (!rows.some(([running]) => running === comment)) this.#givenUp.delete(comment);
+    const abandoned = [...this.#abandoned];
+    const rows = abandoned.length > 0 ? await query(STILL_RUNNING, textArray(abandoned)) : [];
+    for (const comment of abandoned) {
+      if (!rows.some(([running]) => running === comment)) this.#abandoned.delete(comment);
     }
     return rows;
   }
@@ -321,7 +349,7 @@ export class Connections {
     const isStandby = running.some(([, , event]) => event === 'SyncRep');
     const what = isStandby ? 'a synchronous standby does not confirm commits' : 'statements hang';
     const error = failure('timeout', 'undone', `${what} (${waits.join(', ')})`);
-    this.#crowded = { error, until: clock.now() + DURABLE.crowdedMs };
+    this.#saturated = { error, until: clock.now() + DURABLE.crowdedMs };
     throw error;
   }
 
@@ -338,33 +366,38 @@ export class Connections {
     this.#forget(connection);
     const { client } = connection;
     try {
-      await this.#within(DURABLE.statementTimeoutMs, client.end(), () => new Error('no goodbye'));
+      await this.#withTimeout(
+        DURABLE.statementTimeoutMs,
+        client.end(),
+        () => new Error('no goodbye'),
+      );
     } catch {
-      // The server does not answer the goodbye.
+      // The server did not close the connection in time, so destroy the socket.
       client.connection.stream.destroy();
     }
   }
 
-  async #within<Answer>(
+  async #withTimeout<Result>(
     limitMs: number,
-    work: Promise<Answer>,
-    lateError: () => Error,
-  ): Promise<Answer> {
+    work: Promise<Result>,
+    timeoutError: () => Error,
+  ): Promise<Result> {
     const { clock } = this.#options;
     let timer: unknown;
-    const late = new Promise<never>((_, reject) => {
-      // After a pause of this process the reply may be there, and only has to be read.
-      timer = clock.setTimeout(() => clock.afterPoll(() => reject(lateError())), limitMs);
+    const timedOut = new Promise<never>((_, reject) => {
+      // Poll for I/O before timing out: after a process pause, the reply may already be waiting in
+      // the socket.
+      timer = clock.setTimeout(() => clock.afterPoll(() => reject(timeoutError())), limitMs);
     });
     try {
-      return await Promise.race([work, late]);
+      return await Promise.race([work, timedOut]);
     } finally {
       clock.clearTimeout(timer);
     }
   }
 }
 
-/** A name as an identifier of SQL. */
+/** Quotes a name as a SQL identifier. */
 export function quoted(name: string): string {
   return `"${name.replaceAll('"', '""')}"`;
 }

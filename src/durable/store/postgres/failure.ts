@@ -2,12 +2,12 @@ import { StoreError, type StoreErrorReason, type StoreOutcome } from '../../../e
 
 const NAME = 'postgres';
 
-/** An error of the server, by its SQLSTATE; the longest match counts. */
+/** Maps SQLSTATE prefixes to error reasons. The longest matching prefix wins. */
 const REASONS: Readonly<Record<string, StoreErrorReason>> = {
   '08': 'connection_lost',
   '57P': 'connection_lost',
   '40003': 'connection_lost',
-  // The time limits of the server for a statement and for a lock.
+  // The server's `statement_timeout` and `lock_timeout`.
   '57014': 'timeout',
   '55P03': 'timeout',
   '25006': 'read_only',
@@ -15,34 +15,37 @@ const REASONS: Readonly<Record<string, StoreErrorReason>> = {
   '28': 'permission',
   '53': 'overloaded',
   '53100': 'full',
-  // Values, constraints, and limits of the server, for example on the size of an index entry.
+  // Invalid data, constraint violations, and server limits such as the size of an index entry.
   '22': 'refused',
   '23': 'refused',
   '54': 'refused',
 };
 
-/** The SQLSTATE of an error from the server; null for an error of the connection. */
+/** Returns the SQLSTATE of a server error, or null for other errors, such as socket errors. */
 export function stateOf(error: unknown): string | null {
   if (!(error instanceof Error) || !('code' in error)) return null;
   const { code } = error;
-  // Codes of Node are longer, or begin with a letter E and have no digit.
+  // Node.js error codes do not match: they are longer, or have no digit (`EPIPE`).
   return typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : null;
 }
 
-/** Deadlocks and conflicts between transactions: the same statement may succeed now. */
+/** True for deadlocks and serialization failures, after which a retry may succeed. */
 export function isConflict(error: unknown): boolean {
   const state = stateOf(error);
   return state?.startsWith('40') === true && state !== '40003';
 }
 
-/** The server does not have the prepared statement, and has run nothing. */
+/** True if the server did not find the prepared statement, and therefore ran nothing. */
 export function isUnprepared(error: unknown): boolean {
   return stateOf(error) === '26000';
 }
 
-/** The error for a statement that has left: without a reply its outcome is unknown. */
+/**
+ * Wraps the error of a statement that was already sent. If the connection was lost, the outcome is
+ * unknown.
+ */
 export function failureOf(error: unknown): StoreError {
-  // A proxy may end the connection with a code of its own.
+  // Check the severity first: a proxy may close the connection with a SQLSTATE of its own.
   const reason = isFatal(error) ? 'connection_lost' : reasonOf(stateOf(error));
   const outcome = reason === 'connection_lost' ? 'unknown' : 'undone';
   return new StoreError(NAME, reason, outcome, { cause: error });
@@ -53,7 +56,7 @@ export function dialFailureOf(error: unknown): StoreError {
   return new StoreError(NAME, 'unreachable', 'undone', { cause: error });
 }
 
-/** `detail`: the cause, where the server has given none. */
+/** Creates a `StoreError` for a failure without a server error. `detail` describes the cause. */
 export function failure(
   reason: StoreErrorReason,
   outcome: StoreOutcome,
@@ -62,7 +65,7 @@ export function failure(
   return new StoreError(NAME, reason, outcome, detail ? { cause: new Error(detail) } : undefined);
 }
 
-/** The connection ends with this error. The statement may have been committed before. */
+/** True if the error terminates the connection. The statement may already have committed. */
 function isFatal(error: unknown): boolean {
   if (!(error instanceof Error) || !('severity' in error)) return false;
   return error.severity === 'FATAL' || error.severity === 'PANIC';

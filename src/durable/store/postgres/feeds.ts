@@ -46,8 +46,9 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 ) i order by k.n, i.id`;
 
 /**
- * $3 is the feed, $4 the last key of the page before, and $5 the tag. A row that its node writes at
- * the same time is missed, and the page then has to be repeated.
+ * Removes a feed from one page of entities. $3 is the feed, $4 the last key of the previous page,
+ * and $5 the new compare-and-swap tag. The update misses a row that its node writes concurrently;
+ * the statement then returns $4, so that the caller retries the page.
  */
 export const END_FEED = `
 with page as (
@@ -61,7 +62,10 @@ with page as (
 select case when count(*) filter (where is_fed) = (select count(*) from ended) then max(key) else $4 end
 from page`;
 
-/** Waits for no handler. The steps that one holds are about to leave, or are left for a repeat. */
+/**
+ * Deletes queued transitions of a feed without waiting for handlers. A row that a handler has
+ * locked is either about to be deleted, or is left for a later call.
+ */
 export const DROP_STEPS = `
 with dropped as (
   delete from chartmesh_inbox where id = any (array(
@@ -71,35 +75,42 @@ with dropped as (
 )
 select count(*) from dropped`;
 
-/** Texts stay as they are, whatever parsers the program has given to `pg`. */
-const AS_TEXTS = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } };
+/** Query options that return columns as strings, bypassing the application's `pg` type parsers. */
+const AS_STRINGS = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } };
 
 export interface FeedPlace {
   readonly cluster: string;
   readonly queue: string;
-  /** The inbox with its schema: the `search_path` stays that of the program, for its own tables. */
+  /**
+   * The schema-qualified name of the inbox table. The `search_path` is left unchanged, because the
+   * handler needs it to find the application's tables.
+   */
   readonly table: string;
 }
 
 /**
- * Each step has a savepoint, so that a failure undoes only that step. All settings end with the
- * transaction, as PgBouncer needs it.
+ * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
+ * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
-  readonly #lent: Lent;
-  readonly #place: FeedPlace;
+  readonly #connection: Lent;
+  readonly #target: FeedPlace;
   readonly #limitMs: number;
   #hasSavepoint = false;
 
-  private constructor(lent: Lent, place: FeedPlace, limitMs: number) {
-    this.#lent = lent;
-    this.#place = place;
+  private constructor(connection: Lent, target: FeedPlace, limitMs: number) {
+    this.#connection = connection;
+    this.#target = target;
     this.#limitMs = limitMs;
   }
 
   /** @throws StoreError */
-  static async begin(lent: Lent, place: FeedPlace, limitMs: number): Promise<FeedTransaction> {
-    const transaction = new PostgresFeedTransaction(lent, place, limitMs);
+  static async begin(
+    connection: Lent,
+    target: FeedPlace,
+    limitMs: number,
+  ): Promise<FeedTransaction> {
+    const transaction = new PostgresFeedTransaction(connection, target, limitMs);
     await transaction.#run(`begin isolation level read committed;
       set local statement_timeout = ${Math.ceil(limitMs)};
       set local lock_timeout = ${Math.ceil(limitMs * FEEDS.lockShare)};
@@ -108,15 +119,17 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Skipping a locked step is safe only because the caller then leaves the entity alone. The names
-   * are compared, too: after a restore the same ids are given out again.
+   * Deletes the transition's row and returns its body, or null if the row is locked or gone.
+   * Skipping a locked row is safe only because the caller then skips the entity's later
+   * transitions. Cluster, queue and key are compared too, because ids are reused after a database
+   * restore.
    */
   async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
-    const { cluster, queue, table } = this.#place;
+    const { cluster, queue, table } = this.#target;
     const release = this.#hasSavepoint ? 'release savepoint chartmesh_step;' : '';
     this.#hasSavepoint = true;
-    // Without parameters the statements share one round trip. `is true` leaves the planner no index
-    // but that of the id.
+    // Inline the values, so that all statements fit in one round trip. `is true` stops the planner
+    // from using any index other than the primary key.
     const [[body] = []] = await this.#run(`${release} savepoint chartmesh_step;
       delete from ${table} where id = (
         select id from ${table} where id = ${id}
@@ -126,49 +139,57 @@ export class PostgresFeedTransaction implements FeedTransaction {
     return typeof body === 'string' ? Buffer.from(body, 'base64') : null;
   }
 
-  /** The extended protocol takes one statement, so no `commit` can follow a semicolon. */
+  /**
+   * Runs a query of the handler. The extended query protocol allows only one statement, so the
+   * handler cannot append a `commit` after a semicolon.
+   */
   async query(text: string, values?: unknown[]): ReturnType<FeedTransaction['query']> {
     const config = typeof text === 'string' ? { text } : text;
     const query = { ...config, ...(values && { values }), queryMode: 'extended' };
-    const result = await this.#lent.query(query, this.#limitMs + FEEDS.graceMs);
+    const result = await this.#connection.query(query, this.#limitMs + FEEDS.graceMs);
     if (!Array.isArray(result)) return result;
     throw new TypeError('tx.query() takes one statement at a time');
   }
 
   async putBack({ id }: WaitingStep, note: string): Promise<void> {
-    const { table } = this.#place;
+    const { table } = this.#target;
     await this.#run(`rollback to savepoint chartmesh_step;
       update ${table} set parked = true, once = ${literal(note)}
       where id = (select id from ${table} where id = ${id} for update skip locked)`);
   }
 
-  /** After a failed statement `commit` would roll back without an error. The `select` has one. */
+  /**
+   * In an aborted transaction, `commit` rolls back silently. The `select` raises an error first.
+   */
   async commit(): Promise<void> {
     await this.#run('select; commit', this.#limitMs + FEEDS.graceMs);
-    this.#lent.giveBack(true);
+    this.#connection.giveBack(true);
   }
 
   async abandon(): Promise<void> {
     await this.#run('rollback').then(
-      () => this.#lent.giveBack(true),
+      () => this.#connection.giveBack(true),
       () => {},
     );
   }
 
-  /** The rows of the last statement. A failure ends the connection, and so the transaction. */
+  /**
+   * Runs SQL and returns the rows of its last statement. A failure closes the connection, which
+   * rolls back the transaction.
+   */
   async #run(text: string, limitMs: number = DURABLE.slowStatementMs): Promise<readonly Row[]> {
     try {
-      const query: PlainQuery = { text, ...AS_TEXTS };
-      const last = [await this.#lent.query(query, limitMs)].flat().at(-1);
+      const query: PlainQuery = { text, ...AS_STRINGS };
+      const last = [await this.#connection.query(query, limitMs)].flat().at(-1);
       return last?.rows.map((row) => Object.values(row).map(String)) ?? [];
     } catch (error) {
-      this.#lent.giveBack(false);
+      this.#connection.giveBack(false);
       throw StoreError.is(error) ? error : failureOf(error);
     }
   }
 }
 
-/** Any text in SQL, as digits that no setting of the server reads in another way. */
+/** Encodes a string literal as hex, so that escaping does not depend on server settings. */
 function literal(text: string): string {
   return `convert_from(decode('${Buffer.from(text).toString('hex')}', 'hex'), 'UTF8')`;
 }

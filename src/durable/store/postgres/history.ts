@@ -1,13 +1,17 @@
 /**
- * The statements on histories, in the manner of `sql.ts`. The column `revision` has the `seq` of a
- * step. A row with an empty `kind` is no step: its `key` names a kind, and `at` is its `keepMs`.
+ * SQL for entity histories, following the conventions in `sql.ts`. The `revision` column holds the
+ * `seq` of a transition. A row with an empty `kind` is a retention setting instead: its `key` names
+ * a kind, and `at` holds that kind's `keepMs`.
  */
 import { DURABLE } from '../../../limits.ts';
 import { entityOf } from './sql.ts';
 
 const { maxCleaned } = DURABLE;
 
-/** $4 to $7: `after`, `since`, `limit` and `maxBytes`. A length is known without the value. */
+/**
+ * Reads one page of history. $4 to $7 are `after`, `since`, `limit` and `maxBytes`. `octet_length`
+ * does not load the value, so rows beyond the byte limit cost little.
+ */
 export const READ_HISTORY = `
 select revision, at, encode(body, 'base64') from (
   select h.*, row_number() over running place, sum(octet_length(body)) over running through
@@ -27,7 +31,10 @@ values ($1, '', $2, 0, 0, $3::bigint, '')
 on conflict (cluster, kind, key, born, revision) do update set at = excluded.at
 where h.at <> excluded.at`;
 
-/** $2 is the present time. Skips locked rows, since a write that erases may hold some of them. */
+/**
+ * Deletes expired history; $2 is the current time in ms. Locked rows are skipped, because a write
+ * that erases an entity may hold some of them.
+ */
 export const CLEAN_HISTORY = `
 with removed as (
   delete from chartmesh_history where ctid = any (array(

@@ -1,4 +1,4 @@
-/** Posted events and dead letters on PostgreSQL. `sql.ts` has the rules for the statements. */
+/** SQL for posted events and dead letters, following the conventions in `sql.ts`. */
 import { DURABLE } from '../../../limits.ts';
 import type { DeadRow } from '../entity-store.ts';
 import {
@@ -27,14 +27,20 @@ export async function post(run: Run, row: PostedRow): Promise<void> {
   await run(POST, [kind, key, callId, `${Math.ceil(until)}`, `${shard}`, once, bytes]);
 }
 
-/** The column `event` of the dead letter that comes of the row `i` of the inbox. */
+/**
+ * SQL for the `event` column of the dead letter made from inbox row `i`. It embeds the idempotency
+ * key, for which the dead letter table has no column.
+ */
 export const BURIED_EVENT = `case
   when i.body is not null and starts_with(i.once, '=') then jsonb_build_object('${ONCE_FIELD}', i.once)
   when i.body is not null then null
   when i.once is not null then i.event || jsonb_build_object('${ONCE_FIELD}', i.once)
   else i.event end`;
 
-/** The `once` of a dead letter as the id of an answer. Plain SQL writes it without the `=`. */
+/**
+ * SQL for a dead letter's idempotency key, in the form of a receipt id. Messages inserted with
+ * plain SQL lack the `=` prefix, so it is added here.
+ */
 export const ONCE_OF_LETTER = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
 
 const EVENT = `case when body is null then event - '${ONCE_FIELD}' end`;
@@ -43,8 +49,8 @@ const FOUND = `
 select ctid place, at, id, coalesce(octet_length(body), pg_column_size(event)) bytes
 from chartmesh_dead where cluster = $1 and kind = $2`;
 
-/** Letters of the kind, with the values that the statement needs from `$3` on. */
-function lettersOf({ key, places }: Pick<DeadTaking, 'key' | 'places'>) {
+/** Builds the query for the selected dead letters of a kind, and its parameters from `$3` on. */
+function deadLetterQuery({ key, places }: Pick<DeadTaking, 'key' | 'places'>) {
   if (places !== undefined) {
     return {
       text: `select d.* from unnest($3::bigint[], $4::bigint[]) p (at, id) cross join lateral (
@@ -56,7 +62,10 @@ function lettersOf({ key, places }: Pick<DeadTaking, 'key' | 'places'>) {
   return { text: `${FOUND} and key between $3 and $3 order by key, born, id`, values: [key] };
 }
 
-/** The places of the first letters, within `maxInboxBytes` but for the very first. */
+/**
+ * Builds SQL for an array with the `ctid`s of the first dead letters that fit in `maxInboxBytes`.
+ * The first dead letter is included whatever its size.
+ */
 const firstOf = (letters: string, condition: string, order: string, limit: string) => `
 array(select place from (
   select place, row_number() over running n, sum(bytes) over running through
@@ -70,19 +79,19 @@ export async function deadLetters(
   limit: number,
   { key, after = NEWEST }: DeadFilter,
 ): Promise<readonly DeadRow[]> {
-  const { text, values } = lettersOf({ key });
-  const [at, id, most] = [3, 4, 5].map((place) => `$${place + values.length}::bigint`);
-  const first = firstOf(text, `(at, id) < (${at}, ${id})`, 'at desc, id desc', `${most}`);
+  const { text, values } = deadLetterQuery({ key });
+  const [at, id, maxRows] = [3, 4, 5].map((index) => `$${index + values.length}::bigint`);
+  const first = firstOf(text, `(at, id) < (${at}, ${id})`, 'at desc, id desc', `${maxRows}`);
   const rows = await run(
     `select key, id, at, reason, error, encode(body, 'base64'), ${EVENT}
     from chartmesh_dead where ctid = any (${first})`,
     [kind, ...values, `${after.at}`, `${after.id}`, `${limit}`],
   );
-  // With `order by`, the planner would walk an index of the whole table to spare the sort.
-  return rows.map(letterIn).sort((a, b) => b.at - a.at || b.id - a.id);
+  // Sort here: with `order by`, the planner would scan an index of the whole table to avoid a sort.
+  return rows.map(parseDeadLetter).sort((a, b) => b.at - a.at || b.id - a.id);
 }
 
-function letterIn([key, id, at, reason, error, body, event = null]: Row): DeadRow {
+function parseDeadLetter([key, id, at, reason, error, body, event = null]: Row): DeadRow {
   return {
     key: key ?? '',
     id: Number(id),
@@ -101,7 +110,7 @@ const RESENT = `, resent as (
 
 export async function takeDead(run: Run, taking: DeadTaking): Promise<TakenLetters> {
   const { kind, lastId, isResent } = taking;
-  const { text, values } = lettersOf(taking);
+  const { text, values } = deadLetterQuery(taking);
   const first = firstOf(text, 'id <= (select id from last)', 'at, id', `${DURABLE.maxCleaned}`);
   const rows = await run(
     `with last as (

@@ -1,7 +1,10 @@
 import { bytesArray, int8Array, textArray } from './binary-array.ts';
 import type { Parameter } from './statement.ts';
 
-/** The parameters of a statement that is put together from parts. Each method returns SQL. */
+/**
+ * Collects the parameters of a dynamically built statement. Each method adds one parameter and
+ * returns its typed placeholder, such as `$2::text`.
+ */
 export class Parameters {
   readonly values: Parameter[];
 
@@ -36,7 +39,8 @@ export class Parameters {
 }
 
 /**
- * Rows with the name `alias`, from one array for each column. The column `n` counts them from 1.
+ * Builds a table expression named `alias` from one array parameter per column. The extra column `n`
+ * numbers the rows from 1.
  */
 export function rowsOf(alias: string, columns: Readonly<Record<string, string>>): string {
   const arrays = Object.values(columns).join(', ');

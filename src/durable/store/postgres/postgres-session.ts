@@ -60,16 +60,19 @@ import { writeRecords } from './writes.ts';
 
 const NAME = 'postgres';
 
-/** For messages whose size is not known beforehand. */
-const ANY_SIZE_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
+/** Timeout for statements that transfer messages whose size is not known in advance. */
+const UNKNOWN_SIZE_TIMEOUT_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
 
 export interface SessionConnections {
-  /** For lives alone: a renewal waits for nothing. */
+  /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
   readonly lives: Connections;
-  /** The search for messages and due entities, which an old snapshot makes slow. */
+  /**
+   * Used to poll for messages and due entities. These queries become slow while an old snapshot
+   * keeps vacuum from removing dead rows.
+   */
   readonly polls: Connections;
   readonly others: Connections;
-  /** For the handlers of feeds, which may be slow. */
+  /** Used for feed transactions, whose handlers may be slow. */
   readonly feeds: Connections;
 }
 
@@ -102,12 +105,15 @@ export class PostgresSession extends CheckedSession {
   }
 }
 
-/** The SQL of each operation. Only `read` and `write` check their arguments here. */
+/**
+ * Runs the SQL of each store operation. Only `read` and `write` validate their arguments here;
+ * `CheckedSession` validates the others.
+ */
 class Statements implements Omit<StoreSession, 'list'> {
   readonly id: string;
   readonly #cluster: string;
   readonly #holdsUnicode: boolean;
-  readonly #lives: Connections;
+  readonly #leases: Connections;
   readonly #polls: Connections;
   readonly #others: Connections;
   readonly #feeds: Connections;
@@ -115,7 +121,10 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly #reads: Reads;
   readonly #searches: PostgresSearches;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
-  /** The latest of the statements that may be slow. They use one connection at most. */
+  /**
+   * Tail of the queue of potentially slow statements. They run one at a time, so that they occupy
+   * at most one connection.
+   */
   #slow: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
@@ -124,7 +133,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     this.id = tables.id;
     this.#cluster = cluster;
     this.#holdsUnicode = tables.holdsUnicode;
-    this.#lives = lives;
+    this.#leases = lives;
     this.#polls = polls;
     this.#others = others;
     this.#feeds = connections.feeds;
@@ -152,15 +161,15 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   async enlist({ uid, id, since, founded, links, yields }: NodeEntry): Promise<void> {
     const ranks = [since, founded, links, yields].map((each) => (each === null ? null : `${each}`));
-    await this.#lives.run(sql.ENLIST, [this.#cluster, uid, id, ...ranks]);
+    await this.#leases.run(sql.ENLIST, [this.#cluster, uid, id, ...ranks]);
   }
 
   async delist(uid: string): Promise<void> {
-    await this.#lives.run(sql.DELIST, [this.#cluster, uid]);
+    await this.#leases.run(sql.DELIST, [this.#cluster, uid]);
   }
 
   async nodes(): Promise<readonly ListedNode[]> {
-    const rows = await this.#lives.run(sql.NODES, [this.#cluster]);
+    const rows = await this.#leases.run(sql.NODES, [this.#cluster]);
     return rows.map(([uid, id, since, founded, links, yields, seen, ageMs]) => ({
       uid: uid ?? '',
       id: id ?? '',
@@ -176,25 +185,26 @@ class Statements implements Omit<StoreSession, 'list'> {
   async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
     const kinds = textArray(serves.map(({ kind }) => kind));
     const values = [this.#cluster, `${life}`, name, JSON.stringify(serves), kinds, `${shards}`];
-    await this.#lives.run(sql.JOIN, values);
+    await this.#leases.run(sql.JOIN, values);
   }
 
   async renew(life: Life): Promise<Renewal> {
-    const rows = await this.#lives.run(sql.RENEW, [this.#cluster, `${life}`]);
+    const rows = await this.#leases.run(sql.RENEW, [this.#cluster, `${life}`]);
     const isMine = rows[0]?.[4] === 't';
     const lives = rows.map(([id = null, name, beat = null, serves]) => ({
       life: Number(id),
       name: name ?? '',
       beat: Number(beat),
-      serves: servedIn(serves ?? '[]'),
+      serves: parseServed(serves ?? '[]'),
     }));
-    // The statement may have read the life just before another node ended this life.
+    // If the renewal failed, omit this lease: the statement's snapshot may still show it as active
+    // although another node has just ended it.
     return { isMine, lives: isMine ? lives : lives.filter((row) => row.life !== life) };
   }
 
   async end(life: Life, beat: number | null): Promise<boolean> {
     const values = [this.#cluster, `${life}`, beat === null ? null : `${beat}`];
-    const [row] = await this.#lives.run(sql.END, values);
+    const [row] = await this.#leases.run(sql.END, values);
     return row?.[0] === 't';
   }
 
@@ -203,7 +213,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     return rows.map((row) => {
       const [, , , life, isFree, isMarked] = row;
       return {
-        ...claimIn(row),
+        ...parseClaim(row),
         life: numberIn(life),
         isFree: isFree === 't',
         isMarked: isMarked === 't',
@@ -212,11 +222,11 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#hand(sql.CLAIM, life, shards);
+    return this.#assignShards(sql.CLAIM, life, shards);
   }
 
   give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
-    return this.#hand(sql.GIVE, to, shards);
+    return this.#assignShards(sql.GIVE, to, shards);
   }
 
   async mark(life: Life): Promise<void> {
@@ -299,12 +309,12 @@ class Statements implements Omit<StoreSession, 'list'> {
     const relay = [this.#cluster, kind];
     const numbers = [arrived === null ? null : `${arrived}`, `${Math.ceil(now)}`];
     await this.#runSlow(sql.OPEN_RELAY, relay);
-    await this.#runSlow(sql.PACK, [...relay, ...numbers, this.id], ANY_SIZE_MS);
-    const cargo = await this.#runSlow(sql.CARGO, relay, ANY_SIZE_MS);
-    const rows = cargo.map(([, shard, key, once = null, body, event = null]) => {
+    await this.#runSlow(sql.PACK, [...relay, ...numbers, this.id], UNKNOWN_SIZE_TIMEOUT_MS);
+    const batchRows = await this.#runSlow(sql.CARGO, relay, UNKNOWN_SIZE_TIMEOUT_MS);
+    const rows = batchRows.map(([, shard, key, once = null, body, event = null]) => {
       return { shard: Number(shard), key: key ?? '', once, body: bytesIn(body), event };
     });
-    const [number, , , , , , origin] = cargo[0] ?? [];
+    const [number, , , , , , origin] = batchRows[0] ?? [];
     return rows.length === 0 ? null : { number: Number(number), rows, ...(origin && { origin }) };
   }
 
@@ -351,15 +361,15 @@ class Statements implements Omit<StoreSession, 'list'> {
     limit: number,
     filter: DeadFilter = {},
   ): Promise<readonly DeadRow[]> {
-    return letters.deadLetters(this.#runOnLetters, kind, limit, filter);
+    return letters.deadLetters(this.#runDeadLetterQuery, kind, limit, filter);
   }
 
   async takeDead(taking: DeadTaking): Promise<TakenLetters> {
-    return letters.takeDead(this.#runOnLetters, taking);
+    return letters.takeDead(this.#runDeadLetterQuery, taking);
   }
 
-  readonly #runOnLetters: Run = (text, values) =>
-    this.#runSlow(text, [this.#cluster, ...values], ANY_SIZE_MS);
+  readonly #runDeadLetterQuery: Run = (text, values) =>
+    this.#runSlow(text, [this.#cluster, ...values], UNKNOWN_SIZE_TIMEOUT_MS);
 
   async states(kind: string): Promise<readonly string[]> {
     const rows = await this.#runSlow(sql.STATES, [this.#cluster, kind]);
@@ -376,15 +386,15 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async trouble(query: TroubleQuery): Promise<KindTrouble> {
-    return troubleOf(this.#survey, query);
+    return troubleOf(this.#runStatistics, query);
   }
 
   async stays(query: StayQuery): Promise<Stays> {
-    return staysOf(this.#survey, query);
+    return staysOf(this.#runStatistics, query);
   }
 
   async versions(query: VersionQuery): Promise<VersionPage> {
-    return versionsOf(this.#survey, query);
+    return versionsOf(this.#runStatistics, query);
   }
 
   async feedLag(): Promise<readonly FeedLag[]> {
@@ -412,8 +422,8 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async beginFeed(queue: string, limitMs: number): Promise<FeedTransaction> {
-    const place = { cluster: this.#cluster, queue, table: this.#inbox };
-    return PostgresFeedTransaction.begin(await this.#feeds.lend(), place, limitMs);
+    const target = { cluster: this.#cluster, queue, table: this.#inbox };
+    return PostgresFeedTransaction.begin(await this.#feeds.lend(), target, limitMs);
   }
 
   readonly find: StoreSession['find'] = (...args) => this.#searches.find(...args);
@@ -438,11 +448,11 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   async #close(): Promise<void> {
     await Promise.all([this.#reads.close(), this.#writes.close()]);
-    const all = [this.#lives, this.#polls, this.#others, this.#feeds];
+    const all = [this.#leases, this.#polls, this.#others, this.#feeds];
     await Promise.all(all.map((connections) => connections.close()));
   }
 
-  async #hand(
+  async #assignShards(
     statement: string,
     life: Life,
     shards: readonly ShardClaim[],
@@ -454,14 +464,14 @@ class Statements implements Omit<StoreSession, 'list'> {
       int8Array(shards.map(({ shard }) => shard)),
       int8Array(shards.map(({ epoch }) => epoch)),
     ]);
-    return rows.map(claimIn);
+    return rows.map(parseClaim);
   }
 
   #poll(text: string, values: readonly Parameter[]): Promise<readonly Row[]> {
     return this.#polls.run(text, [this.#cluster, ...values], DURABLE.slowStatementMs);
   }
 
-  readonly #survey: Run = (text, values) =>
+  readonly #runStatistics: Run = (text, values) =>
     this.#runSlow(text, [this.#cluster, ...values], DURABLE.slowStatementMs);
 
   #runSlow(text: string, values: readonly Parameter[], limitMs?: number): Promise<readonly Row[]> {
@@ -471,10 +481,10 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 }
 
-function claimIn([kind, shard = null, epoch = null]: Row): ShardClaim {
+function parseClaim([kind, shard = null, epoch = null]: Row): ShardClaim {
   return { kind: kind ?? '', shard: Number(shard), epoch: Number(epoch) };
 }
 
-function servedIn(text: string): readonly Served[] {
+function parseServed(text: string): readonly Served[] {
   return JSON.parse(text);
 }

@@ -13,38 +13,39 @@ import { find, prepareTables, schemaOfFormat1, type Tables } from './tables.ts';
 
 export interface PostgresStoreOptions {
   /**
-   * The schema of the tables, exactly as PostgreSQL spells it. It is created when it is missing.
+   * The schema of the tables, spelled exactly as in PostgreSQL. It is created if it is missing.
    * Default: the `search_path` of the connections decides.
    */
   readonly schema?: string;
 }
 
-/** One for reads and two for writes. Rare statements share these connections. */
+/** One connection for reads and two for writes. Infrequent statements share them. */
 const RECORD_CONNECTIONS = 3;
-/** PostgreSQL cuts longer names, so two of them could name the same schema. */
+/** PostgreSQL truncates longer identifiers, so two different names could mean the same schema. */
 const MAX_NAME_BYTES = 63;
 
 const stores = new WeakMap<PostgresPool, Map<string | null, EntityStore>>();
 
 /**
- * Entities in PostgreSQL. A node makes up to five connections as the pool would, and uses none of
- * the pool: one for renewals, one to look for messages and due entities, and three for the rest.
- * A sixth keeps the entry of a node that has the store in its options. Each feed that the node
- * consumes adds one, and one more for retries.
+ * Stores entities in PostgreSQL. A node opens up to five connections with the pool's configuration,
+ * and takes none from the pool: one for lease renewals, one to poll for messages and due entities,
+ * and three for everything else. If the store is in the node's options, a sixth maintains the
+ * node's discovery entry. Each feed that the node consumes adds one connection, and one more for
+ * retries.
  *
- * The same pool and schema give the same store.
+ * Calls with the same pool and schema return the same store.
  *
  * @throws StoreSetupError
  */
 export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions = {}): EntityStore {
   const dialer = new Dialer(pool);
   const schema = schemaIn(options);
-  const ofPool = stores.get(pool) ?? new Map<string | null, EntityStore>();
+  const storesBySchema = stores.get(pool) ?? new Map<string | null, EntityStore>();
   let address: StoreAddress | null = null;
   const found = ({ id, database, schema }: Tables) => {
     address = { store: 'postgres', id, database, schema };
   };
-  const store = ofPool.get(schema) ?? {
+  const store = storesBySchema.get(schema) ?? {
     name: 'postgres',
     spansMachines: true,
     open: (cluster, clock, how) => open(dialer, schema, cluster, clock, found, how),
@@ -53,7 +54,7 @@ export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions 
     clustersWith: async (kind, clock) =>
       clustersIn(await readingConnection(dialer, schema, clock), kind),
   };
-  stores.set(pool, ofPool.set(schema, store));
+  stores.set(pool, storesBySchema.set(schema, store));
   return store;
 }
 
@@ -97,17 +98,18 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 }
 
 /**
- * Releases of format 1 did not call the `connect` listeners of the pool. If a listener leads to
- * another schema, the entities of such a release stay where they are, and are not begun anew.
+ * Releases with storage format 1 did not call the pool's `connect` listeners. If a listener selects
+ * a different schema than the one such a release used, this returns the old schema, so that the
+ * existing entities are not started again from scratch. Otherwise it returns null.
  */
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;
-  const ask = async <Answer>(by: Dialer, question: (on: Connections) => Promise<Answer>) => {
+  const withConnection = async <Result>(by: Dialer, work: (on: Connections) => Promise<Result>) => {
     const connections = connectionsOf(by, null, 1, clock);
-    return question(connections).finally(() => connections.close());
+    return work(connections).finally(() => connections.close());
   };
-  const schema = await ask(dialer.withoutListeners(), schemaOfFormat1);
-  if (schema === null || (await ask(dialer, find))?.schema === schema) return null;
+  const schema = await withConnection(dialer.withoutListeners(), schemaOfFormat1);
+  if (schema === null || (await withConnection(dialer, find))?.schema === schema) return null;
   process.emitWarning(
     `A \`connect\` listener of the pool leads away from the schema ${quoted(schema)}, where an ` +
       'earlier release has stored entities. The store goes on with these. Name the schema that ' +
@@ -132,9 +134,9 @@ function schemaIn(options: unknown): string | null {
   if (unknown !== undefined) throw invalid(`it has no option ${preview(unknown)}`);
   const schema = 'schema' in options ? options.schema : undefined;
   if (schema === undefined) return null;
-  const isText = typeof schema === 'string' && schema.isWellFormed() && !schema.includes('\0');
-  // In a `search_path`, `$user` stands for the name of the role even within quotes.
-  const isName = isText && schema !== '' && schema !== '$user' && !schema.startsWith('pg_');
+  const isString = typeof schema === 'string' && schema.isWellFormed() && !schema.includes('\0');
+  // In a `search_path`, `$user` expands to the role name even when quoted.
+  const isName = isString && schema !== '' && schema !== '$user' && !schema.startsWith('pg_');
   if (isName && Buffer.byteLength(schema) <= MAX_NAME_BYTES) return schema;
   const rule = `a name of 1 to ${MAX_NAME_BYTES} bytes that PostgreSQL does not reserve`;
   throw invalid(`\`schema\` must be ${rule}, got ${preview(schema)}`);

@@ -1,13 +1,13 @@
 /**
- * The statements that one connection has prepared. Planning a write takes longer than running it.
+ * The prepared statement cache of one connection. Planning a write takes longer than running it.
  */
 
-/** Writes and reads have some dozens of forms, and each plan takes memory in the server. */
+/** Caps the cache: reads and writes have dozens of variants, and each plan uses server memory. */
 const MAX_PREPARED = 32;
 
 export interface Prepared {
   readonly name: string;
-  /** The server is known to have the statement. */
+  /** True once the server is known to have prepared the statement. */
   isParsed: boolean;
 }
 
@@ -15,12 +15,14 @@ export class PreparedStatements {
   readonly #prefix: string;
   readonly #byText = new Map<string, Prepared>();
 
-  /** `id`: of the connection, so that no other client of a pooler has the same names. */
+  /** `id` is unique to the connection, so that statement names never collide behind a pooler. */
   constructor(id: string) {
     this.#prefix = `chartmesh ${id}`;
   }
 
-  /** Null for a further text when the limit is reached. */
+  /**
+   * Returns the cache entry for the SQL string, or null if the string is new and the cache is full.
+   */
   of(text: string): Prepared | null {
     const known = this.#byText.get(text);
     if (known || this.#byText.size >= MAX_PREPARED) return known ?? null;

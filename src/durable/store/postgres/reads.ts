@@ -1,7 +1,8 @@
 /**
- * Reads of records, with their answers and messages. Nobody knows beforehand how large they are. So
- * a statement has room for few bytes, and gives only the size of what does not fit. Such a read is
- * repeated as a whole among reads of its size, with a time limit for that size.
+ * Batched reads of records, with their receipts and inbox messages. Their size is not known in
+ * advance, so the first statement has a small byte budget, and returns only the size of anything
+ * that exceeds it. Such a read is retried in full, in a queue for reads of similar size and with a
+ * timeout to match.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
@@ -16,13 +17,13 @@ import type { Parameter, Row } from './statement.ts';
 
 type Run = (text: string, values: readonly Parameter[], limitMs: number) => Promise<readonly Row[]>;
 
-/** `bytes`: what the read had the last time; 0 at first. */
+/** One attempt at a read. `bytes` is the size that the previous attempt reported, or 0 at first. */
 interface Attempt {
   readonly request: ReadRequest;
   readonly bytes: number;
 }
 
-/** The answer, or its bytes when they did not fit. */
+/** The result of a read, or its size in bytes if it exceeded the budget. */
 type Found = ReadAnswer | number;
 
 const { firstReadBytes, largeReadBytes, maxBatch, maxBatchBytes } = DURABLE;
@@ -32,15 +33,15 @@ export class Reads {
   readonly #medium: BatchQueue<Attempt, Found>;
   readonly #large: BatchQueue<Attempt, Found>;
 
-  /** `runSlow` leaves connections to the other statements. */
+  /** Large reads use `runSlow`, which occupies only one connection and leaves the others free. */
   constructor(cluster: string, clock: Clock, run: Run, runSlow: Run) {
-    const queue = (size: number, by: Run, roomOf: (attempts: readonly Attempt[]) => number) =>
+    const queue = (size: number, by: Run, budgetOf: (attempts: readonly Attempt[]) => number) =>
       new BatchQueue<Attempt, Found>({
         store: 'postgres',
         clock,
         width: 1,
         maxBatch: size,
-        run: (attempts) => readRecords(by, cluster, attempts, roomOf(attempts)),
+        run: (attempts) => readRecords(by, cluster, attempts, budgetOf(attempts)),
         bytesOf: () => 0,
       });
     this.#first = queue(maxBatch, run, (attempts) => {
@@ -48,7 +49,7 @@ export class Reads {
       return Math.min(largeReadBytes, Math.ceil(firstReadBytes / pieces));
     });
     this.#medium = queue(maxBatchBytes / largeReadBytes, run, () => largeReadBytes);
-    // The room at least doubles with each attempt, so even a growing record is read soon.
+    // The budget at least doubles with each attempt, so it soon overtakes even a growing record.
     this.#large = queue(1, runSlow, (attempts) => 2 * sum(attempts, ({ bytes }) => bytes));
   }
 
@@ -68,12 +69,13 @@ export class Reads {
 }
 
 const RECORD = '0';
-const ANSWER = '1';
+const RECEIPT = '1';
 const MESSAGE = '2';
 
 /**
- * All rows begin with the number of their request, their part, their bytes, and whether those fit.
- * The parts have different columns after these, all as texts.
+ * The number of part-specific columns in a result row. Each row starts with its request number, its
+ * part (record, receipt or message), its size in bytes, and whether it fits the budget. The
+ * remaining columns are cast to text and padded with nulls, so that `union all` can combine them.
  */
 const WIDTH = 5;
 
@@ -83,21 +85,21 @@ function select(part: string, bytes: string, fits: string, columns: readonly str
   return [`select ${part}`, bytes, fits, ...texts, ...padding].join(', ');
 }
 
-function recordsOf(requests: readonly ReadRequest[], to: Parameters, room: string): string {
-  const asked = rowsOf('k', {
+function recordsOf(requests: readonly ReadRequest[], to: Parameters, budget: string): string {
+  const requested = rowsOf('k', {
     kind: to.texts(requests, ({ kind }) => kind),
     key: to.texts(requests, ({ key }) => key),
     shard: to.numbers(requests, ({ shard }) => shard),
     life: to.numbers(requests, ({ life }) => life),
     was: to.numbers(requests, ({ was }) => was),
   });
-  const news = `tag, case when tag is distinct from k.was then body end body,
+  const changedColumns = `tag, case when tag is distinct from k.was then body end body,
     case when tag is distinct from k.was then json_build_array(
       state, since, version, halted, status, born, revision, attempts, due, feeds, fields
     ) end as columns`;
-  // The length of a value is known without reading the value.
+  // `octet_length` gets the size without loading the value.
   const bytes = 'octet_length(r.body)';
-  const fits = `${bytes} <= ${room}`;
+  const fits = `${bytes} <= ${budget}`;
   const columns = [
     's.life = k.life',
     's.marked is not null',
@@ -105,28 +107,32 @@ function recordsOf(requests: readonly ReadRequest[], to: Parameters, room: strin
     `case when ${fits} then encode(r.body, 'base64') end`,
     'r.columns',
   ];
-  return `${select(`k.n, ${RECORD}`, bytes, fits, columns)} from ${asked}
+  return `${select(`k.n, ${RECORD}`, bytes, fits, columns)} from ${requested}
   left join lateral (
     select life, marked from chartmesh_shard
     where cluster = $1 and kind = k.kind and shard = k.shard limit 1
   ) s on true
-  left join lateral (${entityOf(news, 'k.kind', 'k.key')}) r on true`;
+  left join lateral (${entityOf(changedColumns, 'k.kind', 'k.key')}) r on true`;
 }
 
-function answersOf(requests: readonly ReadRequest[], to: Parameters, room: string): string | null {
+function receiptsOf(
+  requests: readonly ReadRequest[],
+  to: Parameters,
+  budget: string,
+): string | null {
   const ids = requests.flatMap(({ kind, key, once = [] }, index) =>
     [...new Set(once)].map((id) => ({ kind, key, id, request: index + 1 })),
   );
   if (ids.length === 0) return null;
-  const asked = rowsOf('k', {
+  const requested = rowsOf('k', {
     request: to.numbers(ids, ({ request }) => request),
     kind: to.texts(ids, ({ kind }) => kind),
     key: to.texts(ids, ({ key }) => key),
     id: to.texts(ids, ({ id }) => id),
   });
-  const fits = `octet_length(answer) <= ${room}`;
+  const fits = `octet_length(answer) <= ${budget}`;
   const columns = ['k.id', 'print', 'until', `case when ${fits} then encode(answer, 'base64') end`];
-  return `${select(`k.request, ${ANSWER}`, 'octet_length(answer)', fits, columns)} from ${asked}
+  return `${select(`k.request, ${RECEIPT}`, 'octet_length(answer)', fits, columns)} from ${requested}
   cross join lateral (
     select print, until, answer from chartmesh_once
     where cluster = $1 and kind = k.kind and key = k.key and id between k.id and k.id
@@ -134,19 +140,26 @@ function answersOf(requests: readonly ReadRequest[], to: Parameters, room: strin
   ) o`;
 }
 
-/** One row beyond the wanted number, or beyond the bytes of an inbox, tells that there are more. */
-function messagesOf(requests: readonly ReadRequest[], to: Parameters, room: string): string | null {
+/**
+ * Builds the part of the statement that reads inbox messages. It selects one row beyond the row
+ * limit or the byte limit, so that the caller can detect that more messages exist.
+ */
+function messagesOf(
+  requests: readonly ReadRequest[],
+  to: Parameters,
+  budget: string,
+): string | null {
   const inboxes = requests.flatMap(({ kind, key, inbox = 0 }, index) =>
     inbox > 0 ? [{ kind, key, inbox, request: index + 1 }] : [],
   );
   if (inboxes.length === 0) return null;
-  const asked = rowsOf('k', {
+  const requested = rowsOf('k', {
     request: to.numbers(inboxes, ({ request }) => request),
     kind: to.texts(inboxes, ({ kind }) => kind),
     key: to.texts(inboxes, ({ key }) => key),
     wanted: to.numbers(inboxes, ({ inbox }) => inbox),
   });
-  const fits = `through <= ${room}`;
+  const fits = `through <= ${budget}`;
   const columns = [
     'id',
     'at',
@@ -154,7 +167,7 @@ function messagesOf(requests: readonly ReadRequest[], to: Parameters, room: stri
     `case when ${fits} then encode(body, 'base64') end`,
     `case when ${fits} then event end`,
   ];
-  return `${select(`k.request, ${MESSAGE}`, 'bytes', fits, columns)} from ${asked}
+  return `${select(`k.request, ${MESSAGE}`, 'bytes', fits, columns)} from ${requested}
   cross join lateral (
     select id, at, once, body, event, bytes,
       row_number() over running place, sum(bytes) over running through
@@ -165,17 +178,20 @@ function messagesOf(requests: readonly ReadRequest[], to: Parameters, room: stri
   ) i where place <= 2 or through - bytes <= ${DURABLE.maxInboxBytes}`;
 }
 
-/** One statement, and so one snapshot. `room` is for each record, answer and inbox. */
+/**
+ * Reads a batch in one statement, and therefore from one snapshot. `budget` is the byte limit for
+ * each record, each receipt and each inbox.
+ */
 async function readRecords(
   run: Run,
   cluster: string,
   attempts: readonly Attempt[],
-  room: number,
+  budget: number,
 ): Promise<readonly Found[]> {
   const requests = attempts.map(({ request }) => request);
   const parameters = new Parameters(cluster);
-  const limit = parameters.number(room);
-  const parts = [recordsOf, answersOf, messagesOf].flatMap(
+  const limit = parameters.number(budget);
+  const parts = [recordsOf, receiptsOf, messagesOf].flatMap(
     (part) => part(requests, parameters, limit) ?? [],
   );
   const limitMs = timeLimitMs(
@@ -203,10 +219,10 @@ function piecesIn(rows: readonly Row[], part: string): Piece[] {
 
 function foundIn(rows: readonly Row[], { inbox = 0 }: ReadRequest): Found {
   const records = piecesIn(rows, RECORD);
-  const answers = piecesIn(rows, ANSWER);
+  const receipts = piecesIn(rows, RECEIPT);
   const byId = (a: Piece, b: Piece) => Number(a.columns[0]) - Number(b.columns[0]);
   const { rows: messages, hasMore } = firstMessages(piecesIn(rows, MESSAGE).sort(byId), inbox);
-  const wanted = records.concat(answers, messages);
+  const wanted = records.concat(receipts, messages);
   if (wanted.some(({ fits }) => !fits)) return sum(wanted, ({ bytes }) => bytes);
   const [isMine, isMarked, tag, body, columns] = records[0]?.columns ?? [];
   return {
@@ -214,14 +230,14 @@ function foundIn(rows: readonly Row[], { inbox = 0 }: ReadRequest): Found {
     isMarked: isMarked === 'true',
     tag: numberIn(tag),
     body: bytesIn(body),
-    columns: typeof columns === 'string' ? columnsIn(columns) : null,
-    once: answers.map(({ columns }) => answerIn(columns)),
-    inbox: messages.map(({ columns }) => messageIn(columns)),
+    columns: typeof columns === 'string' ? parseColumns(columns) : null,
+    once: receipts.map(({ columns }) => parseReceipt(columns)),
+    inbox: messages.map(({ columns }) => parseMessage(columns)),
     hasMore,
   };
 }
 
-function columnsIn(json: string): ReadAnswer['columns'] {
+function parseColumns(json: string): ReadAnswer['columns'] {
   const [state, since, version, halted, status, born, revision, attempts, due, feeds, fields] =
     JSON.parse(json);
   return {
@@ -239,7 +255,7 @@ function columnsIn(json: string): ReadAnswer['columns'] {
   };
 }
 
-function answerIn([id, print, until, answer]: Row): StoredAnswer {
+function parseReceipt([id, print, until, answer]: Row): StoredAnswer {
   return {
     id: id ?? '',
     print: print ?? '',
@@ -248,7 +264,7 @@ function answerIn([id, print, until, answer]: Row): StoredAnswer {
   };
 }
 
-function messageIn([id, at, once = null, body, event = null]: Row): InboxRow {
+function parseMessage([id, at, once = null, body, event = null]: Row): InboxRow {
   return { id: Number(id), at: Number(at), once, body: bytesIn(body), event };
 }
 

@@ -1,4 +1,4 @@
-/** Reads all records of a kind, from tables of any format, and with the right to select alone. */
+/** Scans all records of a kind. Works on tables of any format, and needs only `select` rights. */
 import { unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import { clustersWithSql } from '../clusters-sql.ts';
@@ -8,7 +8,7 @@ import { timeLimitMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
 import { checkUsable, find } from './tables.ts';
 
-/** Each page is a statement of its own, so no snapshot holds up the vacuum. */
+/** Each page is a separate statement, so that no long-lived snapshot blocks vacuum. */
 const pageWith = (fields: string) => `
 select key, encode(body, 'base64'), fields from (
   select *, sum(length(body)) over (order by key) - length(body) before from (
@@ -20,12 +20,16 @@ select key, encode(body, 'base64'), fields from (
 
 const LIMIT_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
 
-/** Closes the connections at its end. @throws StoreError, StoreSetupError */
+/**
+ * Yields the records in pages, then closes the connections.
+ *
+ * @throws StoreError, StoreSetupError
+ */
 export async function* recordsIn(connections: Connections, cluster: string, kind: string) {
   try {
     const tables = await find(connections);
     if (tables === null) throw unusedStore('postgres', 'chartmesh_entity');
-    // Tables of format 1 lack the column.
+    // Tables of format 1 have no `fields` column.
     const statement = pageWith(tables.isUpToDate ? 'fields' : 'null');
     await checkUsable(connections);
     for (let after = ''; ; ) {
@@ -43,7 +47,11 @@ export async function* recordsIn(connections: Connections, cluster: string, kind
   }
 }
 
-/** Closes the connections at its end. @throws StoreError */
+/**
+ * Lists the clusters that have records of the kind, then closes the connections.
+ *
+ * @throws StoreError
+ */
 export async function clustersIn(connections: Connections, kind: string) {
   try {
     const rows = await connections.run(clustersWithSql('$1'), [kind], LIMIT_MS);

@@ -1,7 +1,7 @@
-/** The highest number in `chartmesh_format` with which this release may run. */
+/** The highest format number in `chartmesh_format` that this release supports. */
 export const POSTGRES_FORMAT = 2;
 
-/** Users may run the same text from `sql/postgres.sql`; a test compares the two. */
+/** The setup script. `sql/postgres.sql` is a copy for operators; a test keeps the two equal. */
 export const POSTGRES_SCHEMA = `\
 -- The tables of chartmesh/durable. A node runs this file by itself when its role may. Otherwise run
 -- it as the owner of the tables: it creates them in the first schema of the \`search_path\`, or

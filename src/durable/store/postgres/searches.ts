@@ -1,4 +1,4 @@
-/** `Searches` on PostgreSQL, and the parts of a write that keep chartmesh_field up to date. */
+/** Implements `Searches` on PostgreSQL, and the CTEs of a write that maintain chartmesh_field. */
 import type { WriteRequest } from '../entity-store.ts';
 import {
   type Found,
@@ -17,10 +17,10 @@ import type { Parameter, Row } from './statement.ts';
 
 type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[]>;
 
-/** The order chooses the index: see `statement.ts`. */
+/** The `order by` column that makes the planner use each index; `statement.ts` explains why. */
 const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
 
-/** The offset keeps the conditions around a subquery from choosing another index for it. */
+/** `offset 0` is an optimization fence: outer conditions cannot change the subquery's index. */
 const along = (index: keyof typeof ORDERS, condition: string) =>
   `(select * from chartmesh_entity e where ${condition} order by ${ORDERS[index]} offset 0) e`;
 
@@ -34,7 +34,7 @@ function dialectOf(to: Parameters): sql.Dialect {
     field: (name) => `(e.fields ->> ${to.text(name)})`,
     entities: (index, condition) => `${along(index, condition)} where true`,
     eachWith: (outer, index, condition) => {
-      // With `=` the order by key would be trivial, and any index would do.
+      // Use `between`: with `=`, the planner would drop the `order by` and could pick any index.
       const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
       return `${outer} cross join lateral ${along(index, ranged)} where true`;
     },
@@ -72,14 +72,14 @@ export class PostgresSearches implements Searches {
 
   async find(search: Search | SinceSearch): Promise<Found> {
     if (search.order === 'since') {
-      const rows = await this.#ask((to) => sql.oldest(search, to));
+      const rows = await this.#query((to) => sql.oldest(search, to));
       return { rows: rows.map(foundRowOf), keys: [], totals: [], reached: null };
     }
-    const [[reached = null] = []] = await this.#ask((to) => sql.lastStep(search, to));
+    const [[reached = null] = []] = await this.#query((to) => sql.lastStep(search, to));
     if (reached !== null && sql.isWhole(search.along)) {
       return { keys: [], totals: [], reached: search.after };
     }
-    const rows = await this.#ask((to) => sql.found(search, reached, to));
+    const rows = await this.#query((to) => sql.found(search, reached, to));
     if (search.limit !== null) {
       const keys = rows.map(([key, bytes]) => ({ key: key ?? '', bytes: Number(bytes) }));
       return { keys, totals: [], reached };
@@ -94,8 +94,8 @@ export class PostgresSearches implements Searches {
   }
 
   async scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan> {
-    const [[reached = null] = []] = await this.#ask((to) => sql.lastKey(kind, after, steps, to));
-    const rows = await this.#ask((to) => sql.shapesIn(kind, after, reached, to));
+    const [[reached = null] = []] = await this.#query((to) => sql.lastKey(kind, after, steps, to));
+    const rows = await this.#query((to) => sql.shapesIn(kind, after, reached, to));
     return {
       shapes: rows.map(([shape, key]) => ({ shape: shape ?? '', key: key ?? '' })),
       reached,
@@ -127,13 +127,16 @@ export class PostgresSearches implements Searches {
     await this.#run(text, to.values);
   }
 
-  #ask(build: (to: sql.Dialect) => string): Promise<readonly Row[]> {
+  #query(build: (to: sql.Dialect) => string): Promise<readonly Row[]> {
     const parameters = new Parameters(this.#cluster);
     return this.#run(build(dialectOf(parameters)), parameters.values);
   }
 }
 
-/** Parts of the statement in `writes.ts`. `isStored` is its fence for the row `p`. */
+/**
+ * Returns the CTE builders that maintain chartmesh_field in the statement of `writes.ts`.
+ * `isStored` is the SQL condition that the write to which row `p` belongs has succeeded.
+ */
 export function fieldParts(isStored: string) {
   const changed = (writes: readonly WriteRequest[], part: 'added' | 'removed', to: Parameters) => {
     const rows = writes.flatMap(

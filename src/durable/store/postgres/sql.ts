@@ -1,25 +1,29 @@
 /**
- * The statements on PostgreSQL, each autocommitted. `$1` is always the cluster. Arrays come in the
- * binary format, one for each column.
+ * The SQL statements for PostgreSQL. Each is autocommitted, and `$1` is always the cluster.
+ * Multiple rows are passed as one binary array per column.
  *
- * A statement chooses its index by `order by` (see `statement.ts`). It says `between k and k` for
- * the last column that is known, since `=` would make the order by that column trivial. Rows are
- * looked up in subqueries with a limit, which the planner cannot turn into other joins.
+ * A statement selects its index through `order by` (see `statement.ts`). It compares the last known
+ * index column with `between k and k`, because with `=` the planner would drop that column from the
+ * ordering. Row lookups are subqueries with a `limit`, which the planner cannot rewrite into other
+ * kinds of join.
  */
 import { DURABLE, LISTING } from '../../../limits.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
-/** The row of the entity with this kind and key, by the primary key. */
+/** Builds a subquery that looks up one entity by its primary key. */
 export const entityOf = (columns: string, kind: string, key: string) => `
   select ${columns} from chartmesh_entity e
   where e.cluster = $1 and e.kind = ${kind} and e.key between ${key} and ${key}
   order by e.key limit 1`;
 
-/** The time of the server in ms. */
+/** The server's wall-clock time, in ms since the Unix epoch. */
 export const NOW = 'floor(extract(epoch from statement_timestamp()) * 1000)::bigint';
 
-/** Locked rows are skipped: after an outage two nodes would wait for the old rows of each other. */
+/**
+ * Upserts this node's discovery entry and deletes stale entries. Locked rows are skipped: after an
+ * outage, two nodes would otherwise deadlock on each other's stale rows.
+ */
 export const ENLIST = `
 with old as (
   delete from chartmesh_node where cluster = $1 and uid in (
@@ -78,8 +82,9 @@ left join chartmesh_life l on l.cluster = $1 and l.life = s.life and not l.gone
 where s.cluster = $1`;
 
 /**
- * No row is inserted. An upsert finds each row by the primary key and locks them in their order,
- * while an update with a join may compare each shard with each other one.
+ * Builds the statement that assigns shards to a lease and increments their epochs. It is written as
+ * an upsert although it never inserts: an upsert finds each row by primary key and locks the rows
+ * in order, whereas an update with a join may compare every pair of shards.
  */
 const hand = (condition: string) => `
 insert into chartmesh_shard as s (cluster, kind, shard, life, epoch, marked)
@@ -98,7 +103,10 @@ export const CLAIM = hand(`and not exists (
     select from chartmesh_life l where l.cluster = $1 and l.life = s.life and not l.gone
   )`);
 
-/** The epoch is the fence: only the present owner uses the present epoch. */
+/**
+ * Hands shards over to a lease. The epoch is the fencing token: only the current owner passes the
+ * current epoch.
+ */
 export const GIVE = hand('');
 
 export const MARK = `
@@ -108,8 +116,9 @@ where cluster = $1 and life = $2::bigint and marked is null order by kind, shard
 on conflict (cluster, kind, shard) do update set marked = s.epoch where s.life = $2::bigint`;
 
 /**
- * Shard by shard along the index: after a long absence of all nodes millions may be due. $6 to $8
- * are the last entity of the page before, or null.
+ * Reads one page of due entities. It scans the index per shard with a limit, because millions may
+ * be due after a long outage of all nodes. $6 to $8 identify the last entity of the previous page,
+ * or are null.
  */
 export const DUE = `
 select d.* from unnest($2::text[], $3::bigint[]) s (kind, shard)
@@ -140,8 +149,9 @@ select kind, parked, bool_or(packed) from (
 ) k group by kind, parked`;
 
 /**
- * One row for each step along the index: to the next key, or past a shard of another node. $4 has
- * the own shards, and ($5, $6) is the place to go on from.
+ * Skip-scans the inbox index for keys with waiting messages. Each result row is one jump: to the
+ * next key, or past a shard that another node owns. $4 lists this node's shards, and ($5, $6) is
+ * the cursor to continue from.
  */
 export const WAITING = `
 with recursive walk (shard, key, step) as (
@@ -163,7 +173,7 @@ select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
 )}) end
 from walk where step > 0 order by step`;
 
-/** Never waits for a write that takes one of the rows. */
+/** Parks the messages of the given keys. It skips locked rows, so it never waits for a write. */
 export const PARK = `
 with parked as (
   update chartmesh_inbox set parked = true where id = any (array(
@@ -177,20 +187,22 @@ with parked as (
 )
 select count(*) from parked`;
 
-/** The row by whose lock the nodes take turns in `PACK`. */
+/** Creates the relay row, whose row lock serializes concurrent `PACK` statements. */
 export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * Tells the tables from each copy of them, also from a copy of the whole server. A new origin does
- * no harm: after a restart of this server, the receiving store gets one further row for the kind.
+ * SQL for the origin of a batch, which distinguishes these tables from any copy of them, even a
+ * copy of the whole server. The origin changes when the server restarts. That is harmless: the
+ * receiving store just gets one more relay row for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
 
 /**
- * $3 is the batch that has arrived, $4 the least number for the next one, and $5 the id of the
- * store. The cargo keeps the last id of its round.
+ * Moves the next inbox rows into a relay batch. $3 is the number of the batch that has arrived, $4
+ * the minimum number for the next batch, and $5 the store id. The batch, in the `cargo` column,
+ * also records the last inbox id of its round (see `StoreSession.pack`).
  */
 export const PACK = `
 with relay as (
@@ -240,7 +252,7 @@ from unnest($5::bigint[], $6::text[], $7::text[], $8::bytea[], $9::text[])
   with ordinality i (shard, key, once, body, event, n)
 where exists (select from relay) order by n`;
 
-/** From each state to the next one along the index. */
+/** Lists the distinct states of a kind with a skip scan, which reads one index entry per state. */
 export const STATES = `
 with recursive found (state) as (
   (select state from chartmesh_entity where cluster = $1 and kind = $2 order by state limit 1)
@@ -252,7 +264,10 @@ with recursive found (state) as (
 )
 select state from found where state is not null`;
 
-/** Only the rows of forgotten entities have to be read, beside the index. */
+/**
+ * Counts entities per state; the row with a null state counts the halted ones. The state index
+ * suffices except for `forgotten`, where `body` shows whether the entity was deleted.
+ */
 export const COUNT = `
 select state, count(*), min(since) from chartmesh_entity
 where cluster = $1 and kind = $2 and state <> 'forgotten' group by state
@@ -263,7 +278,9 @@ union all
 select null, count(*), null from chartmesh_entity
 where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 
-/** $2 is the time for entities and answers, and $3 that for dead letters. */
+/**
+ * Deletes expired rows. $2 is the cutoff for deleted entities and receipts, $3 for dead letters.
+ */
 export const CLEAN = `
 with recursive forgotten as (
   delete from chartmesh_entity where ctid = any (array(
@@ -294,17 +311,20 @@ with recursive forgotten as (
 select (select count(*) from forgotten) + (select count(*) from answers)
   + (select count(*) from dead)`;
 
-/** Of a row of the history: its entity is gone. `forgetAfterMs` leaves such rows behind. */
+/**
+ * SQL condition: the history row belongs to a generation that no longer exists. `forgetAfterMs`
+ * leaves such rows behind.
+ */
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 
 /**
- * Parts of a statement that erase rows of the entities in its part `job`, at most `maxCleaned` of
- * each table and entity. `limit` bounds the rows of all entities together, `isOwn` is the condition
- * on `born`, and `spared` is a further one for answers. The part `erased` has the entity of each
- * row that was found.
+ * Builds the CTEs that empty the receipts and delete the history of the entities in the CTE `job`,
+ * at most `maxCleaned` rows per table and entity. `limit` bounds the rows of all entities together,
+ * `isOwn` is the condition on the generation (`born`), and `spared` is an extra condition on
+ * receipts. The CTE `erased` has one row, naming the entity, for each affected row.
  */
 export function erasing(limit: string, isOwn: string, spared = ''): string {
-  // Each order is that of an index.
+  // Each `order by` matches an index, so that the planner uses that index.
   const found = (table: string, last: string, condition: string, order = `born, ${last}`) => `
   ${table}_found as (
     select j.kind, j.key, j.born, x.* from job j cross join lateral (
@@ -326,7 +346,10 @@ export function erasing(limit: string, isOwn: string, spared = ''): string {
   )`;
 }
 
-/** Goes on with what writes have left. The jobs are done when no table had more than its share. */
+/**
+ * Continues the erasures that writes left unfinished. The jobs are complete, and are deleted, once
+ * no table reaches the limit of `maxCleaned` rows.
+ */
 export const ERASE = `
 with job as (
   select ctid place, * from chartmesh_erase where cluster = $1

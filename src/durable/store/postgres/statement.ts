@@ -1,15 +1,15 @@
 import type { Prepared, PreparedStatements } from './prepared.ts';
 
-/** Text, or the binary format of the parameter's type. */
+/** A parameter value: a string in the text format, or a buffer in the type's binary format. */
 export type Parameter = string | Buffer | null;
 
 /** A row with each column as text. */
 export type Row = readonly (string | null)[];
 
-/** Runs a statement whose `$1` is the cluster. The values begin with `$2`. */
+/** Runs a statement whose `$1` is the cluster. `values` supplies the parameters from `$2` on. */
 export type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[]>;
 
-/** As much of the connection of `pg` as a `Submittable` is given. */
+/** The part of the `pg` protocol connection that a custom query (a `Submittable`) uses. */
 export interface WireConnection {
   readonly stream: { cork?(): void; uncork?(): void };
   close(target: { readonly type: 'S'; readonly name: string }): void;
@@ -20,36 +20,40 @@ export interface WireConnection {
 }
 
 export interface Statement {
-  /** Begins the text, and names the connection. */
+  /** A SQL comment that identifies the connection. It is prepended to `text`. */
   readonly comment: string;
   readonly text: string;
   readonly values: readonly Parameter[];
-  /** Null: the server plans the statement for its values, and keeps nothing. */
+  /**
+   * The prepared statement cache. With null, the server plans the statement for its parameter
+   * values and does not keep the plan.
+   */
   readonly prepared: PreparedStatements | null;
-  /** The server ends the statement undone after this time. */
+  /** The `statement_timeout` in ms, after which the server aborts and rolls back the statement. */
   readonly serverLimitMs: number;
-  /** Null keeps the `search_path` of the connection. */
+  /** The `search_path` for this statement. Null keeps that of the connection. */
   readonly searchPath: string | null;
-  /** The default isolation of the connection is stricter than `read committed`. */
+  /** True if the connection's default isolation level is not `read committed`. */
   readonly isStrict: boolean;
 }
 
 export interface Result {
   readonly rows: readonly Row[];
-  /** On a standby, and on a former primary in read-only mode, the rows may be out of date. */
+  /** True on a standby or on a demoted, read-only primary, where the rows may be stale. */
   readonly isReadOnly: boolean;
 }
 
 /**
- * These settings end with their transaction. A setting of the connection would fail behind
- * PgBouncer, where each transaction may run on another connection.
+ * The settings sent before each statement. They are transaction-local, because session settings do
+ * not work behind PgBouncer, where each transaction may run on a different connection.
  *
- * The commit waits for the disk even if the program has turned this off.
+ * Commits wait for the disk even if the application has turned `synchronous_commit` off.
  *
- * The planner is left no choice. Its statistics are always wrong for a queue, for a new table and
- * for a new cluster in a large table, and it then reads a whole kind to find one key. Without these
- * three methods it takes the index that has the order which a statement asks for. It counts a sort
- * that cannot be avoided as very expensive, and would compile such a statement first.
+ * Sequential scans, bitmap scans and sorts are disabled to force the plan. Planner statistics are
+ * always wrong for a queue, a new table, or a new cluster in a large table, and the planner would
+ * then read a whole kind to find one key. Without these methods, it uses the index that matches the
+ * statement's `order by`. JIT is off because an unavoidable sort now gets a huge cost estimate,
+ * which would trigger compilation.
  */
 export const SETTINGS = `
 select current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),
@@ -60,31 +64,31 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
   set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 
 /**
- * One plan serves all values. The server would go on planning small batches anew, since it expects
- * more rows of an array that it does not know. With the settings above, a plan for an empty table
- * is the one for a full table, too.
+ * Prepared statements also force a generic plan. Otherwise the server would replan every small
+ * batch, because it overestimates the length of an unknown array. With the settings above, the plan
+ * made for an empty table is also right for a full one.
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
 /**
- * With a stricter isolation, a statement keeps the snapshot of its settings while it waits for a
- * lock. A table that `alter table` has rewritten meanwhile then looks empty. This setting also ends
- * with its transaction.
+ * Forces `read committed` for one transaction. At a stricter level, a statement keeps the snapshot
+ * taken by the settings query while it waits for a lock, and a table that `alter table` has
+ * rewritten in the meantime then appears empty.
  */
 const READ_COMMITTED = `set transaction_isolation = 'read committed'`;
 
 /**
- * An autocommitted statement with a time limit in the server, for `client.query` of `pg`. The
- * setting and the statement are sent together and form one transaction: this costs one round trip,
- * and a paused process holds no locks. Columns arrive as text, so type parsers of the user have no
- * effect.
+ * An autocommitted statement with a server-side timeout, to be passed to `client.query()` of `pg`.
+ * The settings and the statement are sent together as one transaction, so they cost one round trip,
+ * and a paused process holds no locks. Columns arrive as strings, so the application's type parsers
+ * have no effect.
  */
 export class LimitedStatement {
   readonly #statement: Statement;
   readonly #rows: Row[] = [];
   #settings: Row | null = null;
   readonly #parsed: Prepared[] = [];
-  /** `pg` wraps it when the connection has a `query_timeout`. */
+  /** Public and mutable because `pg` wraps it when the connection has a `query_timeout`. */
   callback: (error: Error | null, result?: Result) => void;
 
   constructor(statement: Statement, callback: LimitedStatement['callback']) {
@@ -108,7 +112,7 @@ export class LimitedStatement {
     const prepared = this.#statement.prepared?.of(text) ?? null;
     const name = prepared?.name ?? '';
     if (prepared?.isParsed === false) {
-      // A statement that has failed may have been parsed all the same.
+      // Close the name first: an earlier, failed attempt may already have prepared it.
       connection.close({ type: 'S', name });
       this.#parsed.push(prepared);
     }
@@ -124,7 +128,7 @@ export class LimitedStatement {
 
   handleCommandComplete(): void {}
 
-  /** Called after the transaction was committed. */
+  /** `pg` calls this method after the transaction has committed. */
   handleReadyForQuery(): void {
     for (const prepared of this.#parsed) prepared.isParsed = true;
     this.callback(null, { rows: this.#rows, isReadOnly: this.#settings?.[0] === 'on' });

@@ -1,4 +1,4 @@
-/** See `Survey`. */
+/** Implements the statistics queries of the store port (`../survey.ts`) on PostgreSQL. */
 import {
   FIRST_DELAY,
   type KindTrouble,
@@ -17,7 +17,7 @@ const OF_KIND = 'cluster = $1 and kind = $2';
 const IS_ACTIVE = `halted is null and status is distinct from 'done' and body is not null`;
 const STOPPED = `from chartmesh_entity where ${OF_KIND} and halted is not null`;
 
-/** Shard by shard, as the index of due times has them. */
+/** Finds overdue delays. It queries each shard, because the due-time index is ordered by shard. */
 const LATE_DELAYS = `
 select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s cross join lateral (
   select key, due from chartmesh_entity
@@ -26,7 +26,10 @@ select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s 
   order by due limit $4::integer
 ) d limit $4::integer`;
 
-/** The clusters whose messages count: this cluster, and each cluster without a shard. */
+/**
+ * Lists the clusters whose inbox messages are counted: this cluster, and any cluster without
+ * shards, whose messages no node would otherwise report.
+ */
 const CLUSTERS = `
 with recursive found (name) as (
   (select cluster from chartmesh_inbox where shard >= -1 order by cluster, kind, parked limit 1)

@@ -12,9 +12,9 @@ const FILE = 'node_modules/chartmesh/sql/postgres.sql';
 export interface Tables {
   readonly id: string;
   readonly database: string;
-  /** Where the tables are, also when a `search_path` has chosen it. */
+  /** The schema in which the tables were found, even if the `search_path` selected it. */
   readonly schema: string;
-  /** Other encodings lack characters. */
+  /** False if the database encoding cannot represent all Unicode characters. */
   readonly holdsUnicode: boolean;
 }
 
@@ -29,7 +29,7 @@ select nspname, exists (
 from pg_class c join pg_namespace n on n.oid = relnamespace
 where relname = 'chartmesh_entity' and pg_table_is_visible(c.oid)`;
 
-/** The tables that look empty to this role, as row level security has no policy for the role. */
+/** Finds a table that appears empty to this role because no row-level security policy covers it. */
 const HIDDEN = `
 select relname from pg_class c
 where relname ~
@@ -46,7 +46,7 @@ const STORE = `select id, current_setting('server_encoding'), upgraded, (
 ), current_database() from chartmesh_store s`;
 const RESTORE_ID = 'insert into chartmesh_store default values on conflict do nothing';
 
-/** No right to create or to alter, and no schema to create in. */
+/** SQLSTATEs for a missing privilege to create or alter, and for no schema to create tables in. */
 const NOT_PERMITTED = ['42501', '3F000'];
 const LOCK_TIMEOUT = '55P03';
 
@@ -66,7 +66,7 @@ export async function prepareTables(
       await connections.script(await scriptFor(connections, schema));
       isDone = true;
     } catch (error) {
-      // Another node may have done it meanwhile.
+      // Another node may have created or upgraded the tables in the meantime.
       isDone = (await find(connections))?.isUpToDate;
       if (isDone) break;
       const state = StoreError.is(error) ? stateOf(error.cause) : null;
@@ -75,16 +75,21 @@ export async function prepareTables(
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, DURABLE.upgradePauseMs));
     }
   }
-  const [id, encoding, , home, database] = await storeRow(connections);
+  const [id, encoding, , tableSchema, database] = await storeRow(connections);
   return {
     id: id ?? '',
     database: database ?? '',
-    schema: home ?? '',
+    schema: tableSchema ?? '',
     holdsUnicode: encoding === 'UTF8' || encoding === 'SQL_ASCII',
   };
 }
 
-/** The schema of the visible tables, if a release of format 1 has begun them. @throws StoreError */
+/**
+ * Returns the schema of the visible tables if a release with storage format 1 created them, and
+ * null otherwise.
+ *
+ * @throws StoreError
+ */
 export async function schemaOfFormat1(connections: Connections): Promise<string | null> {
   const found = await find(connections);
   if (found === null || !found.isUpToDate) return found?.schema ?? null;
@@ -92,24 +97,24 @@ export async function schemaOfFormat1(connections: Connections): Promise<string 
     const [, , isUpgraded] = await storeRow(connections);
     return isUpgraded === 't' ? found.schema : null;
   } catch (error) {
-    // These are the tables of another application.
+    // Tables that this role cannot read belong to another application.
     if (StoreError.is(error) && error.reason === 'permission') return null;
     throw error;
   }
 }
 
-/** The visible tables; null without any. @throws StoreError */
+/** Finds the tables on the `search_path`. Returns null if there are none. @throws StoreError */
 export async function find(connections: Connections): Promise<Found | null> {
-  const [row] = await ask(connections, FIND);
+  const [row] = await query(connections, FIND);
   return row === undefined ? null : { schema: row[0] ?? '', isUpToDate: row[1] === 't' };
 }
 
 /** @throws StoreError, StoreSetupError */
 export async function checkUsable(connections: Connections): Promise<void> {
-  const [[hidden] = []] = await ask(connections, HIDDEN);
-  // With this setting the server refuses the statement, and says why.
+  const [[hidden] = []] = await query(connections, HIDDEN);
+  // With `row_security` off, the server rejects the query with an error that names the cause.
   if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);
-  const [[format] = []] = await ask(connections, FORMAT);
+  const [[format] = []] = await query(connections, FORMAT);
   if (Number(format ?? 0) <= POSTGRES_FORMAT) return;
   throw new StoreSetupError(
     'postgres',
@@ -122,26 +127,27 @@ export async function checkUsable(connections: Connections): Promise<void> {
 async function scriptFor(connections: Connections, schema: string | null): Promise<string> {
   if (schema === null) return POSTGRES_SCHEMA;
   // `if not exists` needs the right to create schemas even when the schema exists.
-  const known = await ask(connections, 'select from pg_namespace where nspname = $1', schema);
+  const known = await query(connections, 'select from pg_namespace where nspname = $1', schema);
   if (known.length > 0) return POSTGRES_SCHEMA;
   return `create schema if not exists ${quoted(schema)};${POSTGRES_SCHEMA}`;
 }
 
 async function storeRow(connections: Connections): Promise<Row> {
-  const [row] = await ask(connections, STORE);
+  const [row] = await query(connections, STORE);
   if (row !== undefined) return row;
-  await ask(connections, RESTORE_ID);
-  return (await ask(connections, STORE))[0] ?? [];
+  await query(connections, RESTORE_ID);
+  return (await query(connections, STORE))[0] ?? [];
 }
 
-/** These statements may have to wait for the upgrade by another node. */
-function ask(connections: Connections, text: string, ...values: readonly string[]) {
+/** Runs a setup query with a long timeout, since it may wait for another node's schema upgrade. */
+function query(connections: Connections, text: string, ...values: readonly string[]) {
   return connections.run(text, values, DURABLE.slowStatementMs);
 }
 
 function notPermitted(found: Found | null, schema: string | null, cause: unknown): StoreSetupError {
-  const home = found?.schema ?? schema;
-  const where = home === null ? '' : ` with the schema ${quoted(home)} as its search_path,`;
+  const tableSchema = found?.schema ?? schema;
+  const where =
+    tableSchema === null ? '' : ` with the schema ${quoted(tableSchema)} as its search_path,`;
   const [problem, who] =
     found === null
       ? ['its tables are missing, and its user may not create them', 'a user who may create tables']

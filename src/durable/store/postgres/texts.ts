@@ -1,9 +1,12 @@
-/** Texts that PostgreSQL would refuse, and with them a write or a batch that must not get stuck. */
+/** Sanitizes strings that PostgreSQL would reject, which would block a write or a relay batch. */
 import type { RelayBatch, WriteRequest } from '../entity-store.ts';
 
-type Cargo = RelayBatch['rows'][number];
+type RelayRow = RelayBatch['rows'][number];
 
-/** For a database whose encoding lacks characters. Only texts for people are changed. */
+/**
+ * Escapes non-ASCII characters, for a database whose encoding does not cover Unicode. Only
+ * diagnostic messages are changed: the halt reason and the errors of dead letters.
+ */
 export function inAscii(request: WriteRequest): WriteRequest {
   const { columns, refused = [] } = request;
   return {
@@ -14,19 +17,25 @@ export function inAscii(request: WriteRequest): WriteRequest {
 }
 
 function escaped(text: string): string {
-  return text.replace(/\P{ASCII}/gu, (sign) => `\\u{${sign.codePointAt(0)?.toString(16)}}`);
+  return text.replace(
+    /\P{ASCII}/gu,
+    (character) => `\\u{${character.codePointAt(0)?.toString(16)}}`,
+  );
 }
 
 /**
- * Another store may hold an event that the inbox of PostgreSQL does not take. Its text becomes the
- * body of the message, which the receiver cannot read and keeps as a dead letter.
+ * Another store may hold an event that the PostgreSQL inbox would reject. In that case the JSON
+ * string is moved to the message body, which the receiver cannot decode and keeps as a dead letter.
  */
-export function storableCargo(row: Cargo): Cargo {
+export function storableCargo(row: RelayRow): RelayRow {
   if (row.event === null || isEvent(row.event)) return row;
   return { ...row, body: row.body ?? Buffer.from(row.event), event: null };
 }
 
-/** `jsonb` has neither NUL nor halves of surrogate pairs, and no numbers of any size. */
+/**
+ * True if the JSON is an event with a string `type` that `jsonb` can store. NUL characters, lone
+ * surrogates and out-of-range numbers are not storable.
+ */
 function isEvent(json: string): boolean {
   let isStorable = true;
   const check = (key: string, value: unknown) => {

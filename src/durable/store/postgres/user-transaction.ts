@@ -9,8 +9,9 @@ import { stateOf } from './failure.ts';
 const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
 
 /**
- * Finds what would make the insert fail, and with it the whole transaction. The setting lasts until
- * the transaction ends, so the insert sees it only within the same one.
+ * Builds a query that detects problems in advance, because a failed insert would abort the
+ * application's transaction. Unless `isMarked`, it also sets a transaction-local marker, by which
+ * the insert verifies that it runs in the same transaction.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case
@@ -25,9 +26,10 @@ from pg_catalog.pg_class c join pg_catalog.pg_namespace n on n.oid = c.relnamesp
 where n.nspname = $2::name and c.relname in ('chartmesh_inbox', 'chartmesh_store', 'chartmesh_shard')`;
 
 /**
- * The tables have their schema, since the `search_path` of the application may lead anywhere. With
- * `$9`, the caller cannot read the problem, and a null cluster makes the statement fail instead.
- * All values are texts, which every driver passes on as they are.
+ * Builds the insert. Table names are schema-qualified, because the application's `search_path` may
+ * point anywhere. `$9` is `fail` if the caller cannot read the `problem` column; a problem then
+ * inserts a null cluster, which makes the statement fail. All parameters are strings, which every
+ * driver passes on unchanged.
  */
 const insert = (schema: string, isSure: boolean) => `
 with checked as (
@@ -49,15 +51,18 @@ select problem from checked`;
 const shardOfKind = (schema: string) =>
   `select from ${schema}.chartmesh_shard where cluster = $1::text and kind = $2::text`;
 
-/** A null in a column, a missing table and a missing schema. */
+/** SQLSTATEs for a not-null violation, a missing table and a missing schema. */
 const REFUSED = ['23502', '42P01', '3F000'];
 
-/** Ties a later insert with `isMarked` to the transaction that is open now. */
+/** Marks the open transaction, so that a later insert with `isMarked` succeeds only within it. */
 export async function markTransaction(tx: Transaction): Promise<void> {
   await tx.query(`select ${MARK}`);
 }
 
-/** Other errors of the database stay as they are: the application may retry on them. */
+/**
+ * Inserts the message in `tx`, or throws a `TransactionError` if a check fails. Other database
+ * errors are rethrown unchanged, because the application may retry on them.
+ */
 export async function insertWithPostgres(
   tx: Transaction,
   { id, database, schema }: StoreAddress,
@@ -77,7 +82,12 @@ export async function insertWithPostgres(
   }
 }
 
-/** False for a result of another shape than that of `pg`. @throws TransactionError */
+/**
+ * Throws if the result reports a problem. Returns false if the result cannot be read because it is
+ * not in the format of `pg`.
+ *
+ * @throws TransactionError
+ */
 function passes(result: unknown): boolean {
   const { rows } = fieldsOf(result);
   const { problem } = fieldsOf(Array.isArray(rows) ? rows[0] : undefined);

@@ -1,7 +1,8 @@
 /**
- * One statement for a batch of writes. It locks only the rows that it changes. The owner of a shard
- * is read without a lock and may be out of date; the tag of the record decides. All further parts
- * of a write depend on its tag being among the `stored` ones, and that is the whole fence.
+ * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard
+ * owner is read without a lock and may be stale, so the record's compare-and-swap tag decides.
+ * Every other part of a write applies only if its tag is in the CTE `stored`; no further fencing is
+ * needed.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { WriteRequest } from '../entity-store.ts';
@@ -12,10 +13,15 @@ import { Parameters, rowsOf } from './parameters.ts';
 import { fieldParts } from './searches.ts';
 import { entityOf, erasing } from './sql.ts';
 
-/** Returns named parts of the statement, or null when no write has rows for them. */
+/**
+ * Builds one or more CTEs of the statement, or returns null if no write in the batch needs them.
+ */
 type Part = (writes: readonly WriteRequest[], to: Parameters) => string | null;
 
-/** `is true` makes this a look into a hash table. As a join it may compare all pairs of rows. */
+/**
+ * SQL condition: the write to which row `p` belongs has succeeded. `is true` forces a hashed
+ * lookup; as a join, the condition might compare all pairs of rows.
+ */
 const IS_STORED = '(p.tag in (select tag from stored)) is true';
 
 const COLUMNS =
@@ -61,7 +67,7 @@ w as (
     select s.life from chartmesh_shard s where s.cluster = $1 and s.kind = w.kind and s.shard = w.shard)
 ), ${RECORDS}`;
 
-const answers: Part = (writes, to) => {
+const receipts: Part = (writes, to) => {
   const rows = writes.flatMap((write) => write.once.map((row) => ({ write, row })));
   if (rows.length === 0) return null;
   return `
@@ -117,8 +123,8 @@ history as (
 };
 
 /**
- * Rows are removed by id, since parking changes their `ctid`. A row of another entity stays: after
- * a restore the same ids are given out again.
+ * Deletes processed and refused messages from the inbox. Rows are found by id, because parking
+ * changes their `ctid`. The entity must match too, because ids are reused after a database restore.
  */
 const taken: Part = (writes, to) => {
   const rows = writes.flatMap((write) => {
@@ -136,7 +142,10 @@ taken as (
 )`;
 };
 
-/** This part sees the rows that `taken` removes, as all parts have the same snapshot. */
+/**
+ * Copies refused messages to the dead letters. It still sees the rows that `taken` deletes, because
+ * all CTEs share one snapshot.
+ */
 const refused: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.refused ?? []).map((row) => ({ write, row })));
   if (rows.length === 0) return null;
@@ -159,8 +168,11 @@ refused as (
 )`;
 };
 
-/** One step along the index for a key without letters. It does not see those of `refused`. */
-const outrun: Part = (writes, to) => {
+/**
+ * Deletes dead letters whose idempotency key has since been processed. For an entity without dead
+ * letters this costs one index lookup. It does not see the rows that `refused` inserts.
+ */
+const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));
   if (rows.length === 0) return null;
   const ids = `${to.texts(rows, ({ write }) => JSON.stringify(write.ranOnce))}::jsonb[]`;
@@ -184,7 +196,7 @@ const erased: Part = (writes, to) => {
     ...entityColumns(rows, to),
     born: to.numbers(rows, ({ write }) => write.erases ?? null),
   };
-  // A statement may change a row only once, and the part `answered` replaces these.
+  // Skip the receipts that the CTE `answered` replaces: a statement may change a row only once.
   const spared = rows.some(({ write }) => write.once.length > 0)
     ? 'and ((kind, key, id) in (select kind, key, id from answers)) is false'
     : '';
@@ -214,22 +226,25 @@ function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Pa
   };
 }
 
-/** Parts without rows are left out: each takes time to run, and behind a pooler to plan. */
+/**
+ * The CTE builders. A statement omits those without rows, because each CTE takes time to run and,
+ * behind a pooler, to plan.
+ */
 const PARTS = [
   records,
-  answers,
+  receipts,
   sent,
   history,
   taken,
   refused,
-  outrun,
+  superseded,
   erased,
   ...fieldParts(IS_STORED),
 ];
 
-/** The statement returns the tags of the stored records. */
+/** Builds the statement, which returns the tags of the records that were stored. */
 export function writeStatement(cluster: string, requests: readonly WriteRequest[]) {
-  // All processes lock rows in the same order, so two writers do not block each other.
+  // Sort by key, so that all processes lock rows in the same order and cannot deadlock.
   const sorted = [...requests].sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
   const parameters = new Parameters(cluster);
   const parts = PARTS.flatMap((part) => part(sorted, parameters) ?? []);

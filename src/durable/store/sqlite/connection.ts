@@ -2,21 +2,24 @@ import { isAnyArrayBuffer } from 'node:util/types';
 import { LRUCache } from 'lru-cache';
 import type { Driver, SqliteDatabase, SqliteStatement, SqliteValues } from './driver.ts';
 
-/** `node:sqlite` of Node 22 takes an array without memory of its own for null. */
+/** An empty blob. On Node.js 22, `node:sqlite` binds an array with no backing memory as null. */
 const NO_BYTES = new Uint8Array(1).subarray(1);
 
-/** More than the store has. The handlers of feeds may make up any number of statements. */
+/**
+ * Size of the prepared statement cache. All statements of the store fit; the limit exists because
+ * feed handlers may generate any number of statements.
+ */
 const MAX_PREPARED = 200;
 
 export function blobOf(bytes: Uint8Array | null): Uint8Array | null {
   return bytes?.length === 0 ? NO_BYTES : bytes;
 }
 
-/** A database that behaves alike with all drivers, and keeps its prepared statements. */
+/** Wraps a database to hide the differences between drivers, and caches prepared statements. */
 export class Connection {
-  /** The name of the file in SQL. Pragmas and new tables need it; other statements do not. */
+  /** The schema name of the database file. Only pragmas and `create` statements need it. */
   readonly schema: string;
-  /** The application has opened the database, uses it as well, and closes it. */
+  /** True if the application opened the database. It then also uses it and must close it. */
   readonly isShared: boolean;
   readonly #database: SqliteDatabase;
   readonly #prepared = new LRUCache<string, SqliteStatement>({ max: MAX_PREPARED });
@@ -33,8 +36,8 @@ export class Connection {
 
   static open({ name, Database }: Driver, file: string): Connection {
     if (name !== 'libsql') return new Connection(new Database(file), 'main', false);
-    // `libsql` keeps its main file open until the garbage collector has taken each statement. An
-    // attached file can be closed at once.
+    // `libsql` keeps its main file open until all statements have been garbage-collected. Attach
+    // the file instead, because an attached file can be closed immediately.
     const connection = new Connection(new Database(':memory:'), 'entities', false);
     try {
       connection.run('attach :file as entities', { file });
@@ -46,8 +49,8 @@ export class Connection {
   }
 
   /**
-   * Another connection to the file, by the same copy of SQLite, which waits for no lock. A database
-   * in memory has no second one, and gives itself.
+   * Opens another connection to the same file, with the same driver and no busy timeout. An
+   * in-memory database cannot have a second connection, so it returns itself.
    */
   second(): Connection {
     const { file } = this;
@@ -73,31 +76,31 @@ export class Connection {
     return Number(this.#prepare(text).run(values).changes);
   }
 
-  /** `Row` has the columns that the statement names. */
+  /** Returns all result rows. `Row` must match the selected columns; this is not checked. */
   all<Row>(text: string, values: SqliteValues = {}): readonly Row[] {
     return this.#prepare(text).all(values).map(plainRow) as Row[];
   }
 
-  /** For a statement that may or may not have rows. */
+  /** Runs any statement, and returns an empty array if it is not one that produces rows. */
   rowsOrNone<Row>(text: string, values: SqliteValues): readonly Row[] {
     if (this.#prepare(text).reader !== false) return this.all(text, values);
     this.run(text, values);
     return [];
   }
 
-  /** The present value of a pragma. */
+  /** Returns the current value of a pragma. */
   pragma(name: string): unknown {
     const [row = {}] = this.all<object>(`pragma ${this.schema}.${name}`);
     return Object.values(row)[0];
   }
 
-  /** The path of the file, with all links resolved; empty for a database in memory. */
+  /** The path of the file, with symbolic links resolved. Empty for an in-memory database. */
   get file(): string {
     const files = this.all<{ name: string; file: string }>('pragma database_list');
     return files.find(({ name }) => name === this.schema)?.file ?? '';
   }
 
-  /** Leaves a shared database open. */
+  /** Closes the database, unless it is shared with the application. */
   close(): void {
     if (this.isShared) return;
     try {
@@ -119,8 +122,8 @@ export class Connection {
 }
 
 /**
- * Rows of `node:sqlite` have no prototype, `libsql` gives a blob as an ArrayBuffer, and an
- * application may have chosen bigint for all whole numbers.
+ * Normalizes a row across drivers: `node:sqlite` rows have no prototype, `libsql` returns blobs as
+ * ArrayBuffers, and the application may have enabled bigint for all integers.
  */
 function plainRow(row: unknown): unknown {
   const plain: Record<string, unknown> = Object.assign({}, row);

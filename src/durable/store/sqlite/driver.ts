@@ -1,17 +1,15 @@
 import { MissingPackageError } from '../../../errors/sharding.ts';
 
-/**
- * Values by the names of parameters, without colons. `better-sqlite3` has no numbered parameters.
- */
+/** Named parameter values, keyed without the colon. `better-sqlite3` has no numbered parameters. */
 export type SqliteValues = Readonly<Record<string, string | number | bigint | null | Uint8Array>>;
 
-/** The common part of `node:sqlite`, `better-sqlite3` and `libsql`. */
+/** The statement API that `node:sqlite`, `better-sqlite3` and `libsql` have in common. */
 export interface SqliteStatement {
   run(values: SqliteValues): { readonly changes: number | bigint };
   all(values: SqliteValues): readonly unknown[];
-  /** False in `better-sqlite3` for a statement without rows, which then refuses `all`. */
+  /** `better-sqlite3` sets this to false if the statement returns no rows; `all()` then throws. */
   readonly reader?: boolean;
-  /** Only `node:sqlite` has these two, whose defaults are options of its databases. */
+  /** Only `node:sqlite` has these two setters. They override options of the database. */
   setAllowBareNamedParameters?(isAllowed: boolean): unknown;
   setReturnArrays?(isEnabled: boolean): unknown;
 }
@@ -31,13 +29,14 @@ export interface Driver {
 }
 
 /**
- * The SQLite of Node.js, else that of the first installed package. `libsql` has the oldest SQLite,
- * so it comes last. The error names it, since it installs without a compiler.
+ * Loads `node:sqlite` if it is available, and otherwise the first installed package. `libsql` comes
+ * last because it bundles the oldest SQLite. The error still recommends it, because it installs
+ * without a compiler.
  *
  * @throws MissingPackageError
  */
 export async function loadDriver(): Promise<Driver> {
-  // Missing before Node.js 22.5, and without a flag before 22.13.
+  // `node:sqlite` is missing before Node.js 22.5, and needs a flag before 22.13.
   const builtIn = classIn(process.getBuiltinModule?.('node:sqlite'), 'DatabaseSync');
   if (builtIn !== null) return { name: 'node:sqlite', Database: builtIn };
   // @ts-expect-error: an optional package, whose types need not be installed either.

@@ -9,7 +9,7 @@ import { fieldOf } from './driver.ts';
 
 const NAME = 'sqlite';
 
-/** Primary result codes of SQLite, as the packages write them and as numbers. */
+/** SQLite's primary result codes. The npm drivers report the name, and `node:sqlite` the number. */
 const CODES = {
   SQLITE_BUSY: 5,
   SQLITE_LOCKED: 6,
@@ -36,24 +36,27 @@ function isCode(name: string): name is Code {
   return Object.hasOwn(CODES, name);
 }
 
-/** Null for other errors, and for codes that are handled alike. */
+/** Returns the error's result code, or null if it has none or the code is not in `CODES`. */
 function codeOf(error: unknown): Code | null {
   const code = fieldOf(error, 'code');
   const errcode = fieldOf(error, 'errcode');
   const names = Object.keys(CODES).filter(isCode);
   if (typeof errcode === 'number') {
-    // The higher bits say more about the same failure.
+    // The low byte of an extended result code is the primary code.
     return names.find((name) => CODES[name] === errcode % 256) ?? null;
   }
   return names.find((name) => typeof code === 'string' && code.startsWith(name)) ?? null;
 }
 
-/** The texts of SQLite and of `better-sqlite3` for these cases, which have no code of their own. */
+/**
+ * Matches the messages by which SQLite and `better-sqlite3` report that the connection is in use.
+ * These errors have no distinct code.
+ */
 const IN_USE = /within a transaction|busy executing a query/;
 
 /**
- * Another process writes, or opens the file for the first time. Or the application has a
- * transaction or an iterator open on the shared connection.
+ * True if the operation should be retried: another process is writing or initializing the file, or
+ * the application has a transaction or an iterator open on the shared connection.
  */
 export function isBusy(error: unknown): boolean {
   const code = codeOf(error);
@@ -61,7 +64,7 @@ export function isBusy(error: unknown): boolean {
   return !ClusterError.is(error) && IN_USE.test(String(fieldOf(error, 'message')));
 }
 
-/** The driver could not hand a value to SQLite. */
+/** True if the driver could not bind a parameter value. */
 export function isBadValue(error: unknown): boolean {
   const name = fieldOf(error, 'name');
   return name === 'TypeError' || name === 'RangeError';
@@ -82,7 +85,10 @@ export function failure(
   return new StoreError(NAME, reason, outcome, cause === undefined ? undefined : { cause });
 }
 
-/** For the first statements on a file: the file itself may have to be changed. */
+/**
+ * Wraps an error that occurred while opening the file. Problems with the file itself, which the
+ * operator has to fix, become a `StoreSetupError`.
+ */
 export function openFailureOf(error: unknown, file: string): ClusterError {
   const cause = StoreError.is(error) ? error.cause : error;
   const code = codeOf(cause);

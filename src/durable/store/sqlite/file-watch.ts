@@ -3,37 +3,47 @@ import { StoreError, type StoreOutcome } from '../../../errors/stores.ts';
 import type { Connection } from './connection.ts';
 
 /**
- * Notices when the database of this process is no longer the one on the disk. SQLite goes on with
- * files that were deleted or replaced, and what it writes to them is gone at the next start. A
- * second copy of SQLite in the process does not see the locks of the first: it deletes the log of
- * the first, or writes over its commits.
+ * Detects that the open database no longer matches the files on disk. SQLite keeps using files that
+ * were deleted or replaced, and whatever it writes to them is lost at the next start. A second copy
+ * of the SQLite library in the process does not see the first copy's locks, so it may delete the
+ * write-ahead log or overwrite commits.
  */
 export class FileWatch {
   readonly #connection: Connection;
   readonly #file: string;
-  /** The identity of each file at the start. Open files keep their numbers to themselves. */
+  /**
+   * The device and inode of each file at startup. An inode is not reused while its file is open.
+   */
   readonly #identities: ReadonlyMap<string, string | null>;
-  /** The highest count of commits that this session has seen. */
+  /** The highest value of the commit counter that this session has seen. */
   #commits = 0;
   #problem: Error | null = null;
 
   constructor(connection: Connection) {
     this.#connection = connection;
     this.#file = connection.file;
-    // The watch never opens these files: closing one would drop the locks of the whole process.
+    // Only `stat` these files: closing a descriptor would release the whole process's locks on it.
     const paths = this.#file === '' ? [] : ['', '-wal', '-shm'].map((end) => this.#file + end);
     const identities = paths.map((path) => [path, identityOf(path)] as const);
     this.#identities = new Map(identities.filter(([, identity]) => identity !== null));
   }
 
-  /** Once this has thrown, it always throws. @throws StoreError */
+  /**
+   * Throws if a file was deleted or replaced, or commits were lost. The failure is permanent.
+   *
+   * @throws StoreError
+   */
   check(outcome: StoreOutcome): void {
     this.#problem ??= this.#changedFile();
     if (this.#problem === null) return;
     throw new StoreError('sqlite', 'file_changed', outcome, { cause: this.#problem });
   }
 
-  /** The count of commits that the present transaction starts from. @throws StoreError */
+  /**
+   * Reads the commit counter in the current transaction, and throws if it has gone backwards.
+   *
+   * @throws StoreError
+   */
   count(): number {
     const [row] = this.#connection.all<{ commits: number }>('select commits from chartmesh_store');
     const commits = row?.commits ?? 0;
@@ -47,12 +57,12 @@ export class FileWatch {
     return commits;
   }
 
-  /** To be called within each writing transaction. */
+  /** Increments the stored commit counter. Call it in every write transaction. */
   raise(): void {
     this.#connection.run('update chartmesh_store set commits = commits + 1');
   }
 
-  /** To be called right after the commit of that transaction. */
+  /** Updates the expected commit counter. Call it right after a write transaction commits. */
   raised(): void {
     this.#commits += 1;
   }

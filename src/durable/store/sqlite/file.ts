@@ -14,14 +14,14 @@ const NAME = 'sqlite';
 export function pathOf(file: unknown): string {
   if (file instanceof URL) return pathOfUrl(file.href, file);
   if (typeof file !== 'string' || file === '' || file.includes('\0')) throw invalid(file);
-  // A database in memory belongs to one connection, and each node has its own.
+  // An in-memory database is private to one connection, and each node opens its own.
   if (file === ':memory:') {
     const problem = 'nodes cannot share a database in memory';
     throw new StoreSetupError(NAME, 'invalid', problem, 'Use memoryStore(), or name a file.');
   }
   if (!/^file:/i.test(file)) return resolve(file);
-  // SQLite looks for `file:orders.db` in the current folder; as a URL it would be in the root
-  // folder.
+  // SQLite resolves `file:orders.db` against the working directory, but a URL parser resolves it
+  // against the root. Therefore only absolute paths are parsed as URLs.
   if (file[5] === '/') return pathOfUrl(file, file);
   const [relative = ''] = file.slice(5).split(/[?#]/);
   return resolve(decodeURIComponent(relative));
@@ -35,7 +35,7 @@ export function checkFolder(path: string): void {
   throw new StoreSetupError(NAME, 'file', problem, `Create it: mkdir -p ${JSON.stringify(folder)}`);
 }
 
-/** SQLite would create the file, and a wrong name would pass for an empty store. */
+/** Throws if the file is missing. SQLite would create it, so a typo would look like no data. */
 export function checkFile(path: string): void {
   if (statSync(path, { throwIfNoEntry: false })) return;
   const hint = 'Name the file in which the nodes keep their entities.';

@@ -1,15 +1,18 @@
-/** Runs the SQL of a feed's handler alike with all drivers. */
+/** Adapts the SQL of feed handlers, so that it behaves the same with all drivers. */
 import { preview } from '../../../errors.ts';
 import type { SqliteValues } from './driver.ts';
 
-/** Texts, quoted names, comments and words, in which no sign counts; parameters; semicolons. */
+/**
+ * Tokenizes SQL to find parameters and semicolons. String literals, quoted identifiers, comments
+ * and words are single tokens, so that the characters inside them are ignored.
+ */
 const TOKENS =
   /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|\w[\w$]*|\?\d*|\$\d+|\S/g;
 const TRIGGER = /^\s*create\s+(?:temp\w*\s+)?trigger\b/i;
 
 /**
- * The statement with named parameters, the only ones that all drivers take in any order. `?`, `?1`
- * and `$1` count as in SQLite and PostgreSQL.
+ * Rewrites a statement to use named parameters, the only kind that all drivers accept in any order.
+ * `?`, `?1` and `$1` are numbered as in SQLite and PostgreSQL.
  *
  * @throws TypeError
  */
@@ -23,7 +26,7 @@ export function withNames(
   let hasEnded = false;
   const text = given.replace(TOKENS, (token) => {
     if (token.startsWith('--') || token.startsWith('/*')) return token;
-    // Two of the drivers would drop further statements in silence.
+    // Reject multiple statements: two of the drivers would silently ignore all but the first.
     if (hasEnded && token !== ';') throw new TypeError('tx.query() takes one statement at a time');
     hasEnded ||= token === ';' && (!TRIGGER.test(given) || last.toLowerCase() === 'end');
     last = token;
@@ -40,11 +43,15 @@ export function withNames(
   throw new TypeError(`the statement has ${highest} parameters, and got ${list.length} values`);
 }
 
-/** Converts what `pg` takes, too. `libsql` ends the process over some other values. */
+/**
+ * Converts a parameter for SQLite, including the booleans and dates that `pg` accepts. Unsupported
+ * values throw here, because some of them would crash the process in `libsql`.
+ */
 function storable(value: unknown): SqliteValues[string] {
   if (value === undefined || value === null) return null;
   if (typeof value === 'boolean') return BigInt(value);
-  // The drivers bind a number as a real, which a column of texts would keep as `7.0`.
+  // Bind integers as bigint: the drivers bind a number as REAL, which a TEXT column stores as
+  // `7.0`.
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
   if (typeof value === 'string') return value;
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;

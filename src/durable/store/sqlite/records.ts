@@ -1,4 +1,4 @@
-/** Reads all records of a kind, from tables of any format, and changes nothing in the file. */
+/** Scans all records of a kind. Works on tables of any format, and does not modify the file. */
 import { unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
@@ -16,7 +16,7 @@ from chartmesh_entity where cluster = :cluster and kind = :kind and key > :after
   and body is not null
 order by key limit :limit`;
 
-/** Each page is a transaction of its own, so the log of the file does not grow. */
+/** Reads each page in its own transaction, so that no long reader makes the WAL grow. */
 export async function* recordsIn(
   connection: Connection,
   name: { readonly cluster: string; readonly kind: string },
@@ -30,7 +30,7 @@ export async function* recordsIn(
     for (; limit < sizes.length && bytes < DURABLE.scanBytes; limit += 1) {
       bytes += sizes[limit]?.size ?? 0;
     }
-    // Tables of format 1 lack the column.
+    // Tables of format 1 have no `fields` column.
     const column = hasTable(connection, 'chartmesh_store') ? 'fields' : 'null as fields';
     const rows = connection.all<Row>(`select key, body, ${column} ${AFTER}`, { ...values, limit });
     return rows.map(({ key, body, fields }) => ({ key, body, ...fieldsIn(fields) }));

@@ -1,11 +1,11 @@
 import { StoreSetupError } from '../../../errors/stores.ts';
 import type { Connection } from './connection.ts';
 
-/** The highest number in `chartmesh_format` with which this release may run. */
+/** The highest format number in `chartmesh_format` that this release supports. */
 const FORMAT = 2;
 
 /**
- * Creates the tables, or upgrades those of format 1. To be called within a transaction.
+ * Creates the tables, or upgrades them from format 1. Call it inside a transaction.
  *
  * @throws StoreSetupError
  */
@@ -31,8 +31,9 @@ export function hasTable(connection: Connection, name: string): boolean {
 }
 
 /**
- * As in PostgreSQL. Rows with bodies are found by an index, as a tree of large rows would be slow.
- * The index of due times lacks `key` in files of earlier releases; pages then have to sort.
+ * The tables of format 1; `postgres/schema.ts` documents the columns. Tables with bodies keep their
+ * rowid, because `without rowid` is slow for large rows. In files from earlier releases the
+ * due-time index lacks `key`, so paging needs a sort there.
  */
 const format1 = (schema: string) => `
 create table if not exists ${schema}.chartmesh_life (
@@ -67,8 +68,8 @@ insert or ignore into chartmesh_format (format) values (1);
 `;
 
 /**
- * What format 2 adds. It rewrites no row and indexes no old table, so it takes some ms in a file of
- * any size. `chartmesh_format` stays at 1, so that processes of format 1 can still start.
+ * The upgrade to format 2. It rewrites no row and indexes no existing table, so it takes a few ms
+ * for a file of any size. `chartmesh_format` stays at 1, so that format 1 nodes can still start.
  */
 const format2 = (schema: string) => `
 create table ${schema}.chartmesh_store (
@@ -138,7 +139,7 @@ alter table chartmesh_entity add column attempts integer not null default 0;
 alter table chartmesh_once add column born integer;
 `;
 
-/** Also part of format 2: the nodes that find each other through the store. */
+/** The table for node discovery through the store. It is also part of format 2. */
 const nodes = (schema: string) => `
 create table ${schema}.chartmesh_node (
   cluster text not null, uid text not null, id text not null, since integer not null,

@@ -1,7 +1,7 @@
 /** The statements on SQLite. Each has the parameter `:cluster`. */
 import { ONCE_FIELD } from '../letters.ts';
 
-const isLiving = (life: string) => `exists (
+const isLeaseActive = (life: string) => `exists (
   select 1 from chartmesh_life l where l.cluster = :cluster and l.life = ${life} and not l.gone
 )`;
 
@@ -48,20 +48,23 @@ export const END = `
 update chartmesh_life set gone = 1
 where cluster = :cluster and life = :life and beat = coalesce(:beat, beat)`;
 
-export const IS_LIVING = `select 1 where ${isLiving(':life')}`;
+export const IS_LIVING = `select 1 where ${isLeaseActive(':life')}`;
 
 export const SHARDS = `
-select kind, shard, epoch, life, not ${isLiving('s.life')} as free,
+select kind, shard, epoch, life, not ${isLeaseActive('s.life')} as free,
   marked is not null as marked
 from chartmesh_shard s where cluster = :cluster`;
 
-/** The epoch is the fence: only the present owner uses the present epoch. */
+/**
+ * Hands a shard over to a lease. The epoch is the fencing token: only the current owner passes the
+ * current epoch.
+ */
 export const GIVE = `
 update chartmesh_shard as s set life = :life, epoch = epoch + 1, marked = epoch + 1
 where cluster = :cluster and kind = :kind and shard = :shard and epoch = :epoch
-  and ${isLiving(':life')}`;
+  and ${isLeaseActive(':life')}`;
 
-export const CLAIM = `${GIVE} and not ${isLiving('s.life')}`;
+export const CLAIM = `${GIVE} and not ${isLeaseActive('s.life')}`;
 
 export const MARK = `
 update chartmesh_shard set marked = epoch
@@ -103,7 +106,7 @@ export const STORE_ONCE = `
 insert or replace into chartmesh_once (cluster, kind, key, id, print, until, answer, born)
 values (:cluster, :kind, :key, :id, :print, :until, :answer, :born)`;
 
-/** From after (:due, :key) to before (:lastDue, :lastKey). */
+/** Reads the due entities of a shard strictly between (:due, :key) and (:lastDue, :lastKey). */
 export const DUE = `
 select key, due from chartmesh_entity
 where cluster = :cluster and kind = :kind and shard = :shard and due is not null
@@ -124,7 +127,7 @@ from chartmesh_inbox`;
 
 export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
 
-/** Here and below, `+` keeps the planner from an index that would need a sort. */
+/** Here and below, a unary `+` stops the planner from using an index that would require a sort. */
 export const SIZES_OF_KIND = `
 ${SIZES} where cluster = :cluster and kind = :kind and +id <= :lastId order by key, id limit :limit`;
 
@@ -149,24 +152,30 @@ select cluster, kind, key, :born, id, :at, :reason, :error, case
     else event end, body
 from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
-/** Plain SQL writes a `once` without the `=` that the id of its answer has. */
+/**
+ * Deletes dead letters whose idempotency key has since been processed. Messages inserted with plain
+ * SQL lack the `=` prefix of a receipt id, so it is added for the comparison.
+ */
 export const REMOVE_OUTRUN = `
 delete from chartmesh_dead where ${OF_KEY} and case when json_valid(event) then
   case when body is null then '=' else '' end || json_extract(event, '$.${ONCE_FIELD}')
 end in (select value from json_each(:ids))`;
 
-/** One step along the index of the poll. */
-const step = (columns: string, condition: string) => `
+/** Builds a query for the first entry of the inbox poll index that meets the condition. */
+const firstPollEntry = (columns: string, condition: string) => `
 select ${columns} from chartmesh_inbox indexed by chartmesh_inbox_poll
 where cluster = :cluster and ${condition} order by kind, parked, shard, key limit 1`;
 
 const OF_POLL = 'kind = :kind and parked = :parked';
 
-export const FIRST_KIND = step('kind, parked', 'true');
-export const NEXT_KIND = step('kind, parked', 'kind > :kind');
-export const HAS_PARKED = step('1', 'kind = :kind and parked = 1');
-export const NEXT_KEY = step('shard, key', `${OF_POLL} and shard = :shard and key > :key`);
-export const NEXT_SHARD = step('shard, key', `${OF_POLL} and shard > :shard`);
+export const FIRST_KIND = firstPollEntry('kind, parked', 'true');
+export const NEXT_KIND = firstPollEntry('kind, parked', 'kind > :kind');
+export const HAS_PARKED = firstPollEntry('1', 'kind = :kind and parked = 1');
+export const NEXT_KEY = firstPollEntry(
+  'shard, key',
+  `${OF_POLL} and shard = :shard and key > :key`,
+);
+export const NEXT_SHARD = firstPollEntry('shard, key', `${OF_POLL} and shard > :shard`);
 
 export const PARK = `
 update chartmesh_inbox set parked = 1 where id in (
@@ -185,7 +194,7 @@ export const SET_RELAY = `
 insert or replace into chartmesh_relay (cluster, kind, source, batch, cargo)
 values (:cluster, :kind, :source, :batch, :cargo)`;
 
-/** From each state to the next one along the index. */
+/** Lists the distinct states of a kind with a skip scan, which reads one index entry per state. */
 export const STATES = `
 with recursive found (state) as (
   select min(state) from chartmesh_entity where cluster = :cluster and kind = :kind
@@ -197,7 +206,10 @@ with recursive found (state) as (
 )
 select state from found where state is not null`;
 
-/** Only the rows of forgotten entities have to be read, beside the index. */
+/**
+ * Counts entities per state. The state index suffices except for `forgotten`, where `body` shows
+ * whether the entity was deleted.
+ */
 export const COUNT = `
 select state, count(*) as count, min(since) as since from chartmesh_entity
 where cluster = :cluster and kind = :kind and state <> 'forgotten' group by state
@@ -221,24 +233,27 @@ export const CLEAN_ONCE = clean('chartmesh_once', 'until');
 
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 
-/** Without `:born`, the rows of all lives of the key. */
+/** SQL condition: the row belongs to generation `:born`. A null on either side always matches. */
 const IS_OWN = 'coalesce(born = :born, true)';
 
-/** Of a row of the history: its entity is gone. `forgetAfterMs` leaves such rows behind. */
+/**
+ * SQL condition: the history row belongs to a generation that no longer exists. `forgetAfterMs`
+ * leaves such rows behind.
+ */
 const IS_PAST = `born is not (select born from chartmesh_entity where ${OF_KEY} and body is not null)`;
 
-const ERASE_STEPS = `
+const ERASE_HISTORY = `
 delete from chartmesh_history where rowid in (
   select rowid from chartmesh_history where ${OF_KEY} and (${IS_OWN} or ${IS_PAST}) limit :limit
 )`;
 
-const EMPTY_ANSWERS = `
+const EMPTY_RECEIPTS = `
 update chartmesh_once set answer = x'' where rowid in (
   select rowid from chartmesh_once
   where ${OF_KEY} and length(answer) > 0 and ${IS_OWN} limit :limit
 )`;
 
-export const ERASE = [EMPTY_ANSWERS, ERASE_STEPS];
+export const ERASE = [EMPTY_RECEIPTS, ERASE_HISTORY];
 
 export const ERASE_DEAD = `delete from chartmesh_dead where ${OF_KEY}`;
 

@@ -47,7 +47,7 @@ delete from chartmesh_inbox
 where id in (select id from ${BY_KEY} where ${OF_QUEUE} limit ${DURABLE.maxCleaned})`;
 
 const TAKE = `delete from chartmesh_inbox where ${OF_STEP} returning body`;
-const HOLD = `update chartmesh_inbox set parked = 1, once = :note where ${OF_STEP}`;
+const PARK = `update chartmesh_inbox set parked = 1, once = :note where ${OF_STEP}`;
 
 export function feedLag(
   statements: Statements,
@@ -88,24 +88,24 @@ export interface FeedFile {
   readonly clock: Clock;
   /** @throws StoreError when the file is no longer the one on the disk */
   check(): void;
-  /** Resolves when the commits so far are on the disk. */
+  /** Resolves when all commits so far are flushed to disk. */
   sync(): Promise<void>;
 }
 
 /**
- * Lets the feeds of a session take turns. A transaction of a feed holds the lock of the whole file,
- * so each is followed by a rest as long as itself, and a feed gives way to all other writers. That
- * leaves room for the renewals of leases, however slow the handlers are.
+ * Runs the feed transactions of a session one at a time. A feed transaction locks the whole file,
+ * so each is followed by an idle period of the same length, and feeds retry the lock less often
+ * than other writers. This leaves time for lease renewals, however slow the handlers are.
  *
- * The transactions run on a second connection. On a database that the application shares, its own
- * statements would otherwise fall into a transaction that waits for a handler, and be undone with
- * it.
+ * The transactions use a second connection. On a shared connection, the application's own
+ * statements would otherwise join a transaction that is waiting for a handler, and could be rolled
+ * back with it.
  */
 export class FeedTurns {
   readonly #file: FeedFile;
   #second: Connection | null = null;
   #last: Promise<void> = Promise.resolve();
-  #restsUntil = 0;
+  #idleUntil = 0;
   #isClosed = false;
 
   constructor(file: FeedFile) {
@@ -116,25 +116,25 @@ export class FeedTurns {
   async begin(queue: string): Promise<FeedTransaction> {
     const { clock } = this.#file;
     const before = this.#last;
-    let over = () => {};
+    let release = () => {};
     this.#last = new Promise((resolve) => {
-      over = resolve;
+      release = resolve;
     });
     await before;
     try {
       const connection = await this.#lock();
       const lockedAt = clock.now();
       return new SqliteFeedTransaction({ ...this.#file, connection }, queue, () => {
-        this.#restsUntil = 2 * clock.now() - lockedAt;
-        over();
+        this.#idleUntil = 2 * clock.now() - lockedAt;
+        release();
       });
     } catch (error) {
-      over();
+      release();
       throw failureOf(error, 'undone');
     }
   }
 
-  /** Waits for the open transaction. */
+  /** Waits for the open transaction, then closes the second connection. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#last;
@@ -144,9 +144,9 @@ export class FeedTurns {
   async #lock(): Promise<Connection> {
     const { clock, connection, check } = this.#file;
     const until = clock.now() + DURABLE.slowStatementMs;
-    let pauseMs = Math.min(this.#restsUntil - clock.now(), DURABLE.statementTimeoutMs);
-    for (; ; pauseMs = FEEDS.sqliteGiveWayMs) {
-      await new Promise<void>((resolve) => void clock.setTimeout(resolve, pauseMs));
+    let delayMs = Math.min(this.#idleUntil - clock.now(), DURABLE.statementTimeoutMs);
+    for (; ; delayMs = FEEDS.sqliteGiveWayMs) {
+      await new Promise<void>((resolve) => void clock.setTimeout(resolve, delayMs));
       if (this.#isClosed) throw failure('closed', 'undone');
       try {
         check();
@@ -164,14 +164,14 @@ export class FeedTurns {
 class SqliteFeedTransaction implements FeedTransaction {
   readonly #file: FeedFile;
   readonly #names: { readonly cluster: string; readonly queue: string };
-  /** Null after the end. */
-  #unlocked: (() => void) | null;
+  /** Lets the next feed transaction start. Null once this transaction has ended. */
+  #onUnlock: (() => void) | null;
   #hasSavepoint = false;
 
-  constructor(file: FeedFile, queue: string, unlocked: () => void) {
+  constructor(file: FeedFile, queue: string, onUnlock: () => void) {
     this.#file = file;
     this.#names = { cluster: file.cluster, queue };
-    this.#unlocked = unlocked;
+    this.#onUnlock = onUnlock;
   }
 
   async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
@@ -193,7 +193,7 @@ class SqliteFeedTransaction implements FeedTransaction {
   async putBack({ id, key }: WaitingStep, note: string): Promise<void> {
     this.#run((connection) => {
       connection.exec('rollback to chartmesh_step');
-      connection.run(HOLD, { ...this.#names, id, key, note });
+      connection.run(PARK, { ...this.#names, id, key, note });
     });
   }
 
@@ -204,21 +204,21 @@ class SqliteFeedTransaction implements FeedTransaction {
   }
 
   async abandon(): Promise<void> {
-    if (this.#unlocked === null) return;
+    if (this.#onUnlock === null) return;
     try {
       this.#file.connection.exec('rollback');
     } catch {
-      // Some errors have rolled back by themselves.
+      // After some errors, SQLite has already rolled back the transaction.
     }
     this.#end();
   }
 
   #end(): void {
-    this.#unlocked?.();
-    this.#unlocked = null;
+    this.#onUnlock?.();
+    this.#onUnlock = null;
   }
 
-  #run<Answer>(work: (connection: Connection) => Answer): Answer {
+  #run<Result>(work: (connection: Connection) => Result): Result {
     try {
       return work(this.#file.connection);
     } catch (error) {

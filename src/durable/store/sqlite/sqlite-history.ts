@@ -1,6 +1,7 @@
 /**
- * The histories of one cluster. The column `revision` has the `seq` of a step. A row with an empty
- * `kind` is no step: its `key` names a kind, and `at` is its `keepMs`.
+ * The entity histories of one cluster. The `revision` column holds the `seq` of a transition. A row
+ * with an empty `kind` is a retention setting instead: its `key` names a kind, and `at` holds that
+ * kind's `keepMs`.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
@@ -12,7 +13,7 @@ const ADD = `
 insert or replace into chartmesh_history (cluster, kind, key, born, revision, at, body)
 values (:cluster, :kind, :key, :born, :seq, :at, :body)`;
 
-/** The plus keeps SQLite from the index of times. */
+/** The unary `+` on `at` stops SQLite from choosing the index on that column. */
 const PAGE = `
 from chartmesh_history
 where cluster = :cluster and kind = :kind and key = :key and revision > :after and +at >= :since
@@ -49,7 +50,7 @@ export class SqliteHistory {
     this.#statements.run(ADD, { kind, key, born, seq, at, body: blobOf(body) });
   }
 
-  /** The sizes are read first, so that no body is loaded in vain. */
+  /** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
   read({ kind, key, after, since, limit, maxBytes }: HistoryQuery): readonly HistoryRow[] {
     const values = { kind, key, after, since, limit };
     const sizes = this.#statements.all<{ bytes: number }>(SIZES, values);
@@ -63,7 +64,7 @@ export class SqliteHistory {
     this.#statements.run(KEEP, { kind, keepMs });
   }
 
-  /** Returns the number of removed rows. */
+  /** Deletes expired history, and returns the number of deleted rows. */
   clean(now: number): number {
     let limit: number = DURABLE.maxCleaned;
     for (const { kind, keepMs } of this.#statements.all<{ kind: string; keepMs: number }>(KEPT)) {

@@ -13,33 +13,37 @@ import { blobOf } from './connection.ts';
 import * as sql from './sql.ts';
 import type { Statements } from './statements.ts';
 
-type Cargo = RelayBatch['rows'][number];
-type Packed = Omit<Cargo, 'body'> & {
+type RelayRow = RelayBatch['rows'][number];
+type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
-  /** The last inbox id of the round to which the batch belongs. */
+  /** The last inbox id of the batch's round (see `StoreSession.pack`). */
   readonly lastId?: number;
 };
 type Sized = { readonly id: number; readonly bytes: number };
 type KindColumns = { readonly kind: string; readonly parked: number };
 type WaitingKey = WaitingPage['keys'][number];
 
-/** The waiting messages of one cluster, and those on their way to another store. */
+/** The inbox of one cluster, and the batches that are being relayed to another store. */
 export class SqliteInbox {
   readonly #statements: Statements;
   readonly #origin: string;
 
-  /** `origin`: of the batches that are packed here. */
+  /** `origin` identifies this session as the source of the relay batches that it creates. */
   constructor(statements: Statements, origin: string) {
     this.#statements = statements;
     this.#origin = origin;
   }
 
-  add(kind: string, { shard, key, once, body }: Omit<Cargo, 'event'>, event: string | null): void {
+  add(
+    kind: string,
+    { shard, key, once, body }: Omit<RelayRow, 'event'>,
+    event: string | null,
+  ): void {
     this.#statements.run(sql.SEND, { kind, shard, key, once, event, body: blobOf(body) });
   }
 
-  /** The sizes are read first, so that no body is loaded in vain. */
+  /** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
   read(kind: string, key: string, limit: number): Pick<ReadAnswer, 'inbox' | 'hasMore'> {
     if (limit === 0) return { inbox: [], hasMore: false };
     const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KEY, { kind, key, limit: limit + 1 });
@@ -100,14 +104,14 @@ export class SqliteInbox {
     const { batch, cargo } = this.#relay(kind, '') ?? { batch: 0, cargo: null };
     if (cargo !== null && batch !== arrived) return { number: batch, ...batchIn(cargo) };
     const limit = DURABLE.maxBatch;
-    const [before]: readonly Packed[] = JSON.parse(cargo ?? '[]');
+    const [before]: readonly StoredRelayRow[] = JSON.parse(cargo ?? '[]');
     const { sizes, lastId } = this.#round(kind, before?.lastId);
     const rows = firstMessages(sizes, limit).rows.flatMap(({ id }) =>
-      this.#statements.all<Cargo>(sql.TAKE, { id }),
+      this.#statements.all<RelayRow>(sql.TAKE, { id }),
     );
     const isEmpty = rows.length === 0;
     const number = isEmpty ? batch : Math.max(batch + 1, now);
-    const packed = isEmpty ? null : cargoOf(rows, this.#origin, lastId);
+    const packed = isEmpty ? null : serializeBatch(rows, this.#origin, lastId);
     this.#statements.run(sql.SET_RELAY, { kind, source: '', batch: number, cargo: packed });
     return isEmpty ? null : { number, rows, origin: this.#origin };
   }
@@ -118,7 +122,10 @@ export class SqliteInbox {
     for (const row of rows) this.add(kind, row, row.event);
   }
 
-  /** The next rows of the round that ends with this id, or else those of a new round. */
+  /**
+   * Returns the ids and sizes of the next rows in the round that ends at `lastId`. If none remain,
+   * it starts a new round.
+   */
   #round(kind: string, lastId: number | undefined) {
     const upTo = (id: number) => {
       const values = { kind, lastId: id, limit: DURABLE.maxBatch };
@@ -137,14 +144,14 @@ export class SqliteInbox {
   }
 }
 
-/** JSON, with each body in base64. */
-function cargoOf(rows: readonly Cargo[], origin: string, lastId: number): string {
-  const textOf = (body: Uint8Array | null) => body && Buffer.from(body).toString('base64');
-  return JSON.stringify(rows.map((row) => ({ ...row, body: textOf(row.body), origin, lastId })));
+/** Serializes a relay batch for the `cargo` column: JSON, with each body in base64. */
+function serializeBatch(rows: readonly RelayRow[], origin: string, lastId: number): string {
+  const base64Of = (body: Uint8Array | null) => body && Buffer.from(body).toString('base64');
+  return JSON.stringify(rows.map((row) => ({ ...row, body: base64Of(row.body), origin, lastId })));
 }
 
 export function batchIn(cargo: string): Omit<RelayBatch, 'number'> {
-  const packed: readonly Packed[] = JSON.parse(cargo);
+  const packed: readonly StoredRelayRow[] = JSON.parse(cargo);
   const rows = packed.map(({ shard, key, once, body, event }) => {
     return { shard, key, once, body: body === null ? null : Buffer.from(body, 'base64'), event };
   });

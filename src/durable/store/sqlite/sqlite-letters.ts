@@ -16,51 +16,54 @@ import type { Statements } from './statements.ts';
 
 type Found = DeadPlace & { readonly place: number; readonly key: string; readonly bytes: number };
 
-const NOTE_CALL = `
+const RECORD_CALL = `
 insert or ignore into chartmesh_once (cluster, kind, key, id, print, until, answer)
 values (:cluster, :kind, :key, :id, '', :until, x'')`;
 
 export function post(statements: Statements, row: PostedRow): void {
   const { kind, key, callId: id, until, shard, once, body } = row;
-  if (statements.run(NOTE_CALL, { kind, key, id, until: Math.ceil(until) }) === 0) return;
+  if (statements.run(RECORD_CALL, { kind, key, id, until: Math.ceil(until) }) === 0) return;
   statements.run(SEND, { kind, key, shard, once, event: null, body });
 }
 
 const ONCE = `'$.${ONCE_FIELD}'`;
 const EVENT = `case when body is not null then null
   when json_type(event, ${ONCE}) is null then event else json_remove(event, ${ONCE}) end`;
-const AT_PLACE = 'from chartmesh_dead where rowid = :place and cluster = :cluster';
+const BY_ROWID = 'from chartmesh_dead where rowid = :place and cluster = :cluster';
 
-const READ = `select key, id, at, reason, error, body, ${EVENT} as event ${AT_PLACE}`;
+const READ = `select key, id, at, reason, error, body, ${EVENT} as event ${BY_ROWID}`;
 
 const RESEND = `
 insert into chartmesh_inbox (cluster, kind, key, once, event, body)
-select cluster, kind, key, json_extract(event, ${ONCE}), ${EVENT}, body ${AT_PLACE}`;
+select cluster, kind, key, json_extract(event, ${ONCE}), ${EVENT}, body ${BY_ROWID}`;
 
 const FOUND = `select rowid as place, key, at, id,
   coalesce(length(body), length(cast(event as blob))) as bytes`;
 
-/** The `+` keeps SQLite from walking all letters of the kind for those of one key. */
-function lettersOf(kind: string, key: string | undefined) {
+/**
+ * Builds the `from` clause for the dead letters of a kind or of one key. With a key, the unary `+`
+ * stops SQLite from scanning all dead letters of the kind through the index on `at`.
+ */
+function deadLetterQuery(kind: string, key: string | undefined) {
   const ofKind = 'from chartmesh_dead where cluster = :cluster and kind = :kind';
   if (key === undefined) return { from: ofKind, at: 'at', values: { kind } };
   return { from: `${ofKind} and key = :key`, at: '+at', values: { kind, key } };
 }
 
-function pageOf({ from, at }: ReturnType<typeof lettersOf>): string {
+function pageOf({ from, at }: ReturnType<typeof deadLetterQuery>): string {
   return `${FOUND} ${from} and (${at}, id) < (:at, :id) order by ${at} desc, id desc limit :limit`;
 }
 
-export const DEAD_LETTERS = pageOf(lettersOf('', undefined));
+export const DEAD_LETTERS = pageOf(deadLetterQuery('', undefined));
 
-/** The sizes are read first, so that no body is loaded in vain. */
+/** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
 export function deadLetters(
   statements: Statements,
   kind: string,
   limit: number,
   { key, after = NEWEST }: DeadFilter,
 ): readonly DeadRow[] {
-  const letters = lettersOf(kind, key);
+  const letters = deadLetterQuery(kind, key);
   const values = { ...letters.values, at: after.at, id: after.id, limit };
   const found = statements.all<Found>(key === undefined ? DEAD_LETTERS : pageOf(letters), values);
   const { rows } = firstMessages(found, limit);
@@ -69,7 +72,7 @@ export function deadLetters(
 
 export function takeDead(statements: Statements, taking: DeadTaking): TakenLetters {
   const { kind, key, places, isResent } = taking;
-  const { from, at, values } = lettersOf(kind, key);
+  const { from, at, values } = deadLetterQuery(kind, key);
   const limit = DURABLE.maxCleaned;
   const highest = () => statements.all<{ id: number | null }>(`select max(id) id ${from}`, values);
   const lastId = taking.lastId ?? (places ? NEWEST.id : (highest()[0]?.id ?? 0));
@@ -82,7 +85,7 @@ export function takeDead(statements: Statements, taking: DeadTaking): TakenLette
   const taken = firstMessages(found, limit).rows.toSorted((a, b) => a.id - b.id);
   for (const { place } of taken) {
     if (isResent) statements.run(RESEND, { place });
-    statements.run(`delete ${AT_PLACE}`, { place });
+    statements.run(`delete ${BY_ROWID}`, { place });
   }
   return { keys: taken.map((letter) => letter.key), lastId };
 }

@@ -1,4 +1,4 @@
-/** `Searches` on SQLite, and the rows of chartmesh_field. */
+/** Implements `Searches` on SQLite, and maintains the rows of chartmesh_field. */
 import type { WriteRequest } from '../entity-store.ts';
 import {
   type Found,
@@ -49,7 +49,7 @@ export class SqliteSearches {
     this.#statements = statements;
   }
 
-  /** After the record of the request was stored. */
+  /** Updates chartmesh_field for a write. Call it after the record was stored. */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) this.#statements.run(REMOVE, { kind, key, ...row });
     for (const row of index?.added ?? []) this.#statements.run(ADD, { kind, key, ...row });
@@ -61,22 +61,22 @@ export class SqliteSearches {
 
   find(search: Search | SinceSearch): Found {
     if (search.order === 'since') {
-      const rows = this.#ask<FoundRow>((to) => sql.oldest(search, to));
+      const rows = this.#query<FoundRow>((to) => sql.oldest(search, to));
       return { rows, keys: [], totals: [], reached: null };
     }
-    const reached = this.#ask<Keyed>((to) => sql.lastStep(search, to))[0]?.key ?? null;
+    const reached = this.#query<Keyed>((to) => sql.lastStep(search, to))[0]?.key ?? null;
     if (reached !== null && sql.isWhole(search.along)) {
       return { keys: [], totals: [], reached: search.after };
     }
-    const rows = <Row>() => this.#ask<Row>((to) => sql.found(search, reached, to));
+    const rows = <Row>() => this.#query<Row>((to) => sql.found(search, reached, to));
     if (search.limit !== null) return { keys: rows<FoundKey>(), totals: [], reached };
     const totals = rows<Total>().map(({ old, ...row }) => ({ ...row, isOld: old === 1 }));
     return { keys: [], totals, reached };
   }
 
   scanShapes(kind: string, after: string, steps: number): ShapeScan {
-    const reached = this.#ask<Keyed>((to) => sql.lastKey(kind, after, steps, to))[0]?.key ?? null;
-    return { shapes: this.#ask((to) => sql.shapesIn(kind, after, reached, to)), reached };
+    const reached = this.#query<Keyed>((to) => sql.lastKey(kind, after, steps, to))[0]?.key ?? null;
+    return { shapes: this.#query((to) => sql.shapesIn(kind, after, reached, to)), reached };
   }
 
   shapes(kind: string): ShapeNotes {
@@ -98,8 +98,11 @@ export class SqliteSearches {
     for (const note of added) this.#statements.run(ADD, rowOf(note));
   }
 
-  /** The text of a statement holds no value, so a connection has to keep only a few of them. */
-  #ask<Row>(build: (to: sql.Dialect) => string): readonly Row[] {
+  /**
+   * Builds and runs a query. All values are bound as parameters, so that only a few distinct
+   * statements reach the prepared statement cache.
+   */
+  #query<Row>(build: (to: sql.Dialect) => string): readonly Row[] {
     const values: Record<string, string | number> = {};
     const add = (value: string | number) => {
       const name = `p${Object.keys(values).length}`;

@@ -22,11 +22,11 @@ import type { WalFile } from './wal-file.ts';
 
 const NAME = 'sqlite';
 
-/** A connection whose tables are there. */
+/** An open database in which the tables exist. */
 export interface OpenFile {
   readonly connection: Connection;
   readonly wal: WalFile | null;
-  /** Of the store. */
+  /** The store id, from the table chartmesh_store. */
   readonly id: string;
 }
 
@@ -56,7 +56,7 @@ export class SqliteSession extends TableSession {
       check: () => this.#watch.check('undone'),
       sync: async () => wal?.sync(),
     });
-    // The connection runs one transaction at a time in any case.
+    // One batch at a time is enough, because the connection cannot run concurrent transactions.
     const options = { store: NAME, clock, width: 1, maxBatch: DURABLE.maxBlockingBatch };
     this.#reads = new BatchQueue({
       ...options,
@@ -98,25 +98,28 @@ export class SqliteSession extends TableSession {
     await Promise.all([this.#feeds.close(), this.#reads.close(), this.#writes.close()]);
     await Promise.allSettled(this.#running);
     await this.#wal?.close();
-    this.#emptyLog();
+    this.#checkpoint();
     this.#connection.close();
   }
 
-  /** Copies the log into the file. SQLite does so by itself only for the last connection. */
-  #emptyLog(): void {
+  /**
+   * Checkpoints the WAL into the database file. On close, SQLite does so only for the last
+   * connection to the file.
+   */
+  #checkpoint(): void {
     try {
       this.#watch.check('undone');
       this.#connection.pragma('wal_checkpoint(passive)');
     } catch {
-      // The log keeps its commits, and the next start reads them there.
+      // A failed checkpoint loses nothing: the commits stay in the WAL for the next start.
     }
   }
 
-  protected async run<Answer>(
+  protected async run<Result>(
     operation: Operation,
-    work: (tables: Tables) => Answer,
+    work: (tables: Tables) => Result,
     limitMs?: number,
-  ): Promise<Answer> {
+  ): Promise<Result> {
     if (this.#closing !== null) throw failure('closed', 'undone');
     const running = this.#transact(operation, work, limitMs);
     this.#running.add(running);
@@ -127,17 +130,21 @@ export class SqliteSession extends TableSession {
     }
   }
 
-  /** Nothing is answered, or read, before it is on the disk. */
-  async #transact<Answer>(
+  /**
+   * Runs `work` in a transaction, and resolves only when everything that it wrote or read is
+   * flushed to disk.
+   */
+  async #transact<Result>(
     operation: Operation,
-    work: (tables: Tables) => Answer,
+    work: (tables: Tables) => Result,
     limitMs: number = DURABLE.statementTimeoutMs,
-  ): Promise<Answer> {
+  ): Promise<Result> {
     const isWriting = OPERATIONS[operation].access === 'write';
-    // An unfinished statement of the application would keep a reader in the past. A writer is
-    // refused there, and waits.
+    // On a shared connection, reads also take the write lock. An unfinished statement of the
+    // application can pin an old snapshot: a plain `begin` would then read stale data, whereas
+    // `begin immediate` fails as busy and is retried.
     const begin = isWriting || this.#connection.isShared ? 'begin immediate' : 'begin';
-    const answer = await this.#transactions.whenFree(() => {
+    const result = await this.#transactions.whenFree(() => {
       this.#watch.check('undone');
       const done = this.#transactions.run(begin, () => {
         const commits = this.#watch.count();
@@ -150,12 +157,12 @@ export class SqliteSession extends TableSession {
     }, limitMs);
     if (!isWriting) {
       await this.#wal?.synced();
-      return answer;
+      return result;
     }
     try {
       await this.#wal?.sync(limitMs);
       this.#watch.check('unknown');
-      return answer;
+      return result;
     } catch (error) {
       throw failureOf(error, 'unknown');
     }

@@ -15,33 +15,33 @@ import { repeatWhileBusy, Transactions } from './transactions.ts';
 import { identityOfFile } from './user-transaction.ts';
 import { WalFile } from './wal-file.ts';
 
-const ofFiles = new Map<string, EntityStore>();
-const ofDatabases = new WeakMap<SqliteDatabase, EntityStore>();
+const storesByPath = new Map<string, EntityStore>();
+const storesByDatabase = new WeakMap<SqliteDatabase, EntityStore>();
 
 /**
- * Entities in a file, for the processes of one machine. The file must lie on a local disk: SQLite
- * cannot share a file over a network.
+ * Stores entities in a SQLite file, for the processes of one machine. The file must be on a local
+ * disk: SQLite cannot share a file over a network.
  *
  * Takes a path or a `file:` URL, whose folder must exist, or an open database of `node:sqlite`,
- * `better-sqlite3` or `libsql`. An application that uses the file as well must pass its database:
- * two copies of SQLite in one process do not see each other's locks. The store leaves that database
- * open.
+ * `better-sqlite3` or `libsql`. An application that also uses the file must pass its database,
+ * because two copies of SQLite in one process do not see each other's locks. The store never closes
+ * that database.
  *
- * The same file, or the same database, gives the same store.
+ * Calls with the same file, or the same database, return the same store.
  *
  * @throws StoreSetupError
  */
 export function sqliteStore(file: string | URL | SqliteDatabase): EntityStore {
   if (isDatabase(file)) {
     const store =
-      ofDatabases.get(file) ?? storeOn('the database', async () => Connection.share(file));
-    ofDatabases.set(file, store);
+      storesByDatabase.get(file) ?? storeOn('the database', async () => Connection.share(file));
+    storesByDatabase.set(file, store);
     return store;
   }
   const path = pathOf(file);
   const store =
-    ofFiles.get(path) ?? storeOn(path, (clock, isReading) => connect(path, clock, isReading));
-  ofFiles.set(path, store);
+    storesByPath.get(path) ?? storeOn(path, (clock, isReading) => connect(path, clock, isReading));
+  storesByPath.set(path, store);
   return store;
 }
 
@@ -49,8 +49,8 @@ async function connect(path: string, clock: Clock, isReading = false): Promise<C
   if (isReading) checkFile(path);
   checkFolder(path);
   const driver = await loadDriver();
-  // `libsql` reads the file at once, which a process that starts at the same moment may have
-  // locked.
+  // Retry while busy: `libsql` reads the file on opening, and another process that is starting at
+  // the same time may have locked it.
   return repeatWhileBusy(clock, () => Connection.open(driver, path), DURABLE.openTimeoutMs);
 }
 
@@ -117,7 +117,7 @@ async function prepare(
   if (mustExist && !(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {
     throw unusedStore('sqlite');
   }
-  // The first process locks the file for a moment.
+  // Retry while busy: the first process to enable WAL mode locks the file briefly.
   await transactions.whenFree(() => configure(connection), DURABLE.openTimeoutMs);
   const create = () => {
     createTables(connection);
@@ -130,7 +130,11 @@ async function prepare(
   return { connection, id, wal: await WalFile.open(connection, clock) };
 }
 
-/** Of a shared database only the journal is changed. @throws StoreSetupError */
+/**
+ * Sets the pragmas that the store needs. On a shared database, only the journal mode is changed.
+ *
+ * @throws StoreSetupError
+ */
 function configure(connection: Connection): void {
   if (!connection.isShared) {
     connection.exec(`pragma busy_timeout = 0; pragma ${connection.schema}.synchronous = full`);

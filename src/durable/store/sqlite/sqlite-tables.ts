@@ -49,7 +49,7 @@ import { Statements } from './statements.ts';
 import { staysOf, troubleOf, versionsOf } from './survey.ts';
 
 type NodeColumns = Omit<ListedNode, 'yields'> & { readonly yields: number };
-type LifeColumns = Omit<LifeRow, 'serves'> & { readonly serves: string };
+type LeaseColumns = Omit<LifeRow, 'serves'> & { readonly serves: string };
 type ShardColumns = Omit<ShardRow, 'isFree' | 'isMarked'> & {
   readonly free: number;
   readonly marked: number;
@@ -60,20 +60,21 @@ type StoredRecord = Pick<ReadAnswer, 'tag' | 'body'> &
 type Due = Omit<DueEntity, 'isUnreadable'>;
 type Erased = { readonly kind: string; readonly key: string; readonly born: number };
 
-/** SQLite orders blobs behind all texts. */
-const BEHIND_ALL_KEYS = new Uint8Array(1);
+/** An upper bound for all keys: SQLite sorts every blob after every string. */
+const AFTER_ALL_KEYS = new Uint8Array(1);
 
-/** The statements of one cluster. Each method runs within a transaction of its caller. */
+/** Implements the store operations for one cluster. The caller provides the transaction. */
 export class SqliteTables implements Tables {
   readonly #statements: Statements;
   readonly #inbox: SqliteInbox;
   readonly #history: SqliteHistory;
   readonly #searches: SqliteSearches;
 
-  /** `id`: of the store. */
+  /** `id` is the store id, from the table chartmesh_store. */
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
-    // Each session is an origin of its own: on machines from one image, even the inode is the same.
+    // Each session gets a random relay origin. Nothing in the file distinguishes it from a copy: on
+    // machines cloned from one image, even the inode is the same.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);
@@ -105,7 +106,7 @@ export class SqliteTables implements Tables {
 
   renew(life: Life): Renewal {
     const isMine = this.#statements.run(sql.RENEW, { life }) > 0;
-    const lives = this.#statements.all<LifeColumns>(sql.LIVES);
+    const lives = this.#statements.all<LeaseColumns>(sql.LIVES);
     return { isMine, lives: lives.map((row) => ({ ...row, serves: JSON.parse(row.serves) })) };
   }
 
@@ -124,11 +125,11 @@ export class SqliteTables implements Tables {
   }
 
   claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
-    return this.#hand(sql.CLAIM, life, shards);
+    return this.#assignShards(sql.CLAIM, life, shards);
   }
 
   give(to: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
-    return this.#hand(sql.GIVE, to, shards);
+    return this.#assignShards(sql.GIVE, to, shards);
   }
 
   mark(life: Life): void {
@@ -230,16 +231,16 @@ export class SqliteTables implements Tables {
   ): readonly DueEntity[] {
     let page: readonly Due[] = [];
     for (const { kind, shard } of shards) {
-      // Once the page is full, a shard is asked only for rows that would get into it.
+      // Once the page is full, query the remaining shards only for rows that sort before its end.
       const last = page[limit - 1];
       const found = this.#statements.all<Pick<Due, 'key' | 'due'>>(sql.DUE, {
         kind,
         shard,
         limit,
         due: after?.due ?? Number.NEGATIVE_INFINITY,
-        key: boundIn(kind, after),
+        key: keyBound(kind, after),
         lastDue: last?.due ?? before,
-        lastKey: boundIn(kind, last),
+        lastKey: keyBound(kind, last),
       });
       if (found.length === 0) continue;
       const rows = found.map(({ key, due }) => ({ kind, key, shard, due }));
@@ -348,36 +349,43 @@ export class SqliteTables implements Tables {
       this.#statements.run(sql.CLEAN_ENTITIES, values) +
       this.#statements.run(sql.CLEAN_ONCE, values);
     const dead = this.#statements.run(sql.CLEAN_DEAD, { before: now - DURABLE.keepDeadMs, limit });
-    const rooms = sql.ERASE.map((text) => ({ text, left: limit }));
+    const budgets = sql.ERASE.map((text) => ({ text, left: limit }));
     for (const erased of this.#statements.all<Erased>(sql.ERASED, { limit })) {
-      if (!this.#eraseWithin(erased, rooms)) break;
+      if (!this.#eraseWithin(erased, budgets)) break;
       this.#statements.run(sql.REMOVE_ERASED, erased);
     }
-    return rooms.reduce(
+    return budgets.reduce(
       (sum, { left }) => sum + limit - left,
       expired + dead + this.#history.clean(now),
     );
   }
 
-  /** Leaves a row in chartmesh_erase when `clean` has to go on. */
+  /** Erases an entity's data. If rows remain, it adds a job to chartmesh_erase for `clean`. */
   #erase(erased: Erased): void {
     this.#statements.run(sql.ERASE_DEAD, { kind: erased.kind, key: erased.key });
-    const rooms = sql.ERASE.map((text) => ({ text, left: DURABLE.maxCleaned }));
-    const isDone = this.#eraseWithin({ ...erased, born: null }, rooms);
+    const budgets = sql.ERASE.map((text) => ({ text, left: DURABLE.maxCleaned }));
+    const isDone = this.#eraseWithin({ ...erased, born: null }, budgets);
     if (!isDone) this.#statements.run(sql.ADD_ERASED, erased);
   }
 
-  /** Each statement may change `left` rows, which it counts down. True when no row remains. */
+  /**
+   * Runs each erase statement on at most `left` rows, and subtracts the changed rows from `left`.
+   * Returns true if nothing remains to be erased.
+   */
   #eraseWithin(
     erased: Omit<Erased, 'born'> & { readonly born: number | null },
-    rooms: readonly { readonly text: string; left: number }[],
+    budgets: readonly { readonly text: string; left: number }[],
   ): boolean {
-    for (const room of rooms)
-      room.left -= this.#statements.run(room.text, { ...erased, limit: room.left });
-    return rooms.every(({ left }) => left > 0);
+    for (const budget of budgets)
+      budget.left -= this.#statements.run(budget.text, { ...erased, limit: budget.left });
+    return budgets.every(({ left }) => left > 0);
   }
 
-  #hand(statement: string, life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  #assignShards(
+    statement: string,
+    life: Life,
+    shards: readonly ShardClaim[],
+  ): readonly ShardClaim[] {
     return shards
       .filter(
         ({ kind, shard, epoch }) =>
@@ -387,8 +395,12 @@ export class SqliteTables implements Tables {
   }
 }
 
-/** The key at which the entities of a kind meet that row, among those with the same due time. */
-function boundIn(kind: string, row: Due | undefined): string | Uint8Array {
+/**
+ * Converts `row`, a position in (due, kind, key) order, into a key bound for the entities of `kind`
+ * with the same due time. The bound is below all keys if `kind` sorts after the row's kind, and
+ * above all keys if it sorts before.
+ */
+function keyBound(kind: string, row: Due | undefined): string | Uint8Array {
   if (row?.kind === kind) return row.key;
-  return row === undefined || compareTexts(kind, row.kind) > 0 ? '' : BEHIND_ALL_KEYS;
+  return row === undefined || compareTexts(kind, row.kind) > 0 ? '' : AFTER_ALL_KEYS;
 }

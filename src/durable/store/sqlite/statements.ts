@@ -16,7 +16,7 @@ export class Statements {
     return this.#connection.run(text, { cluster: this.#cluster, ...values });
   }
 
-  /** `Row` has the columns that the statement names. */
+  /** Returns all result rows. `Row` must match the selected columns; this is not checked. */
   all<Row>(text: string, values: SqliteValues = {}): readonly Row[] {
     return this.#connection.all<Row>(text, { cluster: this.#cluster, ...values });
   }

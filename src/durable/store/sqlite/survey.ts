@@ -1,4 +1,7 @@
-/** See `Survey`. Each function runs within a transaction of its caller. */
+/**
+ * Implements the statistics queries of the store port (`../survey.ts`) on SQLite. The caller
+ * provides the transaction.
+ */
 import {
   FIRST_DELAY,
   type KindTrouble,
@@ -28,13 +31,16 @@ select halted, isUnreadable, count(*) as count, min(key) as key from (
   order by since limit :maxRows
 ) group by halted, isUnreadable order by count desc, key limit :maxGroups`;
 
-/** Shard by shard, as the index of due times has them. */
+/** Finds overdue delays. It queries each shard, because the due-time index is ordered by shard. */
 const LATE_DELAYS = `
 select key, due from chartmesh_entity indexed by chartmesh_entity_due
 where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND})
   and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows`;
 
-/** The clusters whose messages count: this cluster, and each cluster without a shard. */
+/**
+ * Lists the clusters whose inbox messages are counted: this cluster, and any cluster without
+ * shards, whose messages no node would otherwise report.
+ */
 const CLUSTERS = `
 with recursive found (name) as (
   select min(cluster) from chartmesh_inbox

@@ -3,19 +3,19 @@ import type { Connection } from './connection.ts';
 import { failure, failureOf, isBadValue, isBusy } from './failure.ts';
 
 /**
- * Other processes hold the lock for a few ms. If SQLite waited, the event loop of this process
- * would stop.
+ * Retry delays in ms while the file is locked, which usually lasts a few ms. SQLite's own
+ * `busy_timeout` is not used, because it would block the event loop.
  */
 const RETRY_MS = [1, 2, 4, 8];
 
 type Begin = 'begin' | 'begin immediate';
 
 /** @throws StoreError */
-export async function repeatWhileBusy<Answer>(
+export async function repeatWhileBusy<Result>(
   clock: Clock,
-  work: () => Answer,
+  work: () => Result,
   limitMs: number,
-): Promise<Answer> {
+): Promise<Result> {
   const until = clock.now() + limitMs;
   for (let attempt = 0; ; attempt += 1) {
     try {
@@ -30,8 +30,8 @@ export async function repeatWhileBusy<Answer>(
 }
 
 /**
- * Transactions on one connection. Each transaction begins and ends within one turn of the event
- * loop.
+ * Runs transactions on one connection. Each one is synchronous, so it starts and ends within one
+ * tick of the event loop.
  */
 export class Transactions {
   readonly #connection: Connection;
@@ -42,34 +42,36 @@ export class Transactions {
     this.#clock = clock;
   }
 
-  /** Repeats the work while the file or the connection is in use. @throws StoreError */
-  whenFree<Answer>(work: () => Answer, limitMs: number): Promise<Answer> {
+  /** Runs `work`, and retries while the file or the connection is busy. @throws StoreError */
+  whenFree<Result>(work: () => Result, limitMs: number): Promise<Result> {
     return repeatWhileBusy(this.#clock, () => this.#withoutWaiting(work), limitMs);
   }
 
-  /** To be called within `whenFree`. */
-  run<Answer>(begin: Begin, work: () => Answer): Answer {
-    // Outside of `try`: a transaction of the application must not be rolled back.
+  /** Runs `work` in a transaction. Call it inside `whenFree`, which retries busy errors. */
+  run<Result>(begin: Begin, work: () => Result): Result {
+    // Keep this outside the `try`: if it fails because the application has a transaction open, that
+    // transaction must not be rolled back.
     this.#connection.exec(begin);
     let isWritten = false;
     try {
-      const answer = work();
+      const result = work();
       isWritten = true;
       this.#connection.exec('commit');
-      return answer;
+      return result;
     } catch (error) {
       this.#rollBack();
       if (isBusy(error)) throw error;
       if (isBadValue(error)) throw failure('refused', 'undone', error);
-      // When the disk fails during a commit, the next start may find the transaction whole.
+      // After a disk error during the commit, recovery may still find the transaction committed.
       throw failureOf(error, isWritten ? 'unknown' : 'undone');
     }
   }
 
-  /** The application keeps the time for which its own statements wait. */
-  #withoutWaiting<Answer>(work: () => Answer): Answer {
+  /** Runs `work` with `busy_timeout` set to 0, then restores the application's value. */
+  #withoutWaiting<Result>(work: () => Result): Result {
     if (!this.#connection.isShared) return work();
-    // On a closed database this call names the cause; a prepared statement does not.
+    // If the database is closed, `exec` throws an error that says so; a prepared statement does
+    // not.
     this.#connection.exec('');
     const waitMs = Number(this.#connection.pragma('busy_timeout'));
     if (waitMs === 0) return work();
@@ -81,7 +83,7 @@ export class Transactions {
     }
   }
 
-  /** Some errors have rolled back by themselves. */
+  /** Rolls back, unless SQLite has already done so, as it does after some errors. */
   #rollBack(): void {
     try {
       this.#connection.exec('rollback');

@@ -9,7 +9,10 @@ import { Connection } from './connection.ts';
 import { fieldOf, type SqliteDatabase } from './driver.ts';
 import { identityOf } from './file-watch.ts';
 
-/** A null makes it fail in another store, and for a kind that was never served from this one. */
+/**
+ * Inserts the message. If this is the wrong store, or the kind was never served from it, the
+ * statement selects a null and fails with a not-null violation.
+ */
 const INSERT = `
 insert into chartmesh_inbox (cluster, kind, key, shard, once, body)
 select (select :cluster from chartmesh_store where id = :id),
@@ -17,10 +20,10 @@ select (select :cluster from chartmesh_store where id = :id),
     then :kind end,
   :key, cast(:shard as integer), :once, :body`;
 
-/** Each keeps its prepared statements. */
+/** Caches the wrapper of each database, so that its prepared statements are reused. */
 const connections = new WeakMap<SqliteDatabase, Connection>();
 
-/** At once, since the transactions of these drivers cannot wait for a promise. */
+/** Inserts synchronously, because the transactions of these drivers cannot await a promise. */
 export function insertWithDatabase(
   database: SqliteDatabase,
   address: StoreAddress,
@@ -29,7 +32,7 @@ export function insertWithDatabase(
   const connection = connections.get(database) ?? Connection.share(database);
   connections.set(database, connection);
   if (!isInTransaction(connection)) throw new TransactionError('not_open');
-  // A copy of the file has the id of the store, too.
+  // Compare the file identity, because a copy of the file has the same store id.
   if (identityOfFile(connection) !== address.database) throw new TransactionError('other_database');
   try {
     connection.run(INSERT, valuesOf(address, row));
@@ -38,7 +41,7 @@ export function insertWithDatabase(
   }
 }
 
-/** For the `tx` of a feed, which takes its values in a list. */
+/** Inserts through the `tx` of a feed handler, which takes positional parameters. */
 export async function insertWithQuery(
   tx: Transaction,
   address: StoreAddress,
@@ -57,7 +60,7 @@ export async function insertWithQuery(
   }
 }
 
-/** Empty for a database in memory. */
+/** Returns the device and inode of the file, or an empty string for an in-memory database. */
 export function identityOfFile({ file }: Connection): string {
   return file === '' ? '' : (identityOf(file) ?? file);
 }
@@ -66,7 +69,10 @@ function valuesOf({ id }: StoreAddress, { isSure, ...row }: TransactionRow) {
   return { ...row, id, sure: Number(isSure) };
 }
 
-/** Not all drivers tell. A `begin` takes no lock, and fails within a transaction. */
+/**
+ * Probes with `begin`, which takes no lock and fails inside a transaction. Not all drivers expose
+ * the transaction state.
+ */
 function isInTransaction(connection: Connection): boolean {
   try {
     connection.exec('begin');

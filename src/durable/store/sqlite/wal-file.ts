@@ -5,27 +5,31 @@ import type { Connection } from './connection.ts';
 import { failure, failureOf } from './failure.ts';
 
 /**
- * Brings committed transactions to the disk. SQLite itself would do it during the commit: the
- * process would hold the lock of the file for as long as the disk takes, and its event loop would
- * stand still.
+ * Flushes the write-ahead log (WAL) to disk asynchronously. SQLite would fsync during the commit,
+ * which would hold the file lock and block the event loop until the disk responds.
  */
 export class WalFile {
   readonly #file: FileHandle;
   readonly #clock: Clock;
   readonly #connection: Connection;
-  /** What the latest `look` has seen. */
+  /** The `data_version` that `detectCommits` last saw. */
   #version: unknown;
   #commits = 0;
-  /** The end of the time limit of a large write. Others wait as long, as they wait behind it. */
-  #patientUntilMs = 0;
-  /** This process has read commits of others, which may not be on the disk yet. */
-  #isBehind = false;
   /**
-   * Ends with the latest sync. Rejects for ever after a failure: the next sync could succeed
-   * without the data that the disk has refused.
+   * The latest deadline that a write has asked for, in ms on the monotonic clock. Other callers
+   * wait until then too, because they may be queued behind a large write.
+   */
+  #deadlineMs = 0;
+  /** True if this session may have read commits that have not been flushed to disk yet. */
+  #needsSync = false;
+  /**
+   * Settles when the latest fsync ends. After one failure it rejects forever, because a later fsync
+   * could succeed although the earlier data was lost.
    */
   #synced: Promise<void> = Promise.resolve();
-  /** Has not begun, so it will include whatever is committed now. */
+  /**
+   * The queued fsync, or null. It has not started, so it will cover everything committed by now.
+   */
   #next: Promise<void> | null = null;
 
   private constructor(file: FileHandle, clock: Clock, connection: Connection) {
@@ -34,34 +38,37 @@ export class WalFile {
     this.#connection = connection;
   }
 
-  /** Null for a file system on which SQLite has no such file: then SQLite keeps the disk up. */
+  /**
+   * Returns null if the database is not in WAL mode, as on a file system that does not support it.
+   * SQLite then flushes commits itself.
+   */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
-    // A checkpoint still waits for the disk before the file is used anew. macOS needs the second
-    // setting for that. The commits of the application stay as safe as it has chosen.
+    // With `synchronous = normal`, a checkpoint still flushes before the WAL is reused; macOS needs
+    // `checkpoint_fullfsync` for that. A shared database keeps the application's durability level.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
   }
 
   /**
-   * Notes commits of other processes. SQLite shows them before they are on the disk, and a loss of
-   * power would take back what this process has answered from them. To be called within each
-   * transaction, before `sync` or `synced`. `commits` is the count of `FileWatch`, which also shows
-   * the commits of other sessions on the same connection.
+   * Detects commits by other processes. SQLite makes them visible before they are flushed, so a
+   * power loss could roll back data from which this process has already replied. Call it in each
+   * transaction, before `sync` or `synced`. `commits` is the commit counter of `FileWatch`, which
+   * also reveals commits by other sessions on the same connection.
    */
   look(commits: number): void {
     const version = this.#connection.pragma('data_version');
     if (version === this.#version && commits === this.#commits) return;
     this.#version = version;
     this.#commits = commits;
-    this.#isBehind = true;
+    this.#needsSync = true;
   }
 
-  /** Resolves once all that is committed by now is on the disk. @throws StoreError */
+  /** Resolves once everything committed so far is flushed to disk. @throws StoreError */
   sync(limitMs = 0): Promise<void> {
-    this.#patientUntilMs = Math.max(this.#patientUntilMs, this.#clock.now() + limitMs);
-    this.#isBehind = false;
+    this.#deadlineMs = Math.max(this.#deadlineMs, this.#clock.now() + limitMs);
+    this.#needsSync = false;
     this.#next ??= this.#synced.then(() => {
       this.#next = null;
       return this.#file.datasync();
@@ -70,13 +77,16 @@ export class WalFile {
     return this.synced();
   }
 
-  /** Resolves once all that this process has read is on the disk. @throws StoreError */
+  /** Resolves once everything that this process has read is flushed to disk. @throws StoreError */
   synced(): Promise<void> {
-    if (this.#isBehind) return this.sync();
+    if (this.#needsSync) return this.sync();
     return new Promise((resolve, reject) => {
-      const late = () => reject(failure('timeout', 'unknown'));
-      const patienceMs = this.#patientUntilMs - this.#clock.now();
-      const timer = this.#clock.setTimeout(late, Math.max(patienceMs, DURABLE.statementTimeoutMs));
+      const onTimeout = () => reject(failure('timeout', 'unknown'));
+      const remainingMs = this.#deadlineMs - this.#clock.now();
+      const timer = this.#clock.setTimeout(
+        onTimeout,
+        Math.max(remainingMs, DURABLE.statementTimeoutMs),
+      );
       this.#synced
         .then(resolve, (error) => reject(failureOf(error, 'unknown')))
         .finally(() => this.#clock.clearTimeout(timer));

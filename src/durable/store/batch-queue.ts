@@ -4,25 +4,25 @@ import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface BatchQueueOptions<Item, Answer> {
-  /** Of the store, for errors. */
+  /** The name of the store, for error messages. */
   readonly store: string;
   readonly clock: Clock;
-  /** Statements under way at once. */
+  /** Maximum number of statements in flight. */
   readonly width: number;
-  /** Items in one statement. */
+  /** Maximum number of items in one statement. */
   readonly maxBatch: number;
   /**
-   * So many items leave before the end of their turn: the store works while this process computes
-   * the next ones.
+   * Once this many items are queued, they are sent without waiting for the end of the tick. The
+   * store then works while this process computes the next items.
    */
   readonly earlyBatch?: number;
   /**
-   * Runs one statement; resolves to one answer for each item, in their order. An error that is no
-   * `ClusterError` must mean that nothing was changed, as the other items are then sent again.
+   * Runs one statement, and resolves to one result per item, in order. An error other than a
+   * `ClusterError` must mean that nothing was changed, because the items are then sent again.
    */
   readonly run: (items: readonly Item[]) => Promise<readonly Answer[]>;
   readonly bytesOf: (item: Item) => number;
-  /** The rows that an item changes beside its record. Default: none. */
+  /** The number of rows that an item changes in addition to its record. Default: 0. */
   readonly rowsOf?: (item: Item) => number;
 }
 
@@ -35,17 +35,17 @@ interface Waiting<Item, Answer> {
   readonly reject: (error: unknown) => void;
 }
 
-/** Such an item travels alone. */
+/** A large item is sent in a statement of its own. */
 export function isLarge(bytes: number, rows: number): boolean {
   return bytes > DURABLE.largeWriteBytes || rows > DURABLE.largeWriteRows;
 }
 
-/** Counts waiting requests against their limits. */
+/** Limits the number and the total size of pending requests. */
 export class WaitingRoom {
   #count = 0;
   #bytes = 0;
 
-  /** False when there is no room. An empty room takes a request of any size. */
+  /** Returns false if a limit would be exceeded. A single request is admitted whatever its size. */
   enter(bytes: number): boolean {
     if (this.#count >= DURABLE.maxWaiting) return false;
     if (this.#bytes > 0 && this.#bytes + bytes > DURABLE.maxWaitingBytes) return false;
@@ -60,16 +60,19 @@ export class WaitingRoom {
   }
 }
 
-/** The waiting items of one class of size, the oldest first. */
+/** The FIFO queue for one size class of items: small or large. */
 class Lane<Item, Answer> {
-  /** Statements under way. */
+  /** The number of statements in flight. */
   running = 0;
-  /** Most items in the next statement. Halved after a timeout. */
+  /** Maximum number of items in the next statement. It is halved after a timeout. */
   batch: number;
   readonly maxBatch: number;
-  readonly #room = new WaitingRoom();
+  readonly #limiter = new WaitingRoom();
   #items: (Waiting<Item, Answer> | undefined)[] = [];
-  /** Taken items stay as holes until they fill half of the array: `shift` would move all others. */
+  /**
+   * The index of the first queued item. Taken items leave holes until they make up half of the
+   * array, because `shift` would move all other items each time.
+   */
   #head = 0;
 
   constructor(maxBatch: number) {
@@ -85,9 +88,9 @@ class Lane<Item, Answer> {
     return this.#items[this.#head];
   }
 
-  /** False when the lane is full. */
+  /** Returns false if the lane is full. */
   push(waiting: Waiting<Item, Answer>): boolean {
-    if (!this.#room.enter(waiting.bytes)) return false;
+    if (!this.#limiter.enter(waiting.bytes)) return false;
     this.#items.push(waiting);
     return true;
   }
@@ -99,7 +102,7 @@ class Lane<Item, Answer> {
     const taken: Waiting<Item, Answer>[] = [];
     for (let next = this.first; next && wants(next, taken.length); next = this.first) {
       taken.push(next);
-      this.#room.leave(next.bytes);
+      this.#limiter.leave(next.bytes);
       this.#items[this.#head] = undefined;
       this.#head += 1;
     }
@@ -123,19 +126,19 @@ class Lane<Item, Answer> {
 }
 
 /**
- * Group commit: items that arrive while a statement runs leave together in the next statement. So a
- * read sees every write that was answered before the read was requested.
+ * Group commit: items that arrive while a statement runs are sent together in the next one. A read
+ * therefore sees every write that was acknowledged before the read was requested.
  *
- * The trouble of an item is its own. An item that is refused fails alone. Large items wait in a
- * lane of their own and leave one at a time, so they neither fill the room of small items nor take
- * all connections.
+ * Items are isolated from each other: an item that the store refuses fails alone. Large items wait
+ * in their own lane and are sent one at a time, so they use up neither the queue capacity of small
+ * items nor all connections.
  */
 export class BatchQueue<Item, Answer> {
   readonly #options: BatchQueueOptions<Item, Answer>;
   readonly #small: Lane<Item, Answer>;
   readonly #large = new Lane<Item, Answer>(1);
   #wasLarge = false;
-  #isPlanned = false;
+  #isScheduled = false;
   #whenIdle: (() => void) | null = null;
 
   constructor(options: BatchQueueOptions<Item, Answer>) {
@@ -153,11 +156,11 @@ export class BatchQueue<Item, Answer> {
       const waiting = { item, bytes, rows, since: clock.now(), resolve, reject };
       if (!lane.push(waiting)) reject(this.#error('overloaded'));
       else if (lane.length === earlyBatch) this.#start();
-      else this.#plan();
+      else this.#schedule();
     });
   }
 
-  /** Refuses new items, and resolves once all items are answered. To be called once. */
+  /** Refuses new items, and resolves once all queued items have settled. Call it only once. */
   close(): Promise<void> {
     return new Promise((resolve) => {
       this.#whenIdle = resolve;
@@ -173,12 +176,12 @@ export class BatchQueue<Item, Answer> {
     return this.#small.length + this.#large.length + this.#running === 0;
   }
 
-  /** Starts at the end of the turn, so that the items of the turn leave together. */
-  #plan(): void {
-    if (this.#isPlanned || this.#running >= this.#options.width) return;
-    this.#isPlanned = true;
+  /** Schedules a send for the end of the tick, so that all items of this tick share a statement. */
+  #schedule(): void {
+    if (this.#isScheduled || this.#running >= this.#options.width) return;
+    this.#isScheduled = true;
     this.#options.clock.endOfTurn(() => {
-      this.#isPlanned = false;
+      this.#isScheduled = false;
       this.#start();
     });
   }
@@ -197,14 +200,14 @@ export class BatchQueue<Item, Answer> {
     if (this.#isIdle) this.#whenIdle?.();
   }
 
-  /** The lanes take turns, so that neither keeps the other waiting. */
+  /** Alternates between the two lanes, so that neither starves the other. */
   #nextLane(): Lane<Item, Answer> | null {
     const mayLarge = this.#large.length > 0 && this.#large.running === 0;
     if (this.#small.length > 0 && (this.#wasLarge || !mayLarge)) return this.#small;
     return mayLarge ? this.#large : null;
   }
 
-  /** When the values of a group are refused, halves are tried until the bad item is alone. */
+  /** Runs a batch and settles its items. A refused batch is bisected to isolate the bad item. */
   async #settle(lane: Lane<Item, Answer>, batch: readonly Waiting<Item, Answer>[]): Promise<void> {
     const { run, store } = this.#options;
     try {
@@ -219,21 +222,21 @@ export class BatchQueue<Item, Answer> {
       const isKnown = ClusterError.is(cause);
       const error = isKnown ? cause : new StoreError(store, 'refused', 'undone', { cause });
       const reason = StoreError.is(error) ? error.reason : null;
-      const isOfItem = reason === 'refused' || UnstorableTextError.is(error);
-      if (isOfItem && batch.length > 1) {
+      const isItemError = reason === 'refused' || UnstorableTextError.is(error);
+      if (isItemError && batch.length > 1) {
         const half = Math.ceil(batch.length / 2);
         await this.#settle(lane, batch.slice(0, half));
         return this.#settle(lane, batch.slice(half));
       }
       if (reason === 'timeout') lane.batch = Math.ceil(batch.length / 2);
-      if (!isOfItem) this.#dropLate(lane);
+      if (!isItemError) this.#dropLate(lane);
       for (const { reject } of batch) reject(error);
     }
   }
 
   /**
-   * Refuses the items that have waited too long behind a failed statement: while a table is locked
-   * or the server is away, the next statement would take as long.
+   * Rejects the items that have waited too long behind a failed statement. While a table is locked
+   * or the server is unavailable, the next statement would take just as long.
    */
   #dropLate(lane: Lane<Item, Answer>): void {
     const oldest = this.#options.clock.now() - DURABLE.statementTimeoutMs;

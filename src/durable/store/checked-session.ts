@@ -26,7 +26,9 @@ const isGenerated = (name: OperationName): name is Generated =>
 
 export interface CheckedSession extends Pick<StoreSession, Generated> {}
 
-/** The base of all built-in sessions. It checks the arguments of a call, and a subclass runs it. */
+/**
+ * The base class of all built-in sessions. It validates each call, and the subclass executes it.
+ */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the static block adds these methods
 export abstract class CheckedSession implements StoreSession {
   static {

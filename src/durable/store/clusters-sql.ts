@@ -1,6 +1,6 @@
 /**
- * The names of the clusters with records of a kind, for SQLite and PostgreSQL and for tables of any
- * format. It leaps along the primary key from one cluster to the next, and so reads few rows.
+ * Selects the names of the clusters that have records of a kind. The query works in SQLite and
+ * PostgreSQL, on tables of any format. It is a skip scan on the primary key, so it reads few rows.
  */
 export const clustersWithSql = (kind: string) => `
 with recursive known (name) as (

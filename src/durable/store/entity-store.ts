@@ -1,6 +1,11 @@
 /**
- * The port of a store of entities. The store decides which state of an entity is true. Nodes may be
- * late, paused or wrong about the owner of a shard, and still no acknowledged write is lost.
+ * The interface that every entity store implements. The store is the source of truth for the state
+ * of an entity. Nodes may be slow, paused or wrong about the owner of a shard, and still no
+ * acknowledged write is lost.
+ *
+ * Some names are fixed by the stored format: `life` is a lease id, `beat` a renewal count, `tag` a
+ * compare-and-swap tag, `born` the generation of an entity, and `once` an idempotency key. A record
+ * is the stored state of one entity; a kind is an entity type.
  */
 import type { Clock, ClusterStore, NodeList, OpenOptions, Random } from '../../ports.ts';
 import type { FeedSession } from './feed-session.ts';
@@ -8,46 +13,55 @@ import type { DeadFilter, DeadTaking, PostedRow, StoreAddress, TakenLetters } fr
 import type { FieldChanges, Fields, Searches } from './search.ts';
 import type { Survey } from './survey.ts';
 
-/** Names one life of a node: a random whole number of 53 bits, never 0. */
+/**
+ * Identifies one lease of a node: a random 53-bit integer, never 0. Fields and columns that hold a
+ * lease id are named `life`, and the leases are stored in `chartmesh_life`.
+ */
 export type Life = number;
 
-/** Names one write: a whole number of 53 bits, never 0. A writer counts on from a random one. */
+/**
+ * The compare-and-swap tag that identifies one write of a record: a 53-bit integer, never 0. A
+ * writer starts at a random tag and counts up from there.
+ */
 export type Tag = number;
 
-/** A new `Life` or `Tag`. */
+/** Generates a random `LeaseId` or `Tag`. */
 export function randomId(random: Random): number {
   const bytes = random.bytes(7);
-  // 5 bits of the first byte and 8 of each other.
+  // Take 53 bits: 5 from the first byte, and 8 from each of the other six.
   let id = (bytes[0] ?? 0) % 32;
   for (let at = 1; at < 7; at += 1) id = id * 256 + (bytes[at] ?? 0);
   return id || 1;
 }
 
-/** A kind of entity, and the version with which a life serves its shards. */
+/** An entity kind that a lease holder serves, and the version at which it serves it. */
 export interface Served {
   readonly kind: string;
-  /** Any finite number, which comes back exactly: `ownership/ranks.ts` has its meaning. */
+  /**
+   * The version, encoded as a rank (see `ownership/ranks.ts`). It can be any finite number, and the
+   * store must return it without rounding.
+   */
   readonly version: number;
   /**
-   * The lease time of the life, the same for all its kinds. It needs no column here, and earlier
-   * releases skip it. Their own rows lack it.
+   * The duration of the lease, which is the same for all kinds of its holder. Storing it here needs
+   * no new column. Earlier releases ignore the field, and do not write it.
    */
   readonly leaseMs?: number;
 }
 
 export interface LifeRow {
   readonly life: Life;
-  /** The id of the node. */
+  /** The id of the node that holds the lease. */
   readonly name: string;
-  /** Counts the renewals. A life whose beat stands still can be ended. */
+  /** The renewal count. Other nodes may end a lease whose count has stopped increasing. */
   readonly beat: number;
   readonly serves: readonly Served[];
 }
 
 export interface Renewal {
-  /** False when the life was ended: its node must drop all state and join as a new life. */
+  /** False if the lease has been ended. Its node must then drop all state and take a new lease. */
   readonly isMine: boolean;
-  /** All lives of the cluster that have not ended. The renewed life may have its old beat. */
+  /** All active leases of the cluster. The renewed lease may still show its previous count. */
   readonly lives: readonly LifeRow[];
 }
 
@@ -56,84 +70,93 @@ export interface ShardName {
   readonly shard: number;
 }
 
-/** A shard and its epoch, which counts the owners of the shard. */
+/** A shard and its epoch: the fencing token, which increases with each change of owner. */
 export interface ShardClaim extends ShardName {
   readonly epoch: number;
 }
 
 export interface ShardRow extends ShardClaim {
-  /** The latest owner; null when the shard never had one. */
+  /** The lease of the latest owner; null if the shard has never had an owner. */
   readonly life: Life | null;
-  /** The shard has no owner, or its owner has ended. */
+  /** True if the shard has no owner, or if the owner's lease has ended. */
   readonly isFree: boolean;
-  /** A node of format 2 has had the shard, so no node of format 1 gets it any more. */
+  /**
+   * True once a node of storage format 2 has owned the shard. Format 1 nodes can then no longer own
+   * it.
+   */
   readonly isMarked: boolean;
 }
 
-/** Names an entity, its shard, and the life that sends the request. */
+/** Identifies an entity, its shard, and the lease under which the request is made. */
 export interface EntityName extends ShardName {
   readonly key: string;
   readonly life: Life;
 }
 
 export interface ReadRequest extends EntityName {
-  /** The tag of the caller's state; null to load. */
+  /** The tag of the state that the caller already holds; null to load the record. */
   readonly was: Tag | null;
-  /** Ids of `once`: the stored answers to these events are read, too. */
+  /** Idempotency keys whose stored receipts are read together with the record. */
   readonly once?: readonly string[];
-  /** So many rows of the entity's inbox are read, too, from the same snapshot as the record. */
+  /** How many of the entity's inbox rows to read, from the same snapshot as the record. */
   readonly inbox?: number;
 }
 
 export interface ReadAnswer {
-  /** The shard belongs to the asking life. When false, the node must not answer from its state. */
+  /**
+   * True if the caller's lease owns the shard. If false, the node must not reply from its state.
+   */
   readonly isMine: boolean;
-  /** See `ShardRow`. */
+  /** True once a node of storage format 2 has owned the shard, as in `ShardRow`. */
   readonly isMarked: boolean;
-  /** Of the record in the store; null when there is none. */
+  /** The tag of the stored record; null if the store has no record. */
   readonly tag: Tag | null;
-  /** Null when `tag` equals `was`, and when the entity does not exist or was forgotten. */
+  /** The record. Null if `tag` equals `was`, or if the entity does not exist or was deleted. */
   readonly body: Uint8Array | null;
-  /** Null when `tag` equals `was`, and when the store has no row. */
+  /** The columns of the record. Null if `tag` equals `was`, or if the store has no row. */
   readonly columns: (RecordColumns & { readonly due: number | null }) | null;
-  /** The answers found, in no order. `until` may have passed. */
+  /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredAnswer[];
   /**
-   * The first rows by their ids, parked or not, whatever their shard. Rows are left out from the
-   * first one on that would take their bytes beyond `DURABLE.maxInboxBytes`, but never all rows.
+   * The entity's first inbox rows in id order, including parked rows and rows with any shard. The
+   * list stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is
+   * always returned.
    */
   readonly inbox: readonly InboxRow[];
-  /** Rows were left out, or may have been. */
+  /** True if the inbox has, or may have, more rows than `inbox` contains. */
   readonly hasMore: boolean;
 }
 
-/** A message for an entity, as its sender's write inserts it. */
+/** A message to an entity, which the sender's write inserts into the inbox. */
 export interface SentRow extends ShardName {
   readonly key: string;
-  /** The receiver skips the row when it has an answer with this id. */
+  /** The idempotency key, or null. The receiver skips the row if it has a receipt for this key. */
   readonly once: string | null;
   readonly body: Uint8Array;
 }
 
-/** A row has a `body` from a node, or an `event` from plain SQL. */
+/** A message in the inbox. It has a `body` if a node wrote it, or an `event` if plain SQL did. */
 export interface InboxRow {
-  /** Grows with each row, and is never used again. Commits may overtake each other. */
+  /** Ids increase and are never reused, but rows may be committed out of id order. */
   readonly id: number;
-  /** Wall time in ms, by the clock of the store. */
+  /** When the row was inserted: wall-clock time in ms, by the store's clock. */
   readonly at: number;
   readonly once: string | null;
   readonly body: Uint8Array | null;
-  /** JSON, as a text. */
+  /** The event as a JSON string. */
   readonly event: string | null;
 }
 
 export interface RefusedRow {
-  /** Of the row in the inbox. */
+  /** The id of the refused inbox row. */
   readonly id: number;
-  /** Wall time in ms. */
+  /** When the message was refused, as wall-clock time in ms. */
   readonly at: number;
   readonly reason: string;
-  /** For people. The store replaces what it cannot hold, and may cut a long text. */
+  /**
+   * The error message for operators. The store replaces characters that it cannot hold, and may
+   * truncate a long message.
+   */
   readonly error: string;
 }
 
@@ -141,23 +164,23 @@ export interface DeadRow extends RefusedRow, Pick<InboxRow, 'body' | 'event'> {
   readonly key: string;
 }
 
-/** The answer to an event that runs once. */
+/** The stored reply to an event with an idempotency key, which is used to deduplicate retries. */
 export interface StoredAnswer {
   readonly id: string;
-  /** A hash of the event, to refuse another event with the same id. */
+  /** The payload hash, which is used to refuse a different event with the same idempotency key. */
   readonly print: string;
-  /** Empty after the entity was erased. */
+  /** The encoded reply. It is empty after the entity has been erased. */
   readonly answer: Uint8Array;
-  /** Wall time in ms. `clean` removes the answer an hour later. */
+  /** When the receipt expires, as wall-clock time in ms. `clean` removes it an hour later. */
   readonly until: number;
 }
 
-/** Columns for people, in the tables and in `list`. */
+/** The columns that operators see, in the tables and in the result of `list`. */
 export interface EntityColumns {
   readonly state: string;
-  /** Wall time in ms at which the entity came into this state, or was forgotten. */
+  /** Wall-clock time in ms at which the entity entered this state, or was deleted. */
   readonly since: number;
-  /** Of the machine that wrote the record. */
+  /** The version of the machine that wrote the record. */
   readonly version: number;
   /** Why the entity has halted, or null. */
   readonly halted: string | null;
@@ -165,28 +188,32 @@ export interface EntityColumns {
 
 export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
 
-/** A record of format 1 has null in the further columns, and 0 `attempts`. */
+/** All columns of a record. In format 1, the columns declared here are null and `attempts` is 0. */
 export interface RecordColumns extends EntityColumns {
   readonly status: EntityStatus | null;
-  /** Tells the entity from earlier ones with its key: a whole number of 48 bits. */
+  /**
+   * The generation: a 48-bit integer that distinguishes the entity from earlier ones with its key.
+   */
   readonly born: number | null;
-  /** Grows within one `born`. */
+  /** A counter that increases within one generation (`born`). */
   readonly revision: number | null;
   /**
-   * Processes that have begun the unfinished work of the entity, and have not got on with it.
-   * Negative while that work waits for a retry.
+   * For crash-loop detection: how many processes have started the entity's unfinished work without
+   * making progress. The count is negative while that work waits for a retry.
    */
   readonly attempts: number;
-  /** What chartmesh_field has of the entity. Missing for a kind without an index. */
+  /**
+   * The entity's indexed values, as stored in `chartmesh_field`. Absent if the kind has no index.
+   */
   readonly fields?: Fields | undefined;
-  /** The feeds that have begun for the entity, with `/` between them. Missing without one. */
+  /** The names of the feeds that have started for the entity, joined by `/`. Absent if none has. */
   readonly feeds?: string | undefined;
 }
 
-/** One step of an entity. */
+/** One transition in the history of an entity. */
 export interface HistoryRow {
   readonly seq: number;
-  /** Wall time in whole ms. It never falls within an entity. */
+  /** Wall-clock time in whole ms. It never decreases within the history of one entity. */
   readonly at: number;
   readonly body: Uint8Array;
 }
@@ -196,52 +223,61 @@ export interface HistoryQuery {
   readonly key: string;
   /** Only rows with a greater `seq`. */
   readonly after: number;
-  /** Only rows from this wall time on. */
+  /** Only rows at or after this wall-clock time in ms. */
   readonly since: number;
   readonly limit: number;
-  /** Rows are left out from the first one that goes beyond these bytes, but never all rows. */
+  /** The page stops before the row that would exceed this size, but always has the first row. */
   readonly maxBytes: number;
 }
 
-/** All parts are stored together with the record, or not at all. */
+/** One atomic write: the record and all other parts are stored together, or not at all. */
 export interface WriteRequest extends EntityName {
-  /** The replaced tag; null when the store has no record of the entity. */
+  /** The tag that the stored record must have; null if the store must have no record yet. */
   readonly was: Tag | null;
   readonly tag: Tag;
   /**
-   * Null forgets the entity. Its row stays for an hour, so that no late write revives the entity.
+   * The new record, or null to delete the entity. The row then remains for an hour as a tombstone,
+   * so that a delayed write cannot revive the entity.
    */
   readonly body: Uint8Array | null;
-  /** Wall time in ms at which the entity has to run, or null. */
+  /** Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. */
   readonly due: number | null;
   readonly columns: RecordColumns;
-  /** An answer replaces one with the same id. It gets the `born` of `erases`, else of `columns`. */
+  /**
+   * Receipts to store; each replaces any receipt with the same id. They are stored under the
+   * generation in `erases` if that is set, otherwise under `columns.born`.
+   */
   readonly once: readonly StoredAnswer[];
-  /** New rows of the inbox, whose ids grow in this order. */
+  /** Messages to insert into the inbox. They get ascending ids in this order. */
   readonly sent?: readonly SentRow[];
-  /** New rows of the history, with the `born` of `columns`. Each replaces one with its `seq`. */
+  /** History rows to store under `columns.born`. Each replaces any row with the same `seq`. */
   readonly history?: readonly HistoryRow[];
-  /** The ids of rows that leave the inbox. */
+  /** The ids of processed inbox rows, which the write deletes. */
   readonly ran?: readonly number[];
-  /** Rows that move from the inbox to the dead letters, with the `born` of `columns`, or 0. */
+  /** Inbox rows to move to the dead letters, under `columns.born`, or under 0 if that is null. */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The ids of `once`, with their `=`, whose events have run. The dead letters of the key with one
-   * of them are removed, since they would outlast its answer. Those of `refused` stay.
+   * The idempotency keys of processed events, including their `=` prefix. The entity's dead letters
+   * with one of these keys are removed, since they would outlive the receipt that deduplicates
+   * them. Dead letters that this write adds through `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
-   * The `born` of an entity that is erased. The dead letters and history of its key are removed,
-   * and the answers emptied, also those of earlier lives. The ids of the answers stay. The write
-   * itself removes all letters, since a later one could not be told from them, and does
-   * `DURABLE.maxCleaned` steps and answers. `clean` does the rest. It spares the answers with
-   * another `born`, and the steps of a new entity with that key. The rows of `once` in the same
-   * request are stored as they are.
+   * The generation (`born`) of an entity to erase. The dead letters and history of its key are
+   * removed, and its receipts are emptied but keep their ids. This includes earlier generations.
+   *
+   * The write itself removes all dead letters, since later ones could not be distinguished from
+   * them, but at most `DURABLE.maxCleaned` history rows and receipts. `clean` does the rest, and
+   * spares receipts of other generations and the history of a new entity with the same key. The
+   * receipts in `once` of this request are stored unchanged.
    */
   readonly erases?: number;
   /** How `columns.fields` differs from that of the replaced record. */
   readonly index?: FieldChanges | undefined;
-  /** Adds the `ShapeNote` of the record and the life, and removes those of its gone writers. */
+  /**
+   * If true, the write adds a `SignatureNote` for this record and lease, and removes the notes of
+   * the same signature whose writers are gone.
+   */
   readonly notesShape?: boolean | undefined;
 }
 
@@ -251,47 +287,51 @@ export interface DueEntity extends ShardName {
   readonly isUnreadable: boolean;
 }
 
-/** The inbox has rows for the kind, or a batch for it is on its way to another store. */
+/** A kind that has inbox rows, or a batch that is being relayed to another store. */
 export interface WaitingKind {
   readonly kind: string;
   readonly isParked: boolean;
-  /** A batch is on its way. */
+  /** Set while a batch for the kind is being relayed to another store. */
   readonly isPacked?: true;
 }
 
-/** `shard` is -1 for rows whose writer did not know it. */
+/** A position in the inbox index. `shard` is -1 for rows whose writer did not know the shard. */
 export interface InboxPlace {
   readonly shard: number;
   readonly key: string;
 }
 
 export interface WaitingQuery extends WaitingKind {
-  /** Rows with the shard -1 are found, too. */
+  /** The shards to search. Rows with an unknown shard (-1) are always included. */
   readonly shards: readonly number[];
-  /** `next` of the page before. */
+  /** The cursor: `next` of the previous page, or null for the first page. */
   readonly after: InboxPlace | null;
-  /** Steps along the index: one for each key, and one for each shard of another node. */
+  /** Maximum number of index seeks. Each key takes one, and so does each shard of another node. */
   readonly limit: number;
 }
 
 export interface WaitingPage {
-  /** `status`: of the receiver; null without one. A halted record of format 1 gives `halted`. */
+  /**
+   * The keys that have messages. `status` is that of the receiving entity, or null if there is
+   * none. A halted record of format 1 is reported as `halted`.
+   */
   readonly keys: readonly (InboxPlace & { readonly status: EntityStatus | null })[];
-  /** Null on the last page. */
+  /** The cursor for the next page; null on the last page. */
   readonly next: InboxPlace | null;
 }
 
-/** Messages for a kind in another store. */
+/** A batch of messages that is relayed to a kind in another store. */
 export interface RelayBatch {
-  /** Greater than that of each earlier batch for the kind. */
+  /** The sequence number, which is greater than that of every earlier batch for the kind. */
   readonly number: number;
   /**
-   * Names the database or file that has packed the batch. A copy of a store has the same id and
-   * counts its batches by itself, so the receiver compares numbers only within one origin. The
-   * origin is stored with the batch: a batch that moves with its store still arrives once.
+   * Identifies the database or file that created the batch. A copy of a store has the same store id
+   * but numbers its batches independently, so the receiver compares numbers only within one origin.
+   * The origin is stored with the batch, so a batch that is moved along with its store is still
+   * delivered only once.
    */
   readonly origin?: string;
-  /** For each key in their order. */
+  /** The messages. Those for the same key are in the order in which they were sent. */
   readonly rows: readonly (InboxPlace & Pick<InboxRow, 'once' | 'body' | 'event'>)[];
 }
 
@@ -301,21 +341,21 @@ export interface EntityQuery {
   readonly states?: readonly string[];
   /** Only entities in other states than these. */
   readonly except?: readonly string[];
-  /** Wall time in ms: only entities with an earlier start of their state. */
+  /** Only entities that entered their state before this wall-clock time in ms. */
   readonly before?: number;
-  /** Only keys with this text. */
+  /** Only keys that contain this string. */
   readonly text?: string;
   readonly isHalted?: boolean;
-  /** The last row of the page before. */
+  /** The cursor: the last row of the previous page. */
   readonly after?: Pick<EntityRow, 'since' | 'key'>;
   readonly limit: number;
 }
 
-/** The entities of a kind in one state, asleep or awake. */
+/** The number of entities of a kind in one state, whether or not they are loaded. */
 export interface StateTotal {
   readonly state: string;
   readonly count: number;
-  /** Wall time in ms at which the oldest came into the state. */
+  /** The earliest wall-clock time, in ms, at which one of these entities entered the state. */
   readonly since: number;
 }
 
@@ -335,32 +375,36 @@ export interface ScannedRecord extends Pick<RecordColumns, 'fields'> {
 }
 
 export interface SimulationHooks {
-  /** For work on the store that belongs to no node. */
+  /** The clock for store work that belongs to no node. */
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * When the next delay of the entity ends, or null. The `due` of an entity with running code does
-   * not say that, and time must not be skipped beyond it.
+   * Reports when the entity's next delay expires, or null if it has none. The simulation must not
+   * skip past that time, and `due` does not show it while the entity is running code.
    */
   planned(entity: string, at: number | null): void;
 }
 
 export interface EntityStore extends ClusterStore {
-  /** Only in simulations. Entities then look for mistakes that would take too long in a service. */
+  /** Set only in simulations. Entities then run extra checks that are too slow for production. */
   readonly simulation?: SimulationHooks;
   /**
-   * Opens the part of a cluster. Creates missing tables.
+   * Opens a session on the data of one cluster, and creates any missing tables.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<StoreSession>;
-  /** As the last `open` has found it; null before. It is missing where `records` is. */
+  /**
+   * The location of the tables, as found by the last `open`; null before the first. Optional, like
+   * `records`: a store that wraps only `open` has neither.
+   */
   addressOf?(cluster: string): StoreAddress | null;
   /**
-   * All records of a kind in pages, by the UTF-8 bytes of their keys. It creates, upgrades and
-   * writes nothing, and reads tables of each format. An entity that exists all the while comes
-   * exactly once. A page has at most `DURABLE.scanRecords`, and ends once it has `scanBytes`.
-   * It is missing where a program has wrapped the `open` of a store.
+   * Reads all records of a kind in pages, ordered by the UTF-8 bytes of their keys. It never
+   * creates, upgrades or writes anything, and accepts tables of every format. An entity that exists
+   * during the whole scan is returned exactly once. A page ends at `DURABLE.scanRecords` records,
+   * or once it has `DURABLE.scanBytes` bytes. The method is absent if the application's store wraps
+   * only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
@@ -375,50 +419,55 @@ export interface EntityStore extends ClusterStore {
 }
 
 /**
- * The access of a node to the entities of a cluster. Every method rejects with `StoreError`. Its
- * `outcome` is `undone` when the store has changed nothing, and `unknown` when no reply came.
- * Methods that take texts reject with `UnstorableTextError` before they send anything.
+ * A node's connection to the entities of one cluster. Every method can reject with `StoreError`,
+ * whose `outcome` is `undone` if the store changed nothing, and `unknown` if no reply arrived.
+ * Methods that take strings reject with `UnstorableTextError` before they send anything.
  */
 export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
-  /** Tells stores apart: equal for all sessions on the same tables. */
+  /** Identifies the store. All sessions on the same tables have the same id. */
   readonly id: string;
   /**
-   * Adds the life, and the missing shards of each kind. A living life may join again to serve more
-   * kinds, or because the outcome of the first call is unknown. An ended life stays ended. Removes
-   * ended lives without shards.
+   * Registers the lease, and creates the missing shards of each kind. The holder of an active lease
+   * may call this again, to serve more kinds or because the outcome of the first call is unknown.
+   * An ended lease stays ended. Also removes ended leases that own no shards.
    */
-  join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void>;
-  /** Raises the beat of the life, every second, and returns the living lives. */
-  renew(life: Life): Promise<Renewal>;
+  join(leaseId: Life, name: string, serves: readonly Served[], shards: number): Promise<void>;
+  /** Increments the lease's renewal count, and returns all active leases. Called every second. */
+  renew(leaseId: Life): Promise<Renewal>;
   /**
-   * Ends the life if its beat still equals `beat`. A node ends its own life with null, whatever the
-   * beat. True when the life is over, and false when its beat has changed.
+   * Ends the lease if its renewal count still equals `beat`. A node passes null to end its own
+   * lease unconditionally. Returns true if the lease has ended, false if it was renewed meanwhile.
    */
-  end(life: Life, beat: number | null): Promise<boolean>;
+  end(leaseId: Life, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
-  /** Takes and marks free shards with unchanged epochs. Returns them with their new epochs. */
-  claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * The owner hands shards over to a living life, and marks them. Returns the shards given, with
-   * their new epochs.
+   * Claims and marks the shards that are free and still have the given epochs. Returns the claimed
+   * shards with their new epochs.
+   */
+  claim(leaseId: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
+  /**
+   * Transfers shards from their owner to an active lease, and marks them. Returns the transferred
+   * shards with their new epochs.
    */
   give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
-  /** Marks the shards of the life that a node of format 1 has given to it. */
-  mark(life: Life): Promise<void>;
+  /** Sets `isMarked` on the lease's shards. A hand-over from a format 1 node does not set it. */
+  mark(leaseId: Life): Promise<void>;
   /**
-   * Loads a record, or confirms that the caller holds the newest state. The statement leaves after
-   * the call. Requests of the same time share a statement, and each fails alone.
+   * Loads a record, or confirms that the caller holds the newest state. The statement is sent after
+   * this call, so it sees every write acknowledged before. Concurrent requests are batched into one
+   * statement, but fail independently.
    */
   read(request: ReadRequest): Promise<ReadAnswer>;
   /**
-   * Replaces the record if its tag is still `was` and the shard belongs to the life. False when
-   * nothing was written. Requests of the same time share a statement, and each fails alone. At most
-   * one write of a key may be under way. Its time limit grows with its bytes and rows.
+   * Compare-and-swap: replaces the record if its tag is still `was` and the lease owns the shard.
+   * Returns false if nothing was written. Concurrent requests are batched into one statement, but
+   * fail independently. At most one write per key may be in flight. The timeout grows with the
+   * number of bytes and rows.
    */
   write(request: WriteRequest): Promise<boolean>;
   /**
-   * Entities of these shards whose due time lies before the given wall time, ordered by due time,
-   * kind and key. `after`: the last one of the page before.
+   * The entities of these shards that are due before the given wall-clock time, ordered by due
+   * time, kind and key. `after` is the last entity of the previous page.
    */
   due(
     shards: readonly ShardName[],
@@ -426,52 +475,65 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
     limit: number,
     after?: DueEntity,
   ): Promise<readonly DueEntity[]>;
-  /** Takes a step along an index for each result, and nearly no time with an empty inbox. */
+  /**
+   * The kinds with pending messages. Costs one index seek per result, so it is nearly free while
+   * the inbox is empty.
+   */
   waitingKinds(): Promise<readonly WaitingKind[]>;
-  /** The keys with rows in the inbox, by shard and key. */
+  /** Returns one page of the keys that have inbox rows, ordered by shard and key. */
   waiting(query: WaitingQuery): Promise<WaitingPage>;
-  /** Parks at most `DURABLE.maxCleaned` rows of these keys, and returns their number. */
+  /**
+   * Parks the inbox rows of these keys, whose entities have halted, so that the frequent poll skips
+   * them. Returns the number of parked rows, which is at most `DURABLE.maxCleaned`.
+   */
   park(kind: string, places: readonly InboxPlace[]): Promise<number>;
   /**
-   * In the sending store: the batch that is on its way to the kind; null without messages. If the
-   * present batch is empty or has the number `arrived`, the next rows of the inbox move into a new
-   * one first: at most `DURABLE.maxBatch`, within `DURABLE.maxInboxBytes` but for the first. Its
-   * number is at least `now`, so that numbers also grow after a restore. Any node may repeat this.
+   * Called on the sending store. Returns the batch that is being relayed to the kind, or null if
+   * there are no messages. If the current batch is empty or has the number `arrived`, the next
+   * inbox rows are first moved into a new batch: at most `DURABLE.maxBatch` rows and, unless it is
+   * a single row, `DURABLE.maxInboxBytes`. The new number is at least `now`, so that numbers keep
+   * growing after a restore. Any node may safely retry this call.
    *
-   * Batches take their rows by key, as no index has a kind by age. So that no key waits for ever,
-   * they go in rounds: a round takes the rows that were there at its start, and no later ones.
+   * Batches take their rows in key order, because no index orders a kind's rows by age. To keep
+   * keys from starving, batches go in rounds: a round takes only the rows that existed at its
+   * start.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**
-   * In the receiving store: inserts the rows into the inbox, unless a batch with this number or a
-   * greater one has come from that source. Any node may repeat this.
+   * Called on the receiving store. Inserts the rows into the inbox, unless a batch with this or a
+   * greater number has already arrived from that source. Any node may safely retry this call.
    */
   unpack(kind: string, source: string, batch: RelayBatch): Promise<void>;
-  /** The history of the entity that has the key now, by `seq`. Empty without such an entity. */
+  /**
+   * The history of the key's current generation, ordered by `seq`. Empty if no entity has the key.
+   */
   history(query: HistoryQuery): Promise<readonly HistoryRow[]>;
-  /** From now on `clean` removes the older history of the kind, whether a node serves it or not. */
+  /** Sets the history retention of the kind. `clean` applies it even if no node serves the kind. */
   keepHistory(kind: string, keepMs: number): Promise<void>;
-  /** Inserts the row into the inbox, unless a call with its `callId` has done so. */
+  /** Inserts the row into the inbox, unless an earlier call with the same `callId` already has. */
   post(row: PostedRow): Promise<void>;
   /**
-   * The refused messages of a kind, the newest first: within `DURABLE.maxInboxBytes` but for the
-   * first, so only an empty page is the last one.
+   * Returns a page of the kind's dead letters, newest first. Unless it is a single row, a page is
+   * also limited to `DURABLE.maxInboxBytes`, so only an empty page marks the end.
    */
   deadLetters(kind: string, limit: number, filter?: DeadFilter): Promise<readonly DeadRow[]>;
-  /** Removes the oldest of these letters: at most `DURABLE.maxCleaned`, within the same bytes. */
+  /**
+   * Removes or resends the oldest matching dead letters: at most `DURABLE.maxCleaned`, within the
+   * same byte limit as `deadLetters`.
+   */
   takeDead(taking: DeadTaking): Promise<TakenLetters>;
   /**
-   * The entities of a kind, the longest in their state first. This adapter to `find` exists for
-   * released programs; chartmesh itself does not call it.
+   * Lists the entities of a kind, starting with the one that has been in its state longest. This
+   * adapter to `find` exists for backward compatibility; chartmesh itself does not call it.
    */
   list(query: EntityQuery): Promise<readonly EntityRow[]>;
   /** The stored states of a kind. May include states without an entity. */
   states(kind: string): Promise<readonly string[]>;
-  /** For people: reads an index as a whole, so callers should keep the answer for a while. */
+  /** Counts the entities of a kind for operators. It scans a whole index, so cache the result. */
   count(kind: string): Promise<KindTotals>;
   /**
-   * Removes entities forgotten more than an hour before `now`, answers whose `until` is as old,
-   * dead letters older than `DURABLE.keepDeadMs`, old history, and what `erases` has left: at most
+   * Removes tombstones and expired receipts that are more than an hour older than `now`, dead
+   * letters older than `DURABLE.keepDeadMs`, expired history, and what `erases` has left: at most
    * `DURABLE.maxCleaned` rows of each. Returns the number of changed rows. Some node should call
    * this every minute, and again while it returns `DURABLE.maxCleaned` or more.
    */

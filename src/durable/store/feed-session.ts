@@ -1,76 +1,79 @@
 /**
- * What a store does for feeds. The steps of a feed are rows of the inbox whose kind is the queue,
- * such as `orders/invoices`. A step leaves the inbox in the transaction of its handler.
+ * The store operations for feeds. A feed's pending transitions (`step` in these names) are inbox
+ * rows whose `kind` column holds the queue name, such as `orders/invoices`. A transition is deleted
+ * from the inbox in the transaction of its handler.
  */
 import type { Transaction } from './transaction.ts';
 
-/** The steps that wait for one feed. Each count ends at `FEEDS.maxCounted` steps. */
+/** The backlog of one feed. Each count is capped at `FEEDS.maxCounted` transitions. */
 export interface FeedLag {
   readonly kind: string;
   readonly feed: string;
   readonly waiting: number;
-  /** The age of the oldest counted step, by the clock of the store. */
+  /** The age of the oldest counted transition, by the store's clock. */
   readonly oldestMs: number;
-  /** Entities with a step that has failed, and waits for its next attempt. */
+  /** The number of entities with a transition whose handler has failed and awaits a retry. */
   readonly heldUp: number;
 }
 
 export interface WaitingStep {
   readonly key: string;
   readonly id: number;
-  /** What `putBack` has left in the column `once`; null before the first failure. */
+  /** The failure note that `putBack` stored in the column `once`; null before the first failure. */
   readonly note: string | null;
 }
 
 export interface FeedSession {
   /**
-   * Each feed with waiting steps, in no order, whether or not a node declares or consumes it. It
-   * reads indexes only, and nearly nothing while no step waits.
+   * Returns every feed with a backlog, unordered, whether or not a node declares or consumes it. It
+   * reads only indexes, and nearly nothing if there is no backlog.
    */
   feedLag(): Promise<readonly FeedLag[]>;
-  /** The first `limit` steps of each key, in the order of the keys and then of the steps. */
+  /** The first `limit` pending transitions of each key, in the order of `keys` and then by id. */
   firstSteps(
     queue: string,
     keys: readonly string[],
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Removes the feed from the column `feeds` of some entities whose keys follow `after`. These get
-   * the tag, so that no node writes the old column again. Returns the next `after`, or null.
+   * Removes the feed from the column `feeds` of a page of entities with keys after `after`. Those
+   * records get the new `tag`, so that no node can write the old value back. Returns the next
+   * `after`, or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
-  /** Removes at most `DURABLE.maxCleaned` steps, and returns their number. */
+  /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
   dropSteps(queue: string): Promise<number>;
   /**
-   * `limitMs`: the longest time of a handler. The store ends a transaction that rests for longer.
+   * Starts a transaction for a feed handler. `limitMs` is the handler's timeout; the store aborts a
+   * transaction that is idle for longer.
    */
   beginFeed(queue: string, limitMs: number): Promise<FeedTransaction>;
 }
 
 /**
- * Serves one call at a time. It ends with `commit` or `abandon`, which is also the way out after
- * any call but `query` has failed.
+ * The transaction of a feed handler. It accepts one call at a time, and ends with `commit` or
+ * `abandon`. After any method other than `query` has failed, the caller must call `abandon`.
  */
 export interface FeedTransaction extends Pick<Transaction, 'query'> {
   /**
-   * Removes the step, and returns its bytes. Null when a rival has it or has had it: the later
-   * steps of its entity must then be left alone, which keeps their order.
+   * Deletes the transition and returns its body. Returns null if another consumer holds it or has
+   * handled it. The caller must then skip the entity's later transitions, to preserve their order.
    */
   take(step: WaitingStep): Promise<Uint8Array | null>;
-  /** Undoes the latest `take` and all queries since. The step is parked, with the note. */
+  /** Rolls back the latest `take` and all queries since, and parks the transition with the note. */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;
-  /** Undoes all. It never rejects, and does nothing after the end. */
+  /** Rolls back the whole transaction. It never rejects, and does nothing after the end. */
   abandon(): Promise<void>;
 }
 
-/** The kind and the feed that a kind of the inbox names; null for the messages of entities. */
+/** Splits a queue name into kind and feed. Returns null for a plain entity kind. */
 export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | null {
   const at = queue.indexOf('/');
   return at < 0 ? null : { kind: queue.slice(0, at), feed: queue.slice(at + 1) };
 }
 
-/** The lag of each queue among these kinds of the inbox. */
+/** Measures the lag of each feed queue among these inbox kinds. */
 export function lagOfQueues(
   kinds: readonly { readonly kind: string }[],
   measure: (queue: string) => Omit<FeedLag, 'kind' | 'feed'>,

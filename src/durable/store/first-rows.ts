@@ -1,4 +1,4 @@
-/** The rows of a page: at most `limit`, and within `maxBytes` but for the first. */
+/** Cuts a page of at most `limit` rows and `maxBytes` bytes. The first row may be of any size. */
 export function firstRows<Row extends { readonly bytes: number }>(
   candidates: Iterable<Row>,
   limit: number,

@@ -1,9 +1,9 @@
-/** How pages of the inbox are cut, for the stores that step along an index in this process. */
+/** Pagination of the inbox, for the stores that walk an index in this process. */
 import { DURABLE } from '../../limits.ts';
 import type { InboxPlace, WaitingQuery } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
 
-/** The first rows: at most `limit`, and within `DURABLE.maxInboxBytes` but for the first. */
+/** Takes at most `limit` rows and `DURABLE.maxInboxBytes`. The first row may be of any size. */
 export function firstMessages<Row extends { readonly bytes: number }>(
   candidates: Iterable<Row>,
   limit: number,
@@ -12,18 +12,18 @@ export function firstMessages<Row extends { readonly bytes: number }>(
 }
 
 /**
- * One page of `waiting`. `placeAfter` takes a step along the index. No message has an empty key, so
- * the place with that key lies before all messages of its shard.
+ * Builds one page of `StoreSession.waiting`. `seekAfter` returns the next entry of the index. No
+ * message has an empty key, so a position with that key lies before all messages of its shard.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,
-  placeAfter: (from: InboxPlace) => InboxPlace | undefined,
+  seekAfter: (from: InboxPlace) => InboxPlace | undefined,
 ): { readonly keys: readonly InboxPlace[]; readonly next: InboxPlace | null } {
   const own = new Set([-1, ...shards]);
   const keys: InboxPlace[] = [];
   let at = after ?? { shard: -1, key: '' };
   for (let step = 0; step < limit; step += 1) {
-    const found = placeAfter(own.has(at.shard) ? at : { shard: at.shard + 1, key: '' });
+    const found = seekAfter(own.has(at.shard) ? at : { shard: at.shard + 1, key: '' });
     if (found === undefined) return { keys, next: null };
     at = { shard: found.shard, key: found.key };
     if (own.has(at.shard)) keys.push(at);

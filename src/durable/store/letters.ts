@@ -1,76 +1,86 @@
-/** The part of the store's port for posted events and dead letters. */
+/** The types that the store interface uses for posted events and dead letters. */
 
-/** A message that no entity has sent. */
+/** A message that the application enqueues with `post`, as opposed to one that an entity sends. */
 export interface PostedRow {
   readonly kind: string;
   readonly key: string;
   readonly shard: number;
-  /** The receiver skips the row when it has an answer with this id. */
+  /** The idempotency key, or null. The receiver skips the row if it has a receipt for this key. */
   readonly once: string | null;
   readonly body: Uint8Array;
-  /** The same in each repetition. It is kept among the answers, so only one row comes of it. */
+  /** Identifies the call across retries. It is stored as a receipt, so only one row is inserted. */
   readonly callId: string;
-  /** Wall time in ms, after which the call is not repeated. */
+  /** Wall-clock time in ms after which the call is no longer retried. */
   readonly until: number;
 }
 
-/** Names a dead letter of a kind, and orders it among the others. */
+/** Identifies a dead letter within its kind, and is also its sort key. */
 export interface DeadPlace {
   readonly at: number;
   readonly id: number;
 }
 
 export interface DeadFilter {
-  /** Only the letters to this entity. */
+  /** Only the dead letters that were addressed to this entity. */
   readonly key?: string | undefined;
-  /** The last letter of the page before. */
+  /** The cursor: the last dead letter of the previous page. */
   readonly after?: DeadPlace | undefined;
 }
 
-/** Without `key` and `places`, all letters of the kind are meant. */
+/**
+ * Selects dead letters to remove or resend. Without `key` and `places`, it selects the whole kind.
+ */
 export interface DeadTaking {
   readonly kind: string;
   readonly key?: string | undefined;
   readonly places?: readonly DeadPlace[] | undefined;
   /**
-   * `lastId` of the call before, or null. A letter that is refused again has a greater id, and so
-   * is not taken twice.
+   * `lastId` from the previous call, or null for the first. A resent message that is refused again
+   * gets a greater id, so it is not taken twice.
    */
   readonly lastId: number | null;
-  /** The letters go back into the inbox, in the order of their ids. */
+  /** If true, the dead letters are put back into the inbox, in id order. */
   readonly isResent: boolean;
 }
 
 export interface TakenLetters {
-  /** One for each letter. */
+  /** The entity key of each dead letter that was taken. */
   readonly keys: readonly string[];
   readonly lastId: number;
 }
 
 /**
- * The table of dead letters has no column for the `once` of a user, which has to hold when the
- * letter is sent again. This field of the column `event` keeps it.
+ * The dead-letter table has no column for the user's idempotency key, which must still apply when
+ * the message is resent. So the key is stored under this property of the column `event`.
  */
 export const ONCE_FIELD = 'chartmesh_once';
 
-/** Before all letters, when the newest come first. */
+/** The cursor for the first page: it precedes all dead letters in newest-first order. */
 export const NEWEST: DeadPlace = { at: Number.MAX_SAFE_INTEGER, id: Number.MAX_SAFE_INTEGER };
 
-/** Where the tables of a store are, for a connection of the application. */
+/**
+ * The location of a store's tables, used to reach them through the application's own connection.
+ */
 export interface StoreAddress {
   /** `postgres`, `sqlite` or `memory`. */
   readonly store: string;
-  /** See `StoreSession`. A copy of the database has the same one. */
+  /** The store id, as in `StoreSession.id`. A copy of the database has the same id. */
   readonly id: string;
-  /** The name of the database in PostgreSQL; the identity of the file of SQLite. */
+  /** The name of the database in PostgreSQL, or the identity of the file in SQLite. */
   readonly database: string;
-  /** Only in PostgreSQL. */
+  /** The schema of the tables. Only PostgreSQL uses it. */
   readonly schema: string;
 }
 
-/** A message that a transaction of the application inserts. Nobody repeats that. */
+/**
+ * A message that is inserted in the application's transaction. It needs no `callId`, because
+ * chartmesh never retries that insert.
+ */
 export interface TransactionRow extends Omit<PostedRow, 'callId' | 'until'> {
   readonly cluster: string;
-  /** The kind is known to live in this store. Otherwise the store has to have its shards. */
+  /**
+   * True if the kind is known to be in this store. If false, the insert requires that the store has
+   * shards of the kind.
+   */
   readonly isSure: boolean;
 }

@@ -9,13 +9,16 @@ import {
   type OperationName,
 } from './operations.ts';
 
-/** Receives the outcome of each call that counts for health. Reads and writes name their entity. */
+/** Receives the outcome of each call that affects health. Reads and writes pass their entity. */
 export interface CallWatch {
   succeeded(operation: string, entity?: EntityName): void;
   failed(operation: string, error: unknown, entity?: EntityName): void;
 }
 
-/** The same session, monitored as `OPERATIONS` declares. Calls are timed only for a probe. */
+/**
+ * Wraps a session with the monitoring that `OPERATIONS` declares. Calls are timed only while a
+ * metrics probe is attached.
+ */
 export function measured(
   session: StoreSession,
   { clock, counters }: { readonly clock: Clock; readonly counters: Counters },

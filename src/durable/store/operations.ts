@@ -20,7 +20,7 @@ export type OperationName = Exclude<keyof StoreSession, 'id' | 'close' | 'beginF
 export type ArgumentsOf<Name extends OperationName> = Parameters<StoreSession[Name]>;
 
 interface Declaration<Args> {
-  /** SQLite takes no write lock for a read. */
+  /** Whether the operation writes. SQLite takes the write lock only for those that do. */
   readonly access: 'read' | 'write';
   /**
    * `health`: calls are timed, and lasting failures make the node report its store as failing.
@@ -29,7 +29,7 @@ interface Declaration<Args> {
    */
   readonly monitoring: 'health' | 'metrics' | 'none';
   /**
-   * Runs before anything is sent. `store` names the store in errors.
+   * Validates the arguments before anything is sent. `store` names the store in errors.
    *
    * @throws UnstorableTextError, StoreError
    */

@@ -1,10 +1,13 @@
-/** The orders of rows, for the stores that sort in this process. */
+/** Comparators for rows, for the stores that sort in this process. */
 import type { DueEntity, EntityRow } from './entity-store.ts';
 
 type Aged = Pick<EntityRow, 'since' | 'key'>;
 type Due = Pick<DueEntity, 'kind' | 'key'> & { readonly due: number | null };
 
-/** By UTF-8 bytes, as databases order texts. Code units have another order beyond U+FFFF. */
+/**
+ * Compares strings by their UTF-8 bytes, as the databases do. JavaScript compares UTF-16 code
+ * units, which gives a different order above U+FFFF.
+ */
 export function compareTexts(a: string, b: string): number {
   if (a === b) return 0;
   let at = 0;

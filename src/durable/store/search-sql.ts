@@ -1,7 +1,7 @@
-/** The statements of `Searches` as far as PostgreSQL and SQLite share them. */
+/** The SQL for `Searches` that PostgreSQL and SQLite have in common. */
 import { type Conditions, type IndexName, NAMES, type Search, type SinceSearch } from './search.ts';
 
-/** Collects the parameters of one statement. Each member is SQL, or returns SQL. */
+/** Builds database-specific SQL fragments, and collects the bind parameters of one statement. */
 export interface Dialect {
   readonly cluster: string;
   text(value: string): string;
@@ -10,11 +10,14 @@ export interface Dialect {
   contains(expression: string, text: string): string;
   /** The value of a field in the row `e`. */
   field(name: string): string;
-  /** The rows `e` of chartmesh_entity that meet the condition, by the index that has the order. */
+  /** Selects the rows `e` of `chartmesh_entity` that meet the condition, using the given index. */
   entities(index: Exclude<IndexName, object>, condition: string): string;
-  /** For each row of `outer`, the rows `e` as above. */
+  /** Joins each row of `outer` with the rows `e` that `entities` would select. */
   eachWith(outer: string, index: 'keys' | 'states', condition: string): string;
-  /** For each row of `outer`, the rows `e` that `page` (`order by … limit …`) takes by state. */
+  /**
+   * Joins each row of `outer` with one `page` (`order by … limit …`) of rows `e` from the state
+   * index.
+   */
   eachPage(outer: string, condition: string, page: string): string;
 }
 
@@ -25,7 +28,10 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
   return along === 'states' || along === 'halted';
 }
 
-/** One row when the index has `steps` entries. With the order of the keys, it has the last one. */
+/**
+ * SQL that returns a row only if the index has at least `steps` entries to scan. For an index in
+ * key order, the row holds the key of the last of those entries.
+ */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps } = search;
   if (along === 'keys') return lastKey(kind, after, steps, to);
@@ -41,7 +47,7 @@ export function lastKey(kind: string, after: string, steps: number, to: Dialect)
     and key > ${to.text(after)} order by key limit 1 offset ${to.number(steps - 1)}`;
 }
 
-/** The keys or the totals of a search, up to the key `reached`. */
+/** SQL for the keys or the totals of a search, up to and including the key `reached`. */
 export function found(search: Search, reached: string | null, to: Dialect): string {
   const { along, limit } = search;
   const rows = `${source(search, reached, to)} and ${conditions(search, to).join(' and ')}`;
@@ -50,13 +56,13 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
       group by 1, 2, 3`;
   }
   const key = typeof along === 'object' ? 'f.key' : 'e.key';
-  // As an expression, the order does not tempt a planner to take the primary key.
+  // Ordering by an expression keeps the query planner from choosing the primary key.
   const order = isWhole(along) ? `${key} || ''` : key;
   return `select e.key, length(e.body) as bytes from ${rows}
     order by ${order} limit ${to.number(limit)}`;
 }
 
-/** The rows of a `SinceSearch`. */
+/** SQL for the rows of a `SinceSearch`. */
 export function oldest(search: SinceSearch, to: Dialect): string {
   const { kind, skippedStates, status, text, after, limit } = search;
   // Skipped states are left out when the states are listed, and need no condition here.
@@ -78,7 +84,7 @@ export function shapesIn(kind: string, after: string, reached: string | null, to
     from ${to.entities('keys', range)} and e.body is not null group by 1`;
 }
 
-/** Whether the writer of the note `f` can write no more. */
+/** SQL condition: the writer of note `f` has no active lease and no shard, so it cannot write. */
 export function isGone(cluster: string): string {
   return `(f.key not in (
     select cast(life as text) from chartmesh_life where cluster = ${cluster} and not gone
@@ -107,7 +113,7 @@ function wholeIndex(search: Search, along: 'states' | 'halted', to: Dialect): st
   return to.eachWith(wantedStates(search, to), 'states', `${aged} and e.state = s.state`);
 }
 
-/** The table `s` of the states that are not skipped. It reads one index entry for each state. */
+/** A derived table `s` of the states that are not skipped. It reads one index entry per state. */
 function wantedStates({ kind, skippedStates }: Conditions, to: Dialect): string {
   const own = ofKind('e', kind, to);
   const next = (condition: string) =>

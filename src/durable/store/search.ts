@@ -1,17 +1,17 @@
 /**
- * The part of a store's port behind `list` and `count`. Each call reads a bounded piece of one
- * index. The node chooses the index, and has the last word on each row.
+ * The store operations behind `list` and `count`. Each call reads a bounded range of one index. The
+ * node chooses the index, and makes the final decision on whether a row matches.
  */
 
 /**
- * By the name of each index: the value as JSON, or null when its function has given none. `NAMES`
- * has all names in their order, joined by commas.
+ * The indexed values of an entity by index name: JSON, or null if the index function returned no
+ * value. The entry `NAMES` lists all index names in order, joined by commas.
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
 export const NAMES = '*';
 
-/** The columns of a record that searches look at. */
+/** The columns of a record that searches read. */
 interface Columns {
   readonly version: number;
   readonly since: number;
@@ -32,11 +32,14 @@ export interface FieldChanges {
   readonly added: readonly FieldValue[];
 }
 
-/** What the columns tell of the state of an entity. Entities of one sort match or fail alike. */
+/**
+ * The state of an entity as its columns show it. A state filter matches either all entities of one
+ * group or none.
+ */
 export interface Sort {
   readonly state: string;
   readonly version: number;
-  /** Format 1 has no status. */
+  /** True for a record of format 1, which stores no status. */
   readonly isOld: boolean;
 }
 
@@ -45,33 +48,40 @@ export function sortText({ state, version, isOld }: Sort): string {
 }
 
 /**
- * States are named by exclusion. So an entity is still found when it enters a state that no entity
- * had when the node read the states.
+ * The filters of a search. States are selected by exclusion, so an entity is still found if it
+ * enters a state that no entity was in when the node listed the states.
  */
 export interface Conditions {
   readonly kind: string;
   readonly skippedStates: readonly string[];
-  /** Of `sortText`, for states that match in some versions only. */
+  /**
+   * State groups to exclude, as `stateGroupId` values, for states that match in only some versions.
+   */
   readonly skippedSorts: readonly string[];
   readonly fields: readonly FieldValue[];
-  /** A record of format 1 that has not halted passes as both `active` and `done`. */
+  /** Null matches any status. A format 1 record that has not halted matches `active` and `done`. */
   readonly status: 'active' | 'done' | 'halted' | null;
-  /** Wall time in whole ms: only entities with an earlier start of their state. */
+  /**
+   * Only entities that entered their state before this wall-clock time in whole ms; null for all.
+   */
   readonly before: number | null;
 }
 
-/** `keys` and a field have the order of the keys. `states` and `halted` are read as a whole. */
+/**
+ * The index to scan. `keys` and field indexes are in key order, and can be read in pages. `states`
+ * and `halted` are not, and must be read in one call.
+ */
 export type IndexName = 'keys' | 'states' | 'halted' | FieldValue;
 
-/** A search in the order of the keys. */
+/** A search whose results are in key order. */
 export interface Search extends Conditions {
   readonly order?: 'key';
   readonly along: IndexName;
-  /** Only greater keys. */
+  /** The cursor: only keys greater than this one are returned. */
   readonly after: string;
-  /** The most entries of the index to read. */
+  /** Maximum number of index entries to read. */
   readonly steps: number;
-  /** The most keys to return. Null returns `totals` in place of keys. */
+  /** Maximum number of keys to return. Null requests `totals` instead of keys. */
   readonly limit: number | null;
 }
 
@@ -96,53 +106,62 @@ export interface FoundRow extends Pick<Columns, 'version' | 'since' | 'halted'> 
 
 export interface FoundKey {
   readonly key: string;
-  /** Of the record. */
+  /** The size of the record. */
   readonly bytes: number;
 }
 
 export interface Found {
   /** The result of a `SinceSearch`, which leaves the other members empty. */
   readonly rows?: readonly FoundRow[];
-  /** By their UTF-8 bytes. */
+  /** The matching keys, ordered by their UTF-8 bytes. */
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (Sort & { readonly count: number })[];
   /**
-   * The key at which the steps have ended; null when the index ends sooner. It equals `after` when
-   * an index that is read as a whole has `steps` entries or more.
+   * The key at which the scan used up its `steps`; null if the index ended first. It equals `after`
+   * if an index that must be read in one call has `steps` entries or more.
    */
   readonly reached: string | null;
 }
 
 /**
- * The shape of a record is its version and the names of its fields, as in `2:customer,seats`. A
- * record of format 1 has `2-`.
+ * The schema signature of a record (`shape` in the store interface): its version and the names of
+ * its indexed fields, as in `2:customer,seats`. A record of format 1 has a signature like `2-`.
  */
 export function shapeText({ version, status, fields }: Columns): string {
   return status === null ? `${version}-` : `${version}:${fields?.[NAMES] ?? ''}`;
 }
 
-/** Says that the kind may have records of this shape. A row of chartmesh_field without a field. */
+/**
+ * Notes that the kind may have records with this schema signature. It is stored as a row of
+ * `chartmesh_field` without a field name.
+ */
 export interface ShapeNote {
   readonly shape: string;
-  /** The life that has written such a record, as a text. Empty after a scan has found one. */
+  /**
+   * The id of the lease that wrote such a record, as a string. Empty if a scan found the record.
+   */
   readonly writer: string;
 }
 
 export interface ShapeNotes {
-  /** `isGone`: the writer has ended and owns no shard, so it writes nothing more. */
+  /**
+   * `isGone` is true if the writer's lease has ended and owns no shard, so it cannot write again.
+   */
   readonly notes: readonly (ShapeNote & { readonly isGone: boolean })[];
-  /** Some shard is not marked. A node of format 1 may get it, and would leave no note. */
+  /**
+   * True if some shard is unmarked. A format 1 node could own it, and would write without notes.
+   */
   readonly isOpen: boolean;
 }
 
 export interface ShapeScan {
-  /** Each shape among the records, with the first key that has it. */
+  /** Each schema signature among the scanned records, with the first key that has it. */
   readonly shapes: readonly { readonly shape: string; readonly key: string }[];
-  /** See `Found`. */
+  /** The key at which the scan used up its `steps`; null if it reached the last record. */
   readonly reached: string | null;
 }
 
-/** From the JSON in the column `fields`. */
+/** Parses the JSON in the column `fields`. */
 export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields'> {
   return json ? { fields: JSON.parse(json) } : {};
 }
@@ -150,7 +169,7 @@ export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields
 export interface Searches {
   /** The rows of one call come from one snapshot. */
   find(search: Search | SinceSearch): Promise<Found>;
-  /** Reads the shapes of so many records after the key. */
+  /** Reads the schema signatures of at most `steps` records that follow the key `after`. */
   scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan>;
   shapes(kind: string): Promise<ShapeNotes>;
   /** Changes the notes in one transaction. No note may be in both lists. */

@@ -1,4 +1,6 @@
-/** Limits on texts and numbers that hold for all stores, so that a program can change its store. */
+/**
+ * Limits on strings and numbers. All stores enforce the same, so an application can switch stores.
+ */
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits.ts';
@@ -22,15 +24,15 @@ import type { PostedRow } from './letters.ts';
 import type { Search, SinceSearch } from './search.ts';
 
 const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
-const MAX_WHOLE = Number.MAX_SAFE_INTEGER;
+const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
 const MAX_INT32 = 2_147_483_647;
-/** Askers put a sign before the id that the user gives. */
+/** One byte more than a key, because callers add a prefix to the user's idempotency key. */
 const maxIdBytes = maxKeyBytes + 1;
 
-/** The state of an entity without a body. The tables of PostgreSQL have an index for it. */
+/** The state of a tombstone: a deleted entity without a body. PostgreSQL has an index on these. */
 const FORGOTTEN = 'forgotten';
 
-/** Why the value cannot be the key of an entity, or an id of `once`; null if it can. */
+/** Explains why the value is not a valid entity key or idempotency key; null if it is valid. */
 export function keyFault(value: unknown): string | null {
   const isText = typeof value === 'string' && value !== '' && value.isWellFormed();
   if (isText && !value.includes('\0') && Buffer.byteLength(value) <= maxKeyBytes) return null;
@@ -39,13 +41,13 @@ export function keyFault(value: unknown): string | null {
   return `${rule}, got ${preview(value)}${advice}`;
 }
 
-/** PostgreSQL takes neither NUL nor half of a surrogate pair. @throws UnstorableTextError */
-function checkText(field: string, text: string, maxBytes = Number.POSITIVE_INFINITY): void {
+/** PostgreSQL accepts neither NUL nor a lone surrogate. @throws UnstorableTextError */
+function checkString(field: string, text: string, maxBytes = Number.POSITIVE_INFINITY): void {
   if (text.includes('\0')) throw new UnstorableTextError(field, text, 'holds a NUL');
   if (!text.isWellFormed()) {
     throw new UnstorableTextError(field, text, 'holds half of a surrogate pair');
   }
-  // A UTF-16 unit takes at most 3 bytes, so most texts need not be counted.
+  // A UTF-16 code unit takes at most 3 bytes in UTF-8, so most strings need no byte count.
   if (text.length * 3 <= maxBytes) return;
   const bytes = Buffer.byteLength(text);
   if (bytes > maxBytes) {
@@ -55,51 +57,51 @@ function checkText(field: string, text: string, maxBytes = Number.POSITIVE_INFIN
 
 /** @throws UnstorableTextError */
 export function checkCluster(cluster: string): void {
-  checkText('cluster name', cluster, maxKindBytes);
+  checkString('cluster name', cluster, maxKindBytes);
 }
 
 /** @throws UnstorableTextError */
 export function checkLife(name: string, serves: readonly Served[]): void {
-  checkText('node name', name);
+  checkString('node name', name);
   for (const { kind } of serves) checkKind(kind);
 }
 
 /** @throws UnstorableTextError */
 export function checkKind(kind: string): void {
-  checkText('kind', kind, maxKindBytes);
+  checkString('kind', kind, maxKindBytes);
 }
 
 /** @throws UnstorableTextError */
 export function checkName({ kind, key }: Pick<EntityName, 'kind' | 'key'>): void {
   checkKind(kind);
-  checkText('key', key, maxKeyBytes);
+  checkString('key', key, maxKeyBytes);
 }
 
 /** @throws UnstorableTextError */
 export function checkRead(request: ReadRequest): void {
   checkName(request);
-  for (const id of request.once ?? []) checkText('id of once', id, maxIdBytes);
+  for (const id of request.once ?? []) checkString('id of once', id, maxIdBytes);
 }
 
 /** @throws UnstorableTextError */
 export function checkQuery(query: EntityQuery): void {
   const { kind, states = [], except = [], text = '', after } = query;
-  checkText('kind', kind);
-  for (const state of [...states, ...except]) checkText('state', state);
-  checkText('key', text);
-  checkText('key', after?.key ?? '');
+  checkString('kind', kind);
+  for (const state of [...states, ...except]) checkString('state', state);
+  checkString('key', text);
+  checkString('key', after?.key ?? '');
 }
 
 /** @throws UnstorableTextError */
 export function checkSearch(search: Search | SinceSearch): void {
   const { kind, fields, skippedStates } = search;
   checkKind(kind);
-  for (const state of skippedStates) checkText('state', state);
+  for (const state of skippedStates) checkString('state', state);
   if (search.order === 'since') {
-    checkText('key', search.text);
-    checkText('key', search.after?.key ?? '');
-  } else checkText('key', search.after, maxKeyBytes);
-  for (const { value } of fields) checkText('value of an index', value);
+    checkString('key', search.text);
+    checkString('key', search.after?.key ?? '');
+  } else checkString('key', search.after, maxKeyBytes);
+  for (const { value } of fields) checkString('value of an index', value);
 }
 
 /** @throws UnstorableTextError */
@@ -114,19 +116,19 @@ export function checkWaiting({ kind, after }: WaitingQuery): void {
 }
 
 /** @throws UnstorableTextError */
-export function checkPlaces(kind: string, places: readonly InboxPlace[]): void {
+export function checkPlaces(kind: string, positions: readonly InboxPlace[]): void {
   checkKind(kind);
-  for (const { key } of places) checkText('key', key, maxKeyBytes);
+  for (const { key } of positions) checkString('key', key, maxKeyBytes);
 }
 
 /** `store` names the store in errors. @throws UnstorableTextError, StoreError */
 export function checkBatch(kind: string, source: string, batch: RelayBatch, store: string): void {
   checkKind(kind);
-  checkFilled('id of a store', source, maxKindBytes);
-  checkWhole('number of a batch', batch.number, store);
+  checkNonEmpty('id of a store', source, maxKindBytes);
+  checkInteger('number of a batch', batch.number, store);
   for (const row of batch.rows) {
     checkMessage(row, store);
-    if (row.event !== null) checkText('event', row.event);
+    if (row.event !== null) checkString('event', row.event);
     else if (row.body === null) throw refusal('a message has neither body nor event', store);
   }
 }
@@ -135,38 +137,38 @@ export function checkBatch(kind: string, source: string, batch: RelayBatch, stor
 export function checkPosted(row: PostedRow, store: string): void {
   checkKind(row.kind);
   checkMessage(row, store);
-  checkText('id of a call', row.callId, maxIdBytes);
+  checkString('id of a call', row.callId, maxIdBytes);
 }
 
 /**
- * The request as it can be stored: with whole numbers of ms, with one answer for each id, and with
- * texts for people that every store holds. `store` names the store in errors.
+ * Validates and normalizes a write: times become whole ms, each id keeps one receipt, and error
+ * messages are sanitized so that every store accepts them. `store` names the store in errors.
  *
  * @throws UnstorableTextError, StoreError
  */
 export function storableWrite(request: WriteRequest, store: string): WriteRequest {
   checkWrite(request, store);
   const { body, columns, due, once, refused = [] } = request;
-  const state = body === null ? FORGOTTEN : listedState(columns.state);
+  const state = body === null ? FORGOTTEN : truncateState(columns.state);
   const isWhole = Number.isSafeInteger(due ?? 0) && Number.isSafeInteger(columns.since);
   const isPlain = !columns.halted && once.length === 0 && refused.length === 0;
   if (isWhole && isPlain && state === columns.state) return request;
   return {
     ...request,
-    // Rounded up: an entity must not run before its time.
+    // Round up, because an entity must not run before it is due.
     due: due === null ? null : timeOf('due time', Math.ceil(due), store),
     columns: {
       ...columns,
       state,
       since: timeOf('start of the state', Math.floor(columns.since), store),
-      halted: columns.halted === null ? null : cleanText(columns.halted),
+      halted: columns.halted === null ? null : sanitize(columns.halted),
     },
-    once: storableAnswers(once, store),
+    once: storableReceipts(once, store),
     refused: storableRefusals(refused, store),
   };
 }
 
-/** The bytes of the record and of the other parts, nearly as they travel to the store. */
+/** The approximate size of a write as it is sent to the store: the record and all other parts. */
 export function bytesOfWrite({
   body,
   once,
@@ -182,26 +184,26 @@ export function bytesOfWrite({
   return bytes;
 }
 
-/** The rows that the write changes beside its record. */
+/** The number of rows that the write changes in addition to its record. */
 export function rowsOfWrite({ once, sent, ran, refused, history, index }: WriteRequest): number {
   const fields = index ? index.added.length + index.removed.length : 0;
   const taken = (ran?.length ?? 0) + (refused?.length ?? 0);
   return once.length + (sent?.length ?? 0) + taken + fields + (history?.length ?? 0);
 }
 
-/** What a row counts towards `DURABLE.maxInboxBytes`. */
+/** The size of a message, as counted against `DURABLE.maxInboxBytes`. */
 export function bytesOfMessage({ body, event }: Pick<InboxRow, 'body' | 'event'>): number {
   return (body?.length ?? 0) + (event === null ? 0 : Buffer.byteLength(event));
 }
 
-/** Until a statement of this size without a reply counts as unknown. */
+/** The timeout for a statement of this size. Without a reply by then, its outcome is unknown. */
 export function timeLimitMs(bytes: number, rows: number): number {
   const { largeWriteBytes, largeWriteRows, largeWriteMs, statementTimeoutMs } = DURABLE;
   const steps = Math.floor(bytes / largeWriteBytes) + Math.floor(rows / largeWriteRows);
   return statementTimeoutMs + steps * largeWriteMs;
 }
 
-/** The time limit of one statement with all these writes. */
+/** The timeout for one statement that contains all these writes. */
 export function timeLimitOfWritesMs(requests: readonly WriteRequest[]): number {
   let bytes = 0;
   let rows = 0;
@@ -215,18 +217,18 @@ export function timeLimitOfWritesMs(requests: readonly WriteRequest[]): number {
 function checkWrite(request: WriteRequest, store: string): void {
   const { body, columns, once, sent = [], ran = [], erases = 0 } = request;
   checkName(request);
-  checkText('state', columns.state);
-  checkWhole('shard', request.shard, store, 0, MAX_INT32);
-  checkWhole('tag', request.tag, store);
-  checkWhole('version', columns.version, store);
-  checkWhole('born', columns.born ?? 0, store);
-  checkWhole('revision', columns.revision ?? 0, store);
-  checkWhole('number of attempts', columns.attempts, store, -MAX_INT32, MAX_INT32);
-  checkWhole('erased born', erases, store);
+  checkString('state', columns.state);
+  checkInteger('shard', request.shard, store, 0, MAX_INT32);
+  checkInteger('tag', request.tag, store);
+  checkInteger('version', columns.version, store);
+  checkInteger('born', columns.born ?? 0, store);
+  checkInteger('revision', columns.revision ?? 0, store);
+  checkInteger('number of attempts', columns.attempts, store, -MAX_INT32, MAX_INT32);
+  checkInteger('erased born', erases, store);
   checkBytes('the record', body?.length ?? 0, store);
   for (const { id, print, answer } of once) {
-    checkText('id of once', id, maxIdBytes);
-    checkText('print of once', print);
+    checkString('id of once', id, maxIdBytes);
+    checkString('print of once', print);
     checkBytes('an answer', answer.length, store);
   }
   for (const row of sent) {
@@ -234,28 +236,34 @@ function checkWrite(request: WriteRequest, store: string): void {
     checkMessage(row, store);
   }
   for (const row of request.history ?? []) {
-    checkWhole('number of a step', row.seq, store);
-    checkWhole('time of a step', row.at, store);
+    checkInteger('number of a step', row.seq, store);
+    checkInteger('time of a step', row.at, store);
     checkBytes('a step', row.body.length, store);
   }
-  checkText('list of feeds', columns.feeds ?? '');
-  for (const id of ran) checkWhole('id of a message', id, store);
+  checkString('list of feeds', columns.feeds ?? '');
+  for (const id of ran) checkInteger('id of a message', id, store);
   checkBytes('the write', bytesOfWrite(request), store, DURABLE.maxWriteBytes);
 }
 
 function checkMessage(row: SentRow | RelayBatch['rows'][number], store: string): void {
-  checkFilled('key', row.key, maxKeyBytes);
-  checkWhole('shard', row.shard, store, -1, MAX_INT32);
-  if (row.once !== null) checkText('id of once', row.once, maxIdBytes);
+  checkNonEmpty('key', row.key, maxKeyBytes);
+  checkInteger('shard', row.shard, store, -1, MAX_INT32);
+  if (row.once !== null) checkString('id of once', row.once, maxIdBytes);
   checkBytes('a message', row.body?.length ?? 0, store);
 }
 
-function checkFilled(field: string, text: string, maxBytes: number): void {
+function checkNonEmpty(field: string, text: string, maxBytes: number): void {
   if (text === '') throw new UnstorableTextError(field, text, 'is empty');
-  checkText(field, text, maxBytes);
+  checkString(field, text, maxBytes);
 }
 
-function checkWhole(field: string, value: number, store: string, min = 0, max = MAX_WHOLE): void {
+function checkInteger(
+  field: string,
+  value: number,
+  store: string,
+  min = 0,
+  max = MAX_INTEGER,
+): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
   throw refusal(`the ${field} must be a whole number from ${min} to ${max}, got ${value}`, store);
 }
@@ -268,24 +276,27 @@ function refusal(problem: string, store: string): StoreError {
   return new StoreError(store, 'refused', 'undone', { cause: new RangeError(problem) });
 }
 
-/** A time beyond the year 287,000, such as `Infinity`, is stored as that year. */
+/** Clamps a time to the safe integers, so that `Infinity` is stored as about the year 287,000. */
 function timeOf(field: string, wholeMs: number, store: string): number {
   if (Number.isNaN(wholeMs)) throw refusal(`the ${field} is NaN`, store);
-  return Math.max(-MAX_WHOLE, Math.min(MAX_WHOLE, wholeMs));
+  return Math.max(-MAX_INTEGER, Math.min(MAX_INTEGER, wholeMs));
 }
 
-/** For the message of some error, of which anything may be part. */
-function cleanText(text: string): string {
+/** Makes an arbitrary error message storable, by replacing NUL and lone surrogates. */
+function sanitize(text: string): string {
   return text.toWellFormed().replaceAll('\0', '\uFFFD');
 }
 
-/** Many parallel states make a long text. Lists get its beginning; the record has the whole. */
-function listedState(state: string): string {
+/**
+ * Truncates the `state` column, which many parallel states can make long. Lists show the truncated
+ * value; the record keeps the full state.
+ */
+function truncateState(state: string): string {
   if (state.length * 3 <= maxStateBytes || Buffer.byteLength(state) <= maxStateBytes) return state;
   return state.slice(0, maxStateBytes / 3).toWellFormed();
 }
 
-function storableAnswers(answers: readonly StoredAnswer[], store: string): StoredAnswer[] {
+function storableReceipts(answers: readonly StoredAnswer[], store: string): StoredAnswer[] {
   const last = new Map(answers.map((each) => [each.id, each]));
   return [...last.values()].map((each) => ({
     ...each,
@@ -296,13 +307,13 @@ function storableAnswers(answers: readonly StoredAnswer[], store: string): Store
 function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRow[] {
   const last = new Map(rows.map((each) => [each.id, each]));
   return [...last.values()].map(({ id, at, reason, error }) => {
-    checkWhole('id of a message', id, store);
+    checkInteger('id of a message', id, store);
     return {
       id,
       // The index of dead letters in PostgreSQL has no times before 1970.
       at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
-      reason: cleanText(reason),
-      error: cleanText(error.slice(0, DURABLE.maxErrorLength)),
+      reason: sanitize(reason),
+      error: sanitize(error.slice(0, DURABLE.maxErrorLength)),
     };
   });
 }

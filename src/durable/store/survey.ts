@@ -1,88 +1,96 @@
 /**
- * What a store tells about the trouble of a kind. No statement reads all records at once: SQLite
- * would stop the event loop for seconds, and PostgreSQL would reach its time limit.
+ * The store's statistics on the health of a kind. No statement reads all records at once: SQLite
+ * would block the event loop for seconds, and PostgreSQL would reach its statement timeout.
  */
 
-/** Entities that stand still with the same text. */
+/** Halted or unreadable entities that have the same error message. */
 export interface StoppedGroup {
   readonly halted: string;
   readonly isUnreadable: boolean;
   readonly count: number;
-  /** The first of their keys, by its bytes. */
+  /** A sample key: the smallest in the group, by UTF-8 bytes. */
   readonly key: string;
 }
 
 export interface TroubleQuery {
   readonly kind: string;
-  /** Wall time in ms: a delay that was due earlier is late. */
+  /** A delay that was due before this wall-clock time (ms) counts as late. */
   readonly dueBefore: number;
-  /** Wall time in ms: a message that has waited in the inbox since an earlier time is late. */
+  /** A message that entered the inbox before this wall-clock time (ms) counts as late. */
   readonly sentBefore: number;
-  /** `groups` covers at most so many entities, and `late` counts no further. */
+  /** Caps the number of entities that `groups` covers, and the count in `late`. */
   readonly maxRows: number;
-  /** At most so many messages are looked at, the parked ones last. */
+  /** Maximum number of messages to examine. Parked messages are examined last. */
   readonly maxMessages: number;
   readonly maxGroups: number;
 }
 
 export interface KindTrouble {
-  /** Without the unreadable ones. */
+  /** The number of halted entities, excluding unreadable ones. */
   readonly halted: number;
   readonly unreadable: number;
-  /** The largest first. They cover the entities that are longest in their state. */
+  /** The groups, largest first. They cover the entities that have been in their state longest. */
   readonly groups: readonly StoppedGroup[];
   readonly deadLetters: number;
   /**
-   * Keys with a late delay or message, apart from entities that stand still, and from the delays of
-   * those that are done. Plain SQL may name a cluster that has never had a shard in the store. No
-   * other count has such a message, so it counts for each cluster with its kind.
+   * The number of keys with a late delay or message. Halted and unreadable entities are excluded,
+   * as are the delays of finished ones. A message inserted by plain SQL may name a cluster that has
+   * never had a shard in this store. No other count would show it, so it is counted for every
+   * cluster that has its kind.
    */
   readonly late: number;
-  /** The earliest time at which one of these was due or sent; null without any. */
+  /**
+   * The earliest time at which a late delay was due or a late message sent; null if none is late.
+   */
   readonly lateSince: number | null;
 }
 
 export interface StayQuery {
   readonly kind: string;
   readonly states: readonly string[];
-  /** Wall time in ms: only entities with an earlier start of their state. */
+  /** Only entities that entered their state before this wall-clock time in ms. */
   readonly before: number;
-  /** Entities that are due after this wall time do not count. Null: they do. */
+  /** Excludes entities that are due after this wall-clock time in ms; null excludes none. */
   readonly plannedAfter: number | null;
-  /** At most so many entities are looked at. */
+  /** Maximum number of entities to examine. */
   readonly maxRows: number;
 }
 
 export interface Stays {
-  /** Without the entities that stand still or are done. */
+  /** The number of matching entities, excluding halted, unreadable and finished ones. */
   readonly count: number;
-  /** The query has reached `maxRows`. */
+  /** True if the query stopped at `maxRows`, so `count` may be too low. */
   readonly isCut: boolean;
 }
 
 export interface VersionQuery {
   readonly kind: string;
   readonly version: number;
-  /** `next` of the page before; empty for the first page. */
+  /** The cursor: `next` of the previous page, or an empty string for the first page. */
   readonly after: string;
   readonly maxRows: number;
 }
 
 export interface VersionPage {
-  /** The records of the page with a lower version. */
+  /** The number of records in this page whose version is lower than the requested one. */
   readonly older: number;
-  /** Null on the last page. */
+  /** The cursor for the next page; null on the last page. */
   readonly next: string | null;
 }
 
 export interface Survey {
-  /** Reads only the rows of entities in trouble, waiting messages, and an index of dead letters. */
+  /**
+   * Counts the problems of a kind. It reads only the rows of affected entities, pending messages,
+   * and an index of dead letters.
+   */
   trouble(query: TroubleQuery): Promise<KindTrouble>;
-  /** Counts the entities that have been in these states for long. */
+  /** Counts stuck entities: those that have been in one of the given states for too long. */
   stays(query: StayQuery): Promise<Stays>;
-  /** Versions have no index, so their count takes the whole kind, page by page. */
+  /** Counts records of older versions. No index covers versions, so this pages through the kind. */
   versions(query: VersionQuery): Promise<VersionPage>;
 }
 
-/** The `due` of a record with unfinished work is no time of a delay, and lies below this one. */
+/**
+ * The smallest `due` that is the time of a delay. Lower values mark records with unfinished work.
+ */
 export const FIRST_DELAY = 2;

@@ -4,14 +4,14 @@ import { type ArgumentsOf, type Call, invoke, OPERATIONS } from './operations.ts
 
 export type Operation = Generated | 'read' | 'write';
 
-/** The tables of one cluster in this process: each operation of a session, answered at once. */
+/** The in-process tables of one cluster: a synchronous version of each session operation. */
 export type Tables = {
   [Name in Operation]: (...args: ArgumentsOf<Name>) => Awaited<ReturnType<StoreSession[Name]>>;
 };
 
 /** A session on `Tables`. A subclass decides when a statement runs. */
 export abstract class TableSession extends CheckedSession {
-  /** Runs the work as one transaction. `limitMs` replaces the usual time limit. */
+  /** Runs the work as one transaction. `limitMs` overrides the default statement timeout. */
   protected abstract run<Answer>(
     operation: Operation,
     work: (tables: Tables) => Answer,

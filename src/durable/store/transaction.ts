@@ -1,9 +1,9 @@
 /**
- * An open transaction in the database of the store. A client of `pg` is one. The SQL is that of the
- * store's database.
+ * An open transaction in the store's database, such as a `pg` client after `BEGIN`. Queries use the
+ * SQL dialect of that database.
  */
 export interface Transaction {
   query(text: string, values?: unknown[]): Promise<{ rows: Record<string, unknown>[] }>;
-  /** A pool has this field. It has no transaction, and so does not compile. */
+  /** Makes passing a `pg` pool a type error: a pool has this field, and is not a transaction. */
   readonly totalCount?: never;
 }

@@ -3,7 +3,7 @@ import type { StoredAnswer } from '../entity-store.ts';
 import { compareTexts } from '../orders.ts';
 import { SortedSet } from './sorted-set.ts';
 
-class AnswerRow {
+class ReceiptRow {
   readonly entity: string;
   readonly born: number | null;
   readonly id: string;
@@ -25,28 +25,31 @@ class AnswerRow {
   }
 }
 
-/** The answers to events that run once. `entity` is a text of the kind and the key. */
+/** The receipts of events with an idempotency key. `entity` is a string made of kind and key. */
 export class Answers {
-  /** By the entity, then by the id of the answer. */
-  readonly #entities = new Map<string, Map<string, AnswerRow>>();
-  readonly #byEnd = new SortedSet<AnswerRow>(
+  /** The receipts by entity, then by idempotency key. */
+  readonly #entities = new Map<string, Map<string, ReceiptRow>>();
+  readonly #byExpiry = new SortedSet<ReceiptRow>(
     (a, b) => a.until - b.until || compareTexts(a.entity, b.entity) || compareTexts(a.id, b.id),
   );
 
-  get(entity: string): ReadonlyMap<string, AnswerRow> | undefined {
+  get(entity: string): ReadonlyMap<string, ReceiptRow> | undefined {
     return this.#entities.get(entity);
   }
 
   set(entity: string, answer: StoredAnswer, born: number | null): void {
-    const rows = this.#entities.get(entity) ?? new Map<string, AnswerRow>();
+    const rows = this.#entities.get(entity) ?? new Map<string, ReceiptRow>();
     const replaced = rows.get(answer.id);
-    if (replaced !== undefined) this.#byEnd.delete(replaced);
-    const row = new AnswerRow(entity, answer, born);
+    if (replaced !== undefined) this.#byExpiry.delete(replaced);
+    const row = new ReceiptRow(entity, answer, born);
     this.#entities.set(entity, rows.set(row.id, row));
-    this.#byEnd.add(row);
+    this.#byExpiry.add(row);
   }
 
-  /** Empties answers with this `born` or with none, or all for null. Returns their number. */
+  /**
+   * Empties the replies in receipts of generation `born` or without a generation; null selects all
+   * receipts. Returns how many were emptied.
+   */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;
     for (const row of this.#entities.get(entity)?.values() ?? []) {
@@ -59,9 +62,9 @@ export class Answers {
     return emptied;
   }
 
-  /** Removes answers that have ended before that time, and returns their number. */
+  /** Removes receipts that expired before the given time, and returns their number. */
   clean(before: number): number {
-    const ended = this.#byEnd.shift(({ until }) => until < before, DURABLE.maxCleaned);
+    const ended = this.#byExpiry.shift(({ until }) => until < before, DURABLE.maxCleaned);
     for (const { entity, id } of ended) {
       const rows = this.#entities.get(entity);
       rows?.delete(id);

@@ -11,7 +11,7 @@ interface Addressee {
   readonly key: string;
 }
 
-type Letter = DeadRow & Addressee & Pick<Message, 'once' | 'bytes'>;
+type DeadLetter = DeadRow & Addressee & Pick<Message, 'once' | 'bytes'>;
 
 function byAge(a: DeadPlace, b: DeadPlace): number {
   return a.at - b.at || a.id - b.id;
@@ -23,14 +23,17 @@ function byAddressee(a: Addressee, b: Addressee): number {
 
 /** The refused messages of one cluster. */
 export class DeadLetters {
-  readonly #byAddressee = new SortedSet<Letter>((a, b) => byAddressee(a, b) || a.id - b.id);
-  readonly #oldestFirst = new SortedSet<Letter>(byAge);
-  readonly #newestOfKind = new SortedSet<Letter>(
+  readonly #byAddressee = new SortedSet<DeadLetter>((a, b) => byAddressee(a, b) || a.id - b.id);
+  readonly #oldestFirst = new SortedSet<DeadLetter>(byAge);
+  readonly #newestOfKind = new SortedSet<DeadLetter>(
     (a, b) => compareTexts(a.kind, b.kind) || b.at - a.at || b.id - a.id,
   );
   readonly #indexes = [this.#byAddressee, this.#oldestFirst, this.#newestOfKind];
 
-  /** Only the `once` of a user is kept: that of a message of format 1 has a stored refusal. */
+  /**
+   * Keeps the idempotency key only if the user supplied it. The key of a format 1 message has a
+   * stored refusal, which would reject the message again if it were resent.
+   */
   add({ kind, key, once, body, event, bytes }: Message, refusal: RefusedRow): void {
     const kept = body === null || once?.startsWith('=') ? once : null;
     const letter = { ...refusal, kind, key, once: kept, body, event, bytes };
@@ -45,12 +48,12 @@ export class DeadLetters {
   }
 
   count(kind: string): number {
-    const isReached = (letter: Letter) => compareTexts(letter.kind, kind) >= 0;
-    const isOfKind = (letter: Letter) => letter.kind === kind;
+    const isReached = (letter: DeadLetter) => compareTexts(letter.kind, kind) >= 0;
+    const isOfKind = (letter: DeadLetter) => letter.kind === kind;
     return this.#newestOfKind.range(isReached, isOfKind, Number.POSITIVE_INFINITY).length;
   }
 
-  /** Removes the oldest of these letters, and returns them in the order of their ids. */
+  /** Removes the oldest matching dead letters, and returns them in id order. */
   take({ kind, key, places, lastId: given }: DeadTaking) {
     const named = places && new Set(places.map(({ at, id }) => `${at} ${id}`));
     const all = [...this.#before(kind, key, NEWEST)].reverse();
@@ -61,9 +64,10 @@ export class DeadLetters {
     return { letters, lastId };
   }
 
-  /** The letters that are older than the place, the newest first. */
-  *#before(kind: string, key: string | undefined, place: DeadPlace): Generator<Letter> {
-    const isReached = (each: Letter) => (compareTexts(each.kind, kind) || byAge(place, each)) > 0;
+  /** Yields the dead letters that are older than `position`, newest first. */
+  *#before(kind: string, key: string | undefined, position: DeadPlace): Generator<DeadLetter> {
+    const isReached = (each: DeadLetter) =>
+      (compareTexts(each.kind, kind) || byAge(position, each)) > 0;
     for (const letter of this.#newestOfKind.from(isReached)) {
       if (letter.kind !== kind) return;
       if (key === undefined || letter.key === key) yield letter;
@@ -74,29 +78,32 @@ export class DeadLetters {
     this.#remove(this.#to(kind, key));
   }
 
-  /** Removes the letters to a key whose `once` has run. Plain SQL writes it without the `=`. */
+  /**
+   * Removes an entity's dead letters whose idempotency key has since been processed. Plain SQL
+   * inserts that key without the `=` prefix.
+   */
   removeOutrun(kind: string, key: string, ids: readonly string[]): void {
-    const hasRun = ({ once, body }: Letter) =>
+    const hasRun = ({ once, body }: DeadLetter) =>
       once !== null && ids.includes(body ? once : `=${once}`);
     this.#remove(this.#to(kind, key).filter(hasRun));
   }
 
-  #to(kind: string, key: string): readonly Letter[] {
-    const place = (letter: Letter) => byAddressee(letter, { kind, key });
-    const isReached = (letter: Letter) => place(letter) >= 0;
+  #to(kind: string, key: string): readonly DeadLetter[] {
+    const compare = (letter: DeadLetter) => byAddressee(letter, { kind, key });
+    const isReached = (letter: DeadLetter) => compare(letter) >= 0;
     return this.#byAddressee.range(
       isReached,
-      (each) => place(each) === 0,
+      (each) => compare(each) === 0,
       Number.POSITIVE_INFINITY,
     );
   }
 
-  /** Removes letters from before that time, and returns their number. */
+  /** Removes dead letters from before the given time, and returns their number. */
   clean(before: number): number {
     return this.#remove(this.#oldestFirst.shift(({ at }) => at < before, DURABLE.maxCleaned));
   }
 
-  #remove(letters: readonly Letter[]): number {
+  #remove(letters: readonly DeadLetter[]): number {
     for (const letter of letters) for (const index of this.#indexes) index.delete(letter);
     return letters.length;
   }

@@ -10,75 +10,77 @@ interface Owner {
   readonly born: number;
 }
 
-type Step = HistoryRow & Owner;
+type Transition = HistoryRow & Owner;
 
 function byOwner(a: Owner, b: Owner): number {
   return compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key) || a.born - b.born;
 }
 
-function bySeq(a: Step, b: Step): number {
+function bySeq(a: Transition, b: Transition): number {
   return byOwner(a, b) || a.seq - b.seq;
 }
 
-/** The histories of one cluster. */
+/** The transition history of all entities of one cluster. */
 export class History {
-  readonly #bySeq = new SortedSet<Step>(bySeq);
-  readonly #byTime = new SortedSet<Step>(
+  readonly #bySeq = new SortedSet<Transition>(bySeq);
+  readonly #byTime = new SortedSet<Transition>(
     (a, b) => compareTexts(a.kind, b.kind) || a.at - b.at || bySeq(a, b),
   );
-  /** `keepMs` by kind. */
-  readonly #kept = new Map<string, number>();
+  /** The retention period in ms, by kind. */
+  readonly #retentionMs = new Map<string, number>();
 
   add(kind: string, key: string, born: number, { seq, at, body }: HistoryRow): void {
-    const step = { kind, key, born, seq, at, body: Uint8Array.from(body) };
-    const present = this.#bySeq.first((each) => bySeq(each, step) >= 0);
-    if (present && bySeq(present, step) === 0) this.#remove([present]);
-    this.#bySeq.add(step);
-    this.#byTime.add(step);
+    const row = { kind, key, born, seq, at, body: Uint8Array.from(body) };
+    const present = this.#bySeq.first((each) => bySeq(each, row) >= 0);
+    if (present && bySeq(present, row) === 0) this.#remove([present]);
+    this.#bySeq.add(row);
+    this.#byTime.add(row);
   }
 
   read(query: HistoryQuery, born: number): readonly HistoryRow[] {
     const { kind, key, after, since, limit, maxBytes } = query;
-    const place = (step: Step) => byOwner(step, { kind, key, born });
-    const isReached = (step: Step) =>
-      place(step) === 0 ? step.seq > after && step.at >= since : place(step) > 0;
-    const steps = this.#bySeq.range(isReached, (step) => place(step) === 0, limit);
-    const sized = steps.map((step) => ({ ...step, bytes: step.body.length }));
+    const compare = (row: Transition) => byOwner(row, { kind, key, born });
+    const isReached = (row: Transition) =>
+      compare(row) === 0 ? row.seq > after && row.at >= since : compare(row) > 0;
+    const rows = this.#bySeq.range(isReached, (row) => compare(row) === 0, limit);
+    const sized = rows.map((row) => ({ ...row, bytes: row.body.length }));
     const page = firstRows(sized, limit, maxBytes).rows;
     return page.map(({ seq, at, body }) => ({ seq, at, body: body.slice() }));
   }
 
   keep(kind: string, keepMs: number): void {
-    this.#kept.set(kind, keepMs);
+    this.#retentionMs.set(kind, keepMs);
   }
 
-  /** Removes the steps of all lives of a key, but for the `spared` one. Returns their number. */
+  /**
+   * Removes the history of all generations of a key except `spared`. Returns the number of rows.
+   */
   erase(kind: string, key: string, spared: number | null, limit: number): number {
     const between = (first: number, last: number, most: number) => {
-      const isReached = (step: Step) => byOwner(step, { kind, key, born: first }) >= 0;
-      const isWithin = (step: Step) => byOwner(step, { kind, key, born: last }) <= 0;
+      const isReached = (row: Transition) => byOwner(row, { kind, key, born: first }) >= 0;
+      const isWithin = (row: Transition) => byOwner(row, { kind, key, born: last }) <= 0;
       return this.#remove(this.#bySeq.range(isReached, isWithin, most));
     };
     const before = between(0, (spared ?? -1) - 1, limit);
     return before + between((spared ?? -1) + 1, Number.MAX_SAFE_INTEGER, limit - before);
   }
 
-  /** Returns the number of removed steps. */
+  /** Removes rows that are past their retention period, and returns their number. */
   clean(now: number): number {
     let left: number = DURABLE.maxCleaned;
-    for (const [kind, keepMs] of this.#kept) {
-      const isReached = (step: Step) => compareTexts(step.kind, kind) >= 0;
-      const isOld = (step: Step) => step.kind === kind && step.at < Math.floor(now) - keepMs;
+    for (const [kind, keepMs] of this.#retentionMs) {
+      const isReached = (row: Transition) => compareTexts(row.kind, kind) >= 0;
+      const isOld = (row: Transition) => row.kind === kind && row.at < Math.floor(now) - keepMs;
       left -= this.#remove(this.#byTime.range(isReached, isOld, left));
     }
     return DURABLE.maxCleaned - left;
   }
 
-  #remove(steps: readonly Step[]): number {
-    for (const step of steps) {
-      this.#bySeq.delete(step);
-      this.#byTime.delete(step);
+  #remove(rows: readonly Transition[]): number {
+    for (const row of rows) {
+      this.#bySeq.delete(row);
+      this.#byTime.delete(row);
     }
-    return steps.length;
+    return rows.length;
   }
 }

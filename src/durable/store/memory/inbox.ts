@@ -6,7 +6,7 @@ import { compareTexts } from '../orders.ts';
 import { bytesOfMessage } from '../storable.ts';
 import { SortedSet } from './sorted-set.ts';
 
-type Cargo = RelayBatch['rows'][number];
+type RelayedRow = RelayBatch['rows'][number];
 
 export interface Message extends InboxRow, InboxPlace {
   readonly kind: string;
@@ -18,34 +18,34 @@ function byKind(a: WaitingKind, b: WaitingKind): number {
   return compareTexts(a.kind, b.kind) || Number(a.isParked) - Number(b.isParked);
 }
 
-function byPlace(a: InboxPlace, b: InboxPlace): number {
+function byPosition(a: InboxPlace, b: InboxPlace): number {
   return a.shard - b.shard || compareTexts(a.key, b.key);
 }
 
-function copyOf({ shard, key, once, body, event }: Cargo): Cargo {
+function copyOf({ shard, key, once, body, event }: RelayedRow): RelayedRow {
   return { shard, key, once, body: body && new Uint8Array(body), event };
 }
 
 const NOTHING = { rows: [], hasMore: false } as const;
 
-/** The waiting messages of one cluster, and those on their way to another store. */
+/** The pending messages of one cluster, including those being relayed to another store. */
 export class Inbox {
   readonly #byId = new Map<number, Message>();
   readonly #byKey = new SortedSet<Message>(
     (a, b) => compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key) || a.id - b.id,
   );
-  readonly #byPlace = new SortedSet<Message>(
-    (a, b) => byKind(a, b) || byPlace(a, b) || a.id - b.id,
+  readonly #byPosition = new SortedSet<Message>(
+    (a, b) => byKind(a, b) || byPosition(a, b) || a.id - b.id,
   );
-  /** The latest batch for each kind in another store. */
-  readonly #leaving = new Map<string, RelayBatch>();
-  /** The number of the latest batch from each other store. */
+  /** The latest outgoing batch for each kind that lives in another store. */
+  readonly #outgoing = new Map<string, RelayBatch>();
+  /** The number of the latest batch received, by kind and source store. */
   readonly #arrived = new ByKind<string, number>();
-  /** The last id of the present round of batches, by kind. */
+  /** The highest row id that the current round of batches includes, by kind. */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
 
-  add(kind: string, row: Cargo, at: number): void {
+  add(kind: string, row: RelayedRow, at: number): void {
     this.#lastId += 1;
     const { shard, key, once, body, event } = copyOf(row);
     const id = this.#lastId;
@@ -53,7 +53,7 @@ export class Inbox {
     const message = { kind, shard, key, id, at, once, body, event, bytes, isParked: false };
     this.#byId.set(id, message);
     this.#byKey.add(message);
-    this.#byPlace.add(message);
+    this.#byPosition.add(message);
   }
 
   find(kind: string, key: string, id: number): Message | null {
@@ -61,33 +61,33 @@ export class Inbox {
     return message?.kind === kind && message.key === key ? message : null;
   }
 
-  /** The first rows of an entity, or with null those of the whole kind, by key. */
+  /** The first rows of an entity. With a null `key`, the first rows of the kind, in key order. */
   rowsOf(kind: string, key: string | null, limit: number): readonly Message[] {
-    const place = (each: Message) =>
+    const compare = (each: Message) =>
       compareTexts(each.kind, kind) || (key === null ? 0 : compareTexts(each.key, key));
     return this.#byKey.range(
-      (each) => place(each) >= 0,
-      (each) => place(each) === 0,
+      (each) => compare(each) >= 0,
+      (each) => compare(each) === 0,
       limit,
     );
   }
 
   /** The first rows of a kind, the parked ones last. */
   firstOf(kind: string, limit: number): readonly Message[] {
-    return this.#byPlace.range(
+    return this.#byPosition.range(
       (each) => compareTexts(each.kind, kind) >= 0,
       (each) => each.kind === kind,
       limit,
     );
   }
 
-  /** Parks the step of a feed, with a note of its failures. */
+  /** Parks a feed's transition, and stores the note about its failures. */
   hold(kind: string, key: string, id: number, note: string): void {
     const message = this.find(kind, key, id);
     if (message === null) return;
-    this.#byPlace.delete(message);
+    this.#byPosition.delete(message);
     Object.assign(message, { isParked: true, once: note });
-    this.#byPlace.add(message);
+    this.#byPosition.add(message);
   }
 
   /** Removes a message of that entity, and returns it; null when it has no such message. */
@@ -96,7 +96,7 @@ export class Inbox {
     if (message === null) return null;
     this.#byId.delete(id);
     this.#byKey.delete(message);
-    this.#byPlace.delete(message);
+    this.#byPosition.delete(message);
     return message;
   }
 
@@ -115,32 +115,34 @@ export class Inbox {
 
   kinds(): readonly WaitingKind[] {
     const found = new SortedSet<WaitingKind>(byKind);
-    for (const [kind, { rows }] of this.#leaving) {
+    for (const [kind, { rows }] of this.#outgoing) {
       if (rows.length > 0) found.add({ kind, isParked: false, isPacked: true });
     }
-    for (let next = this.#byPlace.first(() => true); next !== undefined; ) {
+    for (let next = this.#byPosition.first(() => true); next !== undefined; ) {
       const last = { kind: next.kind, isParked: next.isParked };
       found.add(last);
-      next = this.#byPlace.first((each) => byKind(each, last) > 0);
+      next = this.#byPosition.first((each) => byKind(each, last) > 0);
     }
     return [...found.from(() => true)];
   }
 
   placeAfter(kind: WaitingKind, from: InboxPlace): InboxPlace | undefined {
-    const found = this.#byPlace.first((each) => (byKind(each, kind) || byPlace(each, from)) > 0);
+    const found = this.#byPosition.first(
+      (each) => (byKind(each, kind) || byPosition(each, from)) > 0,
+    );
     return found && byKind(found, kind) === 0 ? found : undefined;
   }
 
-  park(kind: string, places: readonly InboxPlace[]): number {
+  park(kind: string, positions: readonly InboxPlace[]): number {
     let left: number = DURABLE.maxCleaned;
-    for (const place of places) {
+    for (const position of positions) {
       const order = (each: Message) =>
-        byKind(each, { kind, isParked: false }) || byPlace(each, place);
+        byKind(each, { kind, isParked: false }) || byPosition(each, position);
       const isReached = (each: Message) => order(each) >= 0;
-      for (const message of this.#byPlace.range(isReached, (each) => order(each) === 0, left)) {
-        this.#byPlace.delete(message);
+      for (const message of this.#byPosition.range(isReached, (each) => order(each) === 0, left)) {
+        this.#byPosition.delete(message);
         message.isParked = true;
-        this.#byPlace.add(message);
+        this.#byPosition.add(message);
         left -= 1;
       }
     }
@@ -148,13 +150,13 @@ export class Inbox {
   }
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
-    let batch = this.#leaving.get(kind) ?? { number: 0, rows: [] };
+    let batch = this.#outgoing.get(kind) ?? { number: 0, rows: [] };
     if (batch.rows.length === 0 || batch.number === arrived) {
       if (this.#restOfRound(kind).next().done) this.#rounds.set(kind, this.#lastId);
       const { rows } = firstMessages(this.#restOfRound(kind), DURABLE.maxBatch);
       for (const { key, id } of rows) this.take(kind, key, id);
       batch = { number: rows.length === 0 ? batch.number : Math.max(batch.number + 1, now), rows };
-      this.#leaving.set(kind, batch);
+      this.#outgoing.set(kind, batch);
     }
     return batch.rows.length === 0 ? null : { number: batch.number, rows: batch.rows.map(copyOf) };
   }

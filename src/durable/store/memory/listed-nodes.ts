@@ -1,7 +1,7 @@
 import { LISTING } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 
-/** The table of nodes. `now` is the wall time of the store. */
+/** The node list for discovery through the store. `now` is the store's wall-clock time in ms. */
 export class ListedNodes {
   readonly #rows = new Map<string, Omit<ListedNode, 'ageMs'>>();
 

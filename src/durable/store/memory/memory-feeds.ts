@@ -1,6 +1,6 @@
 /**
- * Feeds in the memory store. It runs no SQL: it keeps the statements of a handler until the commit,
- * and then shows them to its listeners, exactly as often as a database would carry them out.
+ * Feeds in the memory store, which runs no SQL. A handler's statements are buffered until the
+ * commit and then passed to the listeners, exactly as often as a database would apply them.
  */
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../../limits.ts';
@@ -22,22 +22,24 @@ export interface CommittedStatement {
 
 /** An open transaction, as the store knows it. */
 interface Holder {
-  /** By the time of the store. From then on the store takes the transaction for lost. */
+  /** When the store aborts the transaction as idle, by the store's clock. */
   until: number;
 }
 
 interface Taken {
   readonly step: WaitingStep;
-  /** Not null for a step that was put back. */
+  /** The failure note if the transition was put back; otherwise null. */
   note: string | null;
   statements: CommittedStatement[];
   posts: TransactionRow[];
 }
 
-/** The steps of one cluster, and the transactions that hold them. */
+/** The pending feed transitions of one cluster, and the transactions that have locked them. */
 export class MemoryFeeds {
   readonly #inbox: Inbox;
-  /** By the row of each step, with which a lock ends. */
+  /**
+   * The transaction that holds each lock. Keyed by inbox row, so a lock disappears with its row.
+   */
   readonly #locks = new WeakMap<object, Holder>();
 
   constructor(inbox: Inbox) {
@@ -73,7 +75,7 @@ export class MemoryFeeds {
     return row.body?.slice() ?? new Uint8Array();
   }
 
-  /** False when the holder has lost its steps. Nothing is changed then. */
+  /** Returns false, and changes nothing, if the transaction has timed out or lost a lock. */
   commit(queue: string, taken: readonly Taken[], holder: Holder, now: number): boolean {
     const isHeld = ({ step }: Taken) => {
       const row = this.#inbox.find(queue, step.key, step.id);
@@ -92,9 +94,9 @@ export class MemoryFeeds {
 }
 
 export interface MemoryFeedHost {
-  /** Of the store. */
+  /** The id of the store. */
   readonly id: string;
-  /** Runs one statement, which may be lost or late. */
+  /** Runs one statement, which fault injection may drop or delay. */
   run<Answer>(work: (feeds: MemoryFeeds, now: number) => Answer): Promise<Answer>;
   readonly listeners: ReadonlySet<(statement: CommittedStatement) => void>;
 }
@@ -156,7 +158,7 @@ export class MemoryFeedTransaction implements FeedTransaction {
     const end = () => {
       holder.until = Number.NEGATIVE_INFINITY;
     };
-    // When the store does not hear this, the transaction runs out.
+    // If the rollback does not reach the store, the transaction times out instead.
     await this.#host.run(end).catch(() => {});
   }
 }

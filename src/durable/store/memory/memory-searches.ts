@@ -1,4 +1,4 @@
-/** `Searches` on the rows in memory, with the table of fields. */
+/** Implements `Searches` on the rows in memory, including the equivalent of `chartmesh_field`. */
 import type { Life, ShardRow, WriteRequest } from '../entity-store.ts';
 import { byAge, compareTexts } from '../orders.ts';
 import {
@@ -19,16 +19,16 @@ import {
 import type { Row } from './row.ts';
 
 export interface SearchedTables {
-  /** Also those of forgotten entities, which take steps in a database, too. */
+  /** Includes tombstones, because they count towards `steps` in a database, too. */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
   shardsOf(kind: string): readonly Pick<ShardRow, 'life' | 'isMarked'>[];
-  isLiving(life: Life): boolean;
+  isLiving(leaseId: Life): boolean;
 }
 
 export class MemorySearches {
   readonly #tables: SearchedTables;
-  /** The keys by kind, field and value. */
+  /** The field index: entity keys by kind, field and value. */
   readonly #keys = new Map<string, Set<string>>();
   readonly #notes = new Map<string, readonly ShapeNote[]>();
 
@@ -36,7 +36,7 @@ export class MemorySearches {
     this.#tables = tables;
   }
 
-  /** After the record of the request was stored. */
+  /** Updates the field index and the signature notes. Call it after the record has been stored. */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) {
       const keys = this.#keys.get(idOf(kind, row));
@@ -63,8 +63,11 @@ export class MemorySearches {
       return { keys, totals: [], reached };
     }
     const totals = new Map<string, Sort & { count: number }>();
-    for (const sort of matching.map(sortOf)) {
-      totals.set(sortText(sort), { ...sort, count: (totals.get(sortText(sort))?.count ?? 0) + 1 });
+    for (const group of matching.map(stateGroupOf)) {
+      totals.set(sortText(group), {
+        ...group,
+        count: (totals.get(sortText(group))?.count ?? 0) + 1,
+      });
     }
     return { keys: [], totals: [...totals.values()], reached };
   }
@@ -78,8 +81,8 @@ export class MemorySearches {
   shapes(kind: string): ShapeNotes {
     const shards = this.#tables.shardsOf(kind);
     const notes = (this.#notes.get(kind) ?? []).map(({ shape, writer }) => {
-      const life = Number(writer);
-      const mayWrite = this.#tables.isLiving(life) || shards.some((row) => row.life === life);
+      const leaseId = Number(writer);
+      const mayWrite = this.#tables.isLiving(leaseId) || shards.some((row) => row.life === leaseId);
       return { shape, writer, isGone: !mayWrite };
     });
     return { notes, isOpen: shards.length === 0 || shards.some(({ isMarked }) => !isMarked) };
@@ -126,7 +129,7 @@ function matches(row: Row, conditions: Conditions): boolean {
   return (
     meets(row.columns, conditions) &&
     !conditions.skippedStates.includes(row.columns.state) &&
-    !conditions.skippedSorts.includes(sortText(sortOf(row)))
+    !conditions.skippedSorts.includes(sortText(stateGroupOf(row)))
   );
 }
 
@@ -139,11 +142,11 @@ function walk(all: readonly Row[], after: string, steps: number) {
   return { rows: rows.filter(({ length }) => length !== null), reached };
 }
 
-function sortOf({ columns: { state, version, status } }: Row): Sort {
+function stateGroupOf({ columns: { state, version, status } }: Row): Sort {
   return { state, version, isOld: status === null };
 }
 
-/** Texts hold no NUL. */
+/** NUL is a safe separator, because stored strings never contain it. */
 function idOf(kind: string, { field, value }: FieldValue): string {
   return `${kind}\0${field}\0${value}`;
 }

@@ -14,16 +14,18 @@ const NAME = 'memory';
 
 export type StatementName = 'open' | 'feed' | Operation;
 
-/** Disturbs a statement. An undisturbed statement succeeds and takes no time. */
+/** A fault to inject into a statement. Without one, a statement succeeds and takes no time. */
 export interface StatementFate {
   /**
-   * `refused`: the store is away. `request`: the statement is lost. `reply`: it is done, the reply
-   * is lost.
+   * `refused`: the store is unavailable. `request`: the statement is lost. `reply`: the statement
+   * is executed, but its reply is lost.
    */
   readonly lost?: 'refused' | 'request' | 'reply';
-  /** Until the statement takes effect, also when its session has given up by then. */
+  /**
+   * The delay before the statement takes effect, which it does even if the caller has timed out.
+   */
   readonly delayMs?: number;
-  /** From then until the reply arrives. */
+  /** The delay between the execution of the statement and the arrival of its reply. */
   readonly replyMs?: number;
 }
 
@@ -32,7 +34,7 @@ export interface MemoryServer {
   fateOf(statement: StatementName): StatementFate | null;
   /** False while requests and replies of this session are lost. */
   isReachable(): boolean;
-  /** The time of the store's machine; null to use the clock of each session. */
+  /** The clock of the simulated database server; null to use the clock of each session. */
   readonly clock: Clock | null;
   readonly listeners: MemoryFeedHost['listeners'];
   closed(session: MemorySession): void;
@@ -42,11 +44,11 @@ export class MemorySession extends TableSession {
   readonly #tables: MemoryTables;
   readonly #clock: Clock;
   readonly #server: MemoryServer;
-  /** Disturbed statements without a reply. */
-  readonly #disturbed = new Set<Statement>();
-  /** Undisturbed statements, which run together at the end of the turn. */
+  /** Statements with an injected fault that are still waiting for their reply. */
+  readonly #faulty = new Set<Statement>();
+  /** Statements without a fault, which run together at the end of the tick. */
   readonly #ready: Statement[] = [];
-  /** As in a session on a database, so many requests may be without an answer. */
+  /** Pending requests have the same limits as in a session on a real database. */
   readonly #reads = new WaitingRoom();
   readonly #writes = new WaitingRoom();
   readonly #largeWrites = new WaitingRoom();
@@ -65,7 +67,7 @@ export class MemorySession extends TableSession {
   }
 
   write(request: WriteRequest): Promise<boolean> {
-    // `async` would take three more turns of promises for each record.
+    // This method is not `async`, which would cost three more microtasks per record.
     try {
       const storable = storableWrite(request, NAME);
       const bytes = bytesOfWrite(storable);
@@ -93,20 +95,24 @@ export class MemorySession extends TableSession {
     this.#server.closed(this);
   }
 
-  /** Loses the connection: the outcome of every statement under way is unknown. */
+  /** Simulates a lost connection: every statement in flight fails with an unknown outcome. */
   disconnect(): void {
     const lost = new StoreError(NAME, 'connection_lost', 'unknown');
     for (const { reply } of this.#pending) reply.reject(lost);
   }
 
   get #pending(): readonly Statement[] {
-    return [...this.#ready, ...this.#disturbed];
+    return [...this.#ready, ...this.#faulty];
   }
 
-  #admit<Answer>(room: WaitingRoom, bytes: number, send: () => Promise<Answer>): Promise<Answer> {
-    if (!room.enter(bytes)) return rejected('overloaded');
+  #admit<Answer>(
+    limiter: WaitingRoom,
+    bytes: number,
+    send: () => Promise<Answer>,
+  ): Promise<Answer> {
+    if (!limiter.enter(bytes)) return rejected('overloaded');
     const answer = send();
-    const leave = () => room.leave(bytes);
+    const leave = () => limiter.leave(bytes);
     answer.then(leave, leave);
     return answer;
   }
@@ -120,8 +126,8 @@ export class MemorySession extends TableSession {
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
     const statement = { run, limitMs, reply: new Deferred<unknown>() };
-    // After `disconnect` the promise is settled, and an answer changes nothing.
-    if (fate !== null || !this.#server.isReachable()) this.#suffer(statement, fate ?? {});
+    // If `disconnect` has already rejected the promise, the later reply has no effect.
+    if (fate !== null || !this.#server.isReachable()) this.#runWithFault(statement, fate ?? {});
     else if (this.#ready.push(statement) === 1) this.#clock.endOfTurn(() => this.#runReady());
     return statement.reply.promise as Promise<Answer>;
   }
@@ -136,9 +142,9 @@ export class MemorySession extends TableSession {
     return run(this.#tables);
   }
 
-  #suffer(statement: Statement, { lost, delayMs = 0, replyMs = 0 }: StatementFate): void {
-    const over = () => this.#disturbed.delete(statement);
-    this.#disturbed.add(statement);
+  #runWithFault(statement: Statement, { lost, delayMs = 0, replyMs = 0 }: StatementFate): void {
+    const over = () => this.#faulty.delete(statement);
+    this.#faulty.add(statement);
     statement.reply.promise.then(over, over);
     const timer = this.#clock.setTimeout(() => {
       statement.reply.reject(new StoreError(NAME, 'timeout', 'unknown'));

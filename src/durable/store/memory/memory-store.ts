@@ -14,24 +14,22 @@ import { MemoryTables } from './memory-tables.ts';
 
 export interface MemoryStoreOptions {
   /**
-   * Called before each statement leaves. A test returns how the statement is disturbed, or null.
-   * `node` is the clock that the session was opened with.
+   * Injects faults in tests. Called before each statement is sent, it returns the fault, or null
+   * for none. `node` is the clock that the session was opened with, which identifies the node.
    */
   readonly fate?: (statement: StatementName, cluster: string, node: Clock) => StatementFate | null;
-  /**
-   * False while the store and that node do not hear each other. Asked for each way of a statement.
-   */
+  /** Returns false to partition the node from the store. Called for each request and each reply. */
   readonly isReachable?: (node: Clock) => boolean;
   /**
-   * The time of the store's own machine, for late statements. Without this clock a late statement
-   * is lost when the clock of its node has stopped.
+   * The clock of the simulated database server, which runs delayed statements. Without it, a
+   * delayed statement is lost if the clock of its node has stopped.
    */
   readonly clock?: Clock;
-  /** The tables of a cluster. Tests watch them. */
+  /** Creates the tables of a cluster, so that tests can observe them. */
   readonly createTables?: (() => MemoryTables) | undefined;
 }
 
-/** Entities in the memory of this process, for tests. Nodes and clusters may share the store. */
+/** Keeps entities in this process's memory, for tests. Nodes and clusters may share one store. */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
   return new MemoryStore(options);
 }
@@ -82,22 +80,23 @@ export class MemoryStore implements EntityStore {
     return clusters.filter(([, tables]) => !tables.records(kind).next().done).map(([name]) => name);
   }
 
-  /** The first time after the given one at which an entity has to run; null when there is none. */
+  /** The earliest time after `after` at which an entity is due; null if there is none. */
   nextDue(after: number): number | null {
     const times = [...this.#clusters.values()].flatMap((tables) => tables.nextDue(after) ?? []);
     return times.length === 0 ? null : Math.min(...times);
   }
 
   /**
-   * This store runs no SQL. The listener gets each statement that the handler of a feed has given
-   * to `tx`, once, at its commit. Returns a function that ends this.
+   * Observes the SQL of feed handlers, which this store does not execute. The listener receives
+   * each statement that a handler passed to `tx` once, at the commit. Returns a function that
+   * unsubscribes.
    */
   onCommit(listener: (statement: CommittedStatement) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
   }
 
-  /** Behaves like a restart: every statement under way ends without a reply. */
+  /** Simulates a database restart: every statement in flight fails with an unknown outcome. */
   restart(): void {
     for (const session of this.#sessions) session.disconnect();
   }

@@ -66,14 +66,14 @@ interface Erased {
 /** The tables of one cluster. Each method corresponds to a statement on a database. */
 export class MemoryTables implements Tables {
   readonly id: string;
-  /** The wall time of the store. The session sets it before each statement. */
+  /** The store's wall-clock time in ms. The session sets it before each statement. */
   now = 0;
   readonly #nodes = new ListedNodes();
   readonly #lives = new Map<Life, LifeRow>();
   readonly #ended = new Set<Life>();
   readonly #shards = new ByKind<number, ShardState>();
   readonly #entities = new ByKind<string, Row>();
-  /** The entities with a due time, by their shard. */
+  /** The entities that have a due time, by kind and shard. */
   readonly #due = new ByKind<number, SortedSet<Row>>();
   readonly #forgotten = new SortedSet<Row>(
     (a, b) =>
@@ -95,7 +95,7 @@ export class MemoryTables implements Tables {
   /** Erased entities with rows that `clean` has yet to remove. */
   readonly #erased = new Set<Erased>();
 
-  /** By default the id is random: the stores of two processes are never the same store. */
+  /** The default id is random, so that the memory stores of two processes are never confused. */
   constructor(id = Buffer.from(systemRandom.bytes(16)).toString('hex')) {
     this.id = id;
   }
@@ -143,11 +143,11 @@ export class MemoryTables implements Tables {
   }
 
   claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
-    return this.#hand(life, shards, (row) => this.#isFree(row));
+    return this.#assignShards(life, shards, (row) => this.#isFree(row));
   }
 
   give(to: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
-    return this.#hand(to, shards, () => true);
+    return this.#assignShards(to, shards, () => true);
   }
 
   mark(life: Life): void {
@@ -159,15 +159,15 @@ export class MemoryTables implements Tables {
   read(request: ReadRequest): ReadAnswer {
     const { kind, key, shard, was, once = [], inbox = 0 } = request;
     const row = this.#entities.get(kind, key);
-    const isNews = row !== undefined && row.tag !== was;
+    const hasChanged = row !== undefined && row.tag !== was;
     const answers = this.#once.get(idOf(kind, key));
     const { rows, hasMore } = this.#inbox.read(kind, key, inbox);
     return {
       isMine: this.#owns(request),
       isMarked: this.#shards.get(kind, shard)?.isMarked ?? false,
       tag: row?.tag ?? null,
-      body: isNews ? row.body : null,
-      columns: isNews ? { ...row.columns, due: row.due } : null,
+      body: hasChanged ? row.body : null,
+      columns: hasChanged ? { ...row.columns, due: row.due } : null,
       once: [...new Set(once)].flatMap((id) => answers?.get(id)?.copy() ?? []),
       inbox: rows,
       hasMore,
@@ -199,7 +199,7 @@ export class MemoryTables implements Tables {
     return true;
   }
 
-  /** A row leaves its indexes while it changes, as they are ordered by its columns. */
+  /** Removes the row from its indexes during the update, because they are sorted by its columns. */
   #replace(row: Row, request: WriteRequest): void {
     const isMoved = row.due !== request.due || row.shard !== request.shard;
     if (isMoved && row.due !== null) this.#dueIn(row).delete(row);
@@ -225,7 +225,7 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // The later rows of this shard cannot get into a page that has no room for this row.
+        // If this row falls off the full page, so would all later rows of this shard.
         if (page.size > limit && page.pop() === row) break;
       }
     }
@@ -284,8 +284,8 @@ export class MemoryTables implements Tables {
     return row.columns.status ?? (row.columns.halted === null ? null : 'halted');
   }
 
-  park(kind: string, places: readonly InboxPlace[]): number {
-    return this.#inbox.park(kind, places);
+  park(kind: string, positions: readonly InboxPlace[]): number {
+    return this.#inbox.park(kind, positions);
   }
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
@@ -297,12 +297,12 @@ export class MemoryTables implements Tables {
   }
 
   history(query: HistoryQuery): readonly HistoryRow[] {
-    const born = this.#bornOf(query.kind, query.key);
+    const born = this.#generationOf(query.kind, query.key);
     return born === null ? [] : this.#history.read(query, born);
   }
 
-  /** Null for a key without an entity. */
-  #bornOf(kind: string, key: string): number | null {
+  /** The current generation of the key; null if the key has no entity. */
+  #generationOf(kind: string, key: string): number | null {
     const row = this.#entities.get(kind, key);
     return row?.length === null ? null : (row?.columns.born ?? null);
   }
@@ -365,7 +365,7 @@ export class MemoryTables implements Tables {
   readonly shapes: Tables['shapes'] = (...args) => this.#searches.shapes(...args);
   readonly noteShapes: Tables['noteShapes'] = (...args) => this.#searches.noteShapes(...args);
 
-  /** See `EntityStore`. The keys are those at the first page. */
+  /** Implements `EntityStore.records`. The set of keys is fixed when the first page is read. */
   *records(kind: string): Generator<readonly ScannedRecord[]> {
     const keys = this.#present(kind).map(({ key }) => key);
     let page: ScannedRecord[] = [];
@@ -401,32 +401,32 @@ export class MemoryTables implements Tables {
   }
 
   #eraseRest(): number {
-    let answersLeft: number = DURABLE.maxCleaned;
-    let stepsLeft: number = DURABLE.maxCleaned;
+    let receiptsLeft: number = DURABLE.maxCleaned;
+    let historyLeft: number = DURABLE.maxCleaned;
     for (const erased of this.#erased) {
-      const [answers, steps] = this.#erase(erased, erased.born, answersLeft, stepsLeft);
-      answersLeft -= answers;
-      stepsLeft -= steps;
-      if (answersLeft === 0 || stepsLeft === 0) break;
+      const [answers, steps] = this.#erase(erased, erased.born, receiptsLeft, historyLeft);
+      receiptsLeft -= answers;
+      historyLeft -= steps;
+      if (receiptsLeft === 0 || historyLeft === 0) break;
       this.#erased.delete(erased);
     }
-    return 2 * DURABLE.maxCleaned - answersLeft - stepsLeft;
+    return 2 * DURABLE.maxCleaned - receiptsLeft - historyLeft;
   }
 
-  /** Returns the numbers of emptied answers and of removed steps. */
+  /** Returns the number of emptied receipts and the number of removed history rows. */
   #erase(
     { kind, key }: Omit<Erased, 'born'>,
     born: number | null,
-    maxAnswers: number,
-    maxSteps: number,
+    maxReceipts: number,
+    maxHistoryRows: number,
   ): [number, number] {
-    const answers = this.#once.empty(idOf(kind, key), born, maxAnswers);
-    const living = this.#bornOf(kind, key);
+    const answers = this.#once.empty(idOf(kind, key), born, maxReceipts);
+    const living = this.#generationOf(kind, key);
     const spared = born === null || born === living ? null : living;
-    return [answers, this.#history.erase(kind, key, spared, maxSteps)];
+    return [answers, this.#history.erase(kind, key, spared, maxHistoryRows)];
   }
 
-  #hand(
+  #assignShards(
     to: Life,
     shards: readonly ShardClaim[],
     allowed: (row: ShardState) => boolean,
@@ -449,7 +449,7 @@ export class MemoryTables implements Tables {
   }
 }
 
-/** Texts hold no NUL. */
+/** NUL is a safe separator, because stored strings never contain it. */
 function idOf(kind: string, key: string): string {
   return `${kind}\0${key}`;
 }

@@ -1,6 +1,6 @@
 import type { EntityName, RecordColumns, WriteRequest } from '../entity-store.ts';
 
-/** An entity. A write changes its row in place, as new memory takes longer than the copy. */
+/** The row of an entity. Writes reuse its buffer, because allocating is slower than copying. */
 export class Row {
   readonly kind: string;
   readonly key: string;
@@ -17,7 +17,7 @@ export class Row {
     revision: null,
     attempts: 0,
   };
-  /** Null for an entity that is forgotten. */
+  /** The size of the record in bytes; null for a deleted entity. */
   length: number | null = null;
   #bytes = new Uint8Array();
 
@@ -26,7 +26,7 @@ export class Row {
     this.key = key;
   }
 
-  /** A copy. */
+  /** A copy of the record; null for a deleted entity. */
   get body(): Uint8Array | null {
     return this.length === null ? null : this.#bytes.slice(0, this.length);
   }
@@ -40,8 +40,9 @@ export class Row {
     if (!columns.fields && this.columns.fields) Object.assign(this.columns, { fields: undefined });
     this.length = body?.length ?? null;
     const length = body?.length ?? 0;
-    const room = this.#bytes.length;
-    if (length > room || 4 * length < room) this.#bytes = new Uint8Array(length + (length >> 3));
+    const capacity = this.#bytes.length;
+    if (length > capacity || 4 * length < capacity)
+      this.#bytes = new Uint8Array(length + (length >> 3));
     if (body) this.#bytes.set(body);
   }
 }

@@ -1,13 +1,13 @@
-/** A longer chunk is split: a change moves the values of one chunk only. */
+/** Longer chunks are split, so that an insert or delete moves at most this many values. */
 const MAX_CHUNK = 256;
 
 /**
- * An index of the store in memory: values in their order, without two equal ones. A value must not
- * change its place in the order while it is in the set.
+ * A sorted set without duplicates, used for the indexes of the memory store. The sort key of a
+ * value must not change while the value is in the set.
  */
 export class SortedSet<Value> {
   readonly #compare: (a: Value, b: Value) => number;
-  /** No chunk is empty. */
+  /** The values in order, split into non-empty chunks. */
   readonly #chunks: Value[][] = [];
   #size = 0;
 
@@ -40,20 +40,23 @@ export class SortedSet<Value> {
     return this.#removeAt(this.#chunks.length - 1, -1);
   }
 
-  /** Removes the first values, as long as they are wanted, and returns them. */
+  /** Removes and returns up to `limit` leading values, stopping at the first unwanted one. */
   shift(isWanted: (value: Value) => boolean, limit: number): readonly Value[] {
     const taken = this.range(() => true, isWanted, limit);
     for (const _ of taken) this.#removeAt(0, 0);
     return taken;
   }
 
-  /** `isReached` is false up to some value, and true from there on. Returns that value. */
+  /**
+   * Binary search for the first value that satisfies `isReached`. The predicate must be false for
+   * all values before that one, and true for all after it.
+   */
   first(isReached: (value: Value) => boolean): Value | undefined {
     const [index, at] = this.#find(isReached);
     return this.#chunks[index]?.[at];
   }
 
-  /** The values from `first` on. The set must not change meanwhile. */
+  /** Iterates from the value that `first` finds. The set must not change during the iteration. */
   *from(isReached: (value: Value) => boolean): Generator<Value> {
     let [index, at] = this.#find(isReached);
     for (let chunk = this.#chunks[index]; chunk !== undefined; chunk = this.#chunks[index]) {
@@ -66,7 +69,7 @@ export class SortedSet<Value> {
     }
   }
 
-  /** The values from `first` on, as long as they are wanted. */
+  /** Returns up to `limit` values from the one that `first` finds, while `isWanted` holds. */
   range(
     isReached: (value: Value) => boolean,
     isWanted: (value: Value) => boolean,
@@ -80,7 +83,10 @@ export class SortedSet<Value> {
     return found;
   }
 
-  /** The chunk of `first` and its place there; without such a value, the end of the last chunk. */
+  /**
+   * Locates the value that `first` finds, as chunk index and offset. If there is no such value, it
+   * returns the end of the last chunk.
+   */
   #find(isReached: (value: Value) => boolean): [number, number] {
     const chunks = this.#chunks;
     const holds = (value: Value | undefined) => value === undefined || isReached(value);
@@ -99,7 +105,7 @@ export class SortedSet<Value> {
   }
 }
 
-/** The first number from 0 that is reached, at most `end`. */
+/** The smallest index below `end` that satisfies `isReached`, or `end` if none does. */
 function bisect(end: number, isReached: (at: number) => boolean): number {
   let low = 0;
   let high = end;

@@ -1,4 +1,6 @@
-/** See `Survey`. Each function takes the rows of one kind that have a record. */
+/**
+ * Implements `Statistics` in memory. Each function takes the rows of one kind, without tombstones.
+ */
 import { compareTexts } from '../orders.ts';
 import {
   FIRST_DELAY,

@@ -1,15 +1,19 @@
-/** Inserts a message into the inbox within the `tx` of a feed, the only one of the memory store. */
+/**
+ * Posts a message within a transaction. The memory store's only one is the `tx` of a feed handler.
+ */
 import { TransactionError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
-/** Harmless in a database. The memory store answers with a row that has a `Receiver`. */
+/**
+ * A probe query that is harmless in a real database. The memory store replies with a `Receiver`.
+ */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 
 export interface Receiver {
   readonly id: string;
-  /** The row is inserted at the commit. */
+  /** Buffers the row, which is inserted when the transaction commits. */
   post(row: TransactionRow): void;
 }
 

@@ -17,167 +17,170 @@ export interface BalancerNeeds {
   readonly lives: LifeTable;
   readonly peers: Peers;
   readonly handOver: HandOver;
-  /** The map has shards of the kind that a node of format 2 has had. */
+  /** Called for a kind that has a marked shard: one that a node of format 2 has owned. */
   readonly marked: (kind: string) => void;
-  /** After each look at the map, and after the claims that followed. */
+  /** Called after each read of the shard map, once the resulting claims have finished. */
   readonly looked: () => void;
 }
 
 /**
- * Brings shards to where they belong. The balancer reads the store's map, claims free shards, and
- * hands over the shards beyond this node's share. An idle cluster gives the balancer nothing to do.
+ * Balances shards across nodes. It reads the shard map from the store, claims free shards, and
+ * hands over the shards that exceed this node's share. In an idle cluster it has nothing to do.
  */
 export class Balancer {
   readonly #needs: BalancerNeeds;
-  readonly #nextLook: Alarm;
-  readonly #nextWeighing: Alarm;
+  readonly #nextRefresh: Alarm;
+  readonly #nextRebalance: Alarm;
   #isLeaving = false;
-  #isLooking = false;
-  #mustLook = false;
-  /** After a failed hand-over: the time of the next attempt. */
-  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #isRefreshing = false;
+  #mustRefresh = false;
+  /** The end of the backoff after a failed hand-over. No rebalancing happens before then. */
+  #backoffUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(needs: BalancerNeeds) {
     this.#needs = needs;
-    this.#nextLook = new Alarm(needs.clock, () => this.look());
-    this.#nextWeighing = new Alarm(needs.clock, () => this.#weigh());
+    this.#nextRefresh = new Alarm(needs.clock, () => this.look());
+    this.#nextRebalance = new Alarm(needs.clock, () => this.#rebalance());
   }
 
-  /**
-   * This node is leaving: it claims nothing more, and every shard gets a successor or becomes free.
-   */
+  /** Starts leaving: this node claims no more shards, and hands over or releases those it has. */
   leave(): void {
     this.#isLeaving = true;
-    this.#weigh();
+    this.#rebalance();
   }
 
   stop(): void {
-    this.#nextLook.stop();
-    this.#nextWeighing.stop();
+    this.#nextRefresh.stop();
+    this.#nextRebalance.stop();
   }
 
-  /** Reads the map, because something in the store has changed or is in doubt. */
+  /** Reads the shard map again. Called when ownership in the store has changed or is in doubt. */
   look(): void {
-    this.#mustLook = true;
-    if (!this.#isLooking) void this.#lookAround();
+    this.#mustRefresh = true;
+    if (!this.#isRefreshing) void this.#refreshLoop();
   }
 
-  /** Compares the known owners with the even shares, without a statement to the store. */
+  /**
+   * Schedules a comparison of the known owners with an even distribution. It reads no store data.
+   */
   weigh(): void {
-    this.#nextWeighing.setWithin(this.#needs.timing.gatherMs);
+    this.#nextRebalance.setWithin(this.#needs.timing.gatherMs);
   }
 
-  /** After a failed hand-over: reads the map at once, and waits before the next attempt. */
+  /**
+   * Handles a failed hand-over: reads the shard map at once, and backs off before the next attempt.
+   */
   retry(): void {
     const { clock, timing } = this.#needs;
-    this.#pausedUntilMs = clock.now() + timing.retryMs;
-    this.#nextWeighing.setWithin(timing.retryMs);
+    this.#backoffUntilMs = clock.now() + timing.retryMs;
+    this.#nextRebalance.setWithin(timing.retryMs);
     this.look();
   }
 
-  async #lookAround(): Promise<void> {
-    const { lives, timing } = this.#needs;
-    this.#isLooking = true;
-    while (this.#mustLook && lives.own !== null) {
-      this.#mustLook = false;
+  async #refreshLoop(): Promise<void> {
+    const { lives: leases, timing } = this.#needs;
+    this.#isRefreshing = true;
+    while (this.#mustRefresh && leases.own !== null) {
+      this.#mustRefresh = false;
       try {
-        const nextMs = await this.#look(lives.own);
-        this.#nextLook.set(Math.min(nextMs, timing.mapMs));
+        const nextMs = await this.#refreshOnce(leases.own);
+        this.#nextRefresh.set(Math.min(nextMs, timing.mapMs));
       } catch {
-        this.#nextLook.set(timing.retryMs);
+        this.#nextRefresh.set(timing.retryMs);
         break;
       }
     }
-    if (lives.own === null) this.stop();
-    this.#isLooking = false;
+    if (leases.own === null) this.stop();
+    this.#isRefreshing = false;
   }
 
-  /** Returns the ms until the next look. */
-  async #look(life: Life): Promise<number> {
-    const { store, clock, timing, shards, lives, looked } = this.#needs;
-    const askedAt = shards.turn();
+  /** Reads the shard map and acts on it. Returns the delay in ms until the next read. */
+  async #refreshOnce(leaseId: Life): Promise<number> {
+    const { store, clock, timing, shards, lives: leases, looked } = this.#needs;
+    const requestedAt = shards.turn();
     const rows = await store.shards();
-    const regressed = shards.read(rows, askedAt, clock.now());
-    if (lives.own !== life) return 0;
+    const regressed = shards.read(rows, requestedAt, clock.now());
+    if (leases.own !== leaseId) return 0;
     for (const { kind, isMarked } of rows) if (isMarked) this.#needs.marked(kind);
-    if (regressed.length > 0) this.#take(life, await store.give(life, regressed));
-    const { wanted, nextMs } = this.#freeShards(life);
-    const isComplete = wanted.length === 0 || (await this.#claim(life, wanted));
+    if (regressed.length > 0) this.#take(leaseId, await store.give(leaseId, regressed));
+    const { wanted, nextMs } = this.#freeShards(leaseId);
+    const isComplete = wanted.length === 0 || (await this.#claim(leaseId, wanted));
     looked();
-    this.#weigh();
+    this.#rebalance();
     return isComplete ? nextMs : timing.retryMs;
   }
 
   /** The free shards that this node may claim now, and the ms until it may claim more. */
-  #freeShards(life: Life): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
-    const { clock, timing, shards, lives } = this.#needs;
+  #freeShards(leaseId: Life): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
+    const { clock, timing, shards, lives: leases } = this.#needs;
     const wanted: Shard[] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     for (const kind of this.#isLeaving ? [] : shards.kinds) {
-      const candidates = candidatesFor(kind, lives.staying);
-      if (!candidates.includes(life)) continue;
+      const candidates = candidatesFor(kind, leases.staying);
+      if (!candidates.includes(leaseId)) continue;
       for (const shard of shards.ofKind(kind)) {
         if (shard.freeSinceMs === null) continue;
-        const restMs = shard.freeSinceMs + timing.heirMs - clock.now();
-        if (restMs <= 0 || heirOf(kind, shard.shard, candidates) === life) wanted.push(shard);
-        else nextMs = Math.min(nextMs, restMs);
+        const remainingMs = shard.freeSinceMs + timing.heirMs - clock.now();
+        if (remainingMs <= 0 || heirOf(kind, shard.shard, candidates) === leaseId)
+          wanted.push(shard);
+        else nextMs = Math.min(nextMs, remainingMs);
       }
     }
     return { wanted, nextMs };
   }
 
-  /** False when another node was faster, or the store did not reply. */
-  async #claim(life: Life, wanted: readonly Shard[]): Promise<boolean> {
+  /** Returns false if another node claimed a shard first, or if the store did not reply. */
+  async #claim(leaseId: Life, wanted: readonly Shard[]): Promise<boolean> {
     const { store, shards } = this.#needs;
     const claims = wanted.map(({ kind, shard, epoch }) => ({ kind, shard, epoch }));
     for (const { kind, shard } of claims) shards.send(kind, shard, 'claim');
     let taken: readonly ShardClaim[] = [];
     try {
-      taken = await store.claim(life, claims);
+      taken = await store.claim(leaseId, claims);
       return taken.length === claims.length;
     } catch {
       return false;
     } finally {
-      this.#take(life, taken);
+      this.#take(leaseId, taken);
       for (const { kind, shard } of claims) {
         if (shards.get(kind, shard)?.state === 'claiming') shards.send(kind, shard, 'elsewhere');
       }
     }
   }
 
-  #take(life: Life, taken: readonly ShardClaim[]): void {
+  #take(leaseId: Life, taken: readonly ShardClaim[]): void {
     const { shards, peers } = this.#needs;
-    for (const claim of taken) shards.learn({ ...claim, life });
-    peers.announce(life, taken);
+    for (const claim of taken) shards.learn({ ...claim, life: leaseId });
+    peers.announce(leaseId, taken);
   }
 
-  #weigh(): void {
-    const { clock, shards, lives } = this.#needs;
-    if (lives.own === null) return;
-    const pauseMs = this.#pausedUntilMs - clock.now();
-    if (pauseMs > 0) return this.#nextWeighing.setWithin(pauseMs);
-    for (const kind of shards.kinds) this.#weighKind(kind, lives.own);
+  #rebalance(): void {
+    const { clock, shards, lives: leases } = this.#needs;
+    if (leases.own === null) return;
+    const backoffMs = this.#backoffUntilMs - clock.now();
+    if (backoffMs > 0) return this.#nextRebalance.setWithin(backoffMs);
+    for (const kind of shards.kinds) this.#rebalanceKind(kind, leases.own);
   }
 
-  #weighKind(kind: string, life: Life): void {
-    const { shards, lives, peers, handOver } = this.#needs;
+  #rebalanceKind(kind: string, leaseId: Life): void {
+    const { shards, lives: leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // Owning a shard marks it, and the next look at the map may be far.
+    // Owning a shard marks it. Report that now, since the next read of the map may be far off.
     this.#needs.marked(kind);
-    // Free shards first get an owner. Until then the shares are unknown.
+    // Wait until all free shards have an owner, because the shares are unknown until then.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
-    const candidates = candidatesFor(kind, lives.staying, true);
-    // A shard on its way fills a place at its successor, who would else get more than its share.
+    const candidates = candidatesFor(kind, leases.staying, true);
+    // Count a moving shard for its successor, which would otherwise get more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
-    // The other lives of a process that stops are about to end, too.
-    const isThere = (to: Life) =>
+    // When this process stops, its other leases are about to end too, so only peers qualify.
+    const isAvailable = (to: Life) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {
       if (shard.state !== 'owned' && shard.state !== 'preparing') continue;
       const to = targets[index] ?? null;
-      if (to !== null && to !== life && isThere(to)) handOver.send(shard, to);
+      if (to !== null && to !== leaseId && isAvailable(to)) handOver.send(shard, to);
       else if (this.#isLeaving) handOver.send(shard, null);
       else if (shard.state === 'preparing') handOver.keep(shard);
     }

@@ -24,37 +24,40 @@ export interface ConversationNeeds {
   readonly suspicion: Suspicion;
 }
 
-/** Exchanges messages with the ownership of the other nodes. */
+/** Sends ownership messages to the other nodes, and handles theirs. */
 export class Conversation {
   readonly #needs: ConversationNeeds;
-  #hasSaidAway = false;
+  #hasReportedOutage = false;
 
   constructor(needs: ConversationNeeds) {
     this.#needs = needs;
   }
 
-  /** Tells one node, or all (null), the life of this node. */
+  /** Sends this node's lease id to one node, or to all nodes if `node` is null. */
   greet(node: string | null, isReply = false): void {
-    const { lives, peers, reach } = this.#needs;
+    const { lives: leases, peers, reach } = this.#needs;
     const isAway = reach.reach.state === 'away';
-    this.#hasSaidAway ||= isAway;
-    peers.say({ type: 'hello', life: lives.own, isReply, ...(isAway && { isAway }) }, node);
+    this.#hasReportedOutage ||= isAway;
+    peers.say({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
   }
 
-  /** The store has renewed the life of this node. */
+  /**
+   * Called after each renewal. If peers were told that the store is unavailable, this retracts it.
+   */
   renewed(): void {
-    if (!this.#hasSaidAway) return;
-    this.#hasSaidAway = false;
+    if (!this.#hasReportedOutage) return;
+    this.#hasReportedOutage = false;
     this.greet(null, true);
   }
 
   /**
-   * Repeats a greeting that got lost: the store has a life for the peer, and this node knows none.
+   * Repeats lost greetings: it greets each connected peer that has a lease in the store, but has
+   * not announced an active lease to this node.
    */
   greetUnknown(): void {
-    const { lives, peers } = this.#needs;
-    for (const { name } of lives.staying) {
-      const isKnown = peers.livesOf(name).some((life) => lives.get(life) !== undefined);
+    const { lives: leases, peers } = this.#needs;
+    for (const { name } of leases.staying) {
+      const isKnown = peers.livesOf(name).some((leaseId) => leases.get(leaseId) !== undefined);
       if (peers.has(name) && !isKnown) this.greet(name);
     }
   }
@@ -69,57 +72,57 @@ export class Conversation {
     const { peers, renewals } = this.#needs;
     const known = peers.livesOf(node);
     peers.part(node);
-    // Without a life, as after an orderly end, a node looks for nobody's renewals. Nor does a
-    // guest.
+    // A guest never checks other nodes' renewals, and neither does a node without a lease, as after
+    // a graceful shutdown.
     if (isGuest || known.length === 0) return;
-    // The peer may be alive, and look for this node's renewals in the store.
+    // The peer may be alive and suspect this node, so show it renewals in the store.
     renewals.hurry();
     void this.#probe(node, known);
   }
 
-  /** Ignores messages that only a later release understands. */
+  /** Handles a message from a peer. Malformed messages and those of later releases are ignored. */
   heard(message: unknown, from: string): void {
     const known = readMessage(message);
-    if (known !== null) this.#hear(known, from);
+    if (known !== null) this.#handle(known, from);
   }
 
-  /** A life has ended, and its shards are free. */
-  ended(life: Life): void {
-    const { lives, peers, renewals, balancer } = this.#needs;
-    peers.forget(life);
-    // Only the store ends this node's own life.
-    if (life === lives.own) return renewals.hurry();
-    lives.end(life);
+  /** Handles the end of a lease, which frees its shards. */
+  ended(leaseId: Life): void {
+    const { lives: leases, peers, renewals, balancer } = this.#needs;
+    peers.forget(leaseId);
+    // Only the store can confirm that this node's own lease has ended, so renew to find out.
+    if (leaseId === leases.own) return renewals.hurry();
+    leases.end(leaseId);
     balancer.look();
   }
 
-  #hear(message: OwnershipMessage, from: string): void {
-    const { lives, balancer } = this.#needs;
+  #handle(message: OwnershipMessage, from: string): void {
+    const { lives: leases, balancer } = this.#needs;
     switch (message.type) {
       case 'hello':
         if (message.life !== null)
           this.#needs.strangers.greeted(message.life, message.isAway === true);
-        return this.#greeted(from, message.life, message.isReply);
+        return this.#handleHello(from, message.life, message.isReply);
       case 'owner':
         return this.#learn(message);
       case 'leaving':
-        lives.leave(message.life);
+        leases.leave(message.life);
         return balancer.weigh();
       case 'ended':
         return this.ended(message.life);
       case 'suspected':
-        return this.#prove(message.life, from);
+        return this.#handleSuspicion(message.life, from);
     }
   }
 
-  #greeted(node: string, life: Life | null, isReply: boolean): void {
-    const { lives, peers, renewals, balancer } = this.#needs;
-    peers.meet(node, life);
-    // What a node serves counts at once, not after the next renewal.
-    if (life !== null && !(isReply && lives.get(life))) void renewals.renew();
+  #handleHello(node: string, leaseId: Life | null, isReply: boolean): void {
+    const { lives: leases, peers, renewals, balancer } = this.#needs;
+    peers.meet(node, leaseId);
+    // Renew now to read the peer's kinds, rather than waiting for the next regular renewal.
+    if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
     if (isReply) return balancer.weigh();
     this.greet(node, true);
-    // Messages from before this session may be lost.
+    // Read the shard map, because messages sent before this session may have been lost.
     balancer.look();
   }
 
@@ -132,21 +135,21 @@ export class Conversation {
   }
 
   /**
-   * Another node doubts a life. The doubted node renews often; every other node passes the doubt
-   * on.
+   * Handles a peer's suspicion that a lease holder is dead. The suspected node renews rapidly to
+   * disprove it; every other node forwards the suspicion to the holder.
    */
-  #prove(life: Life, from: string): void {
-    const { lives, peers, renewals } = this.#needs;
-    if (life === lives.own) return renewals.hurry();
-    const node = peers.nodeOf(life);
-    if (node !== null && node !== from) peers.say({ type: 'suspected', life }, node);
+  #handleSuspicion(leaseId: Life, from: string): void {
+    const { lives: leases, peers, renewals } = this.#needs;
+    if (leaseId === leases.own) return renewals.hurry();
+    const node = peers.nodeOf(leaseId);
+    if (node !== null && node !== from) peers.say({ type: 'suspected', life: leaseId }, node);
   }
 
-  async #probe(node: string, lives: readonly Life[]): Promise<void> {
+  async #probe(node: string, leaseIds: readonly Life[]): Promise<void> {
     const { clock, peers, suspicion } = this.#needs;
     const sinceMs = clock.now();
-    const isThere = await peers.probe(node);
-    if (isThere || peers.has(node)) return;
-    for (const life of lives) void suspicion.refused(life, sinceMs);
+    const isListening = await peers.probe(node);
+    if (isListening || peers.has(node)) return;
+    for (const leaseId of leaseIds) void suspicion.refused(leaseId, sinceMs);
   }
 }

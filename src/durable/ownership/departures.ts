@@ -1,29 +1,32 @@
-/** The shards that this node hands over, and the order in which they go. */
+/** Tracks the shards that this node is handing over, and groups them into batches. */
 import type { Clock } from '../../ports.ts';
 import type { Life } from '../store/entity-store.ts';
 import type { LifeTable } from './life-table.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 
-/** So many shards leave in one step at least. Requests wait for one step, not for all shards. */
-const MIN_STEP = 4;
+/**
+ * The minimum number of shards in a batch. Batching makes a request wait for its own batch only,
+ * not for all shards.
+ */
+const MIN_BATCH_SIZE = 4;
 
-/** A step begins when the last one is over, and after this time at the latest. */
+/** The longest interval between batches. A batch starts sooner if the previous one has finished. */
 export const STEP_MS = 50;
 
-/** After this multiple of the time for promises, the last step has begun. */
-const STEPS_SHARE = 1.1;
+/** The last batch starts no later than this multiple of the grace period. */
+const LAST_BATCH_FACTOR = 1.1;
 
 export interface Departure {
   readonly kind: string;
   readonly shard: number;
-  /** Of this node's tenure. A newer epoch of the shard makes the departure void. */
+  /** The epoch under which this node owns the shard. A newer epoch cancels the departure. */
   readonly epoch: number;
-  /** The successor. Null: the shard becomes free when this life ends. */
+  /** The successor's lease. If null, the shard becomes free when this node's lease ends. */
   to: Life | null;
-  /** While it waits, the shard is served as before. */
+  /** In the stage `waiting`, the shard still serves requests. */
   stage: 'waiting' | 'moving' | 'released';
-  /** Running promises get `patienceMs` from then on. */
+  /** The start of the grace period (`gracePeriodMs`) for running promises. */
   sinceMs: number;
   patienceMs: number;
 }
@@ -38,10 +41,10 @@ export interface DeparturesNeeds {
 export class Departures {
   readonly #needs: DeparturesNeeds;
   readonly #departures = new Map<string, Departure>();
-  /** By kind: each has got one before this node owns its shards. */
-  readonly #patienceMs = new Map<string, number>();
-  /** Of all kinds, while this node leaves. */
-  #lastPatienceMs: number | null = null;
+  /** The grace period by kind. It is always set before this node owns shards of the kind. */
+  readonly #gracePeriodsMs = new Map<string, number>();
+  /** The grace period for all kinds while this node is leaving; null before that. */
+  #leavingGracePeriodMs: number | null = null;
 
   constructor(needs: DeparturesNeeds) {
     this.#needs = needs;
@@ -51,10 +54,10 @@ export class Departures {
     return this.#departures.get(idOf(kind, shard));
   }
 
-  /** Replaces the departure of an earlier tenure. */
+  /** Adds a departure, replacing any that remains from an earlier epoch of the shard. */
   add({ kind, shard, epoch }: Shard, to: Life | null): void {
     const sinceMs = this.#needs.clock.now();
-    const times = { sinceMs, patienceMs: this.#patienceOf(kind) };
+    const times = { sinceMs, patienceMs: this.#gracePeriodOf(kind) };
     this.#departures.set(idOf(kind, shard), { kind, shard, epoch, to, stage: 'waiting', ...times });
   }
 
@@ -67,23 +70,23 @@ export class Departures {
   }
 
   /**
-   * Sets the time that running promises get from now on, also in departures under way. `kind`: null
-   * for all, because this node leaves.
+   * Sets the grace period for running promises, and restarts it for pending departures. A null
+   * `kind` means that this node is leaving, and applies it to all kinds.
    */
-  wait(patienceMs: number, kind: string | null): void {
-    if (kind === null) this.#lastPatienceMs = patienceMs;
-    else this.#patienceMs.set(kind, patienceMs);
+  wait(gracePeriodMs: number, kind: string | null): void {
+    if (kind === null) this.#leavingGracePeriodMs = gracePeriodMs;
+    else this.#gracePeriodsMs.set(kind, gracePeriodMs);
     const sinceMs = this.#needs.clock.now();
     for (const departure of this.#departures.values()) {
       if (kind !== null && departure.kind !== kind) continue;
       departure.sinceMs = sinceMs;
-      departure.patienceMs = this.#patienceOf(departure.kind);
+      departure.patienceMs = this.#gracePeriodOf(departure.kind);
     }
   }
 
   /**
-   * False when this node has lost the shard or its life meanwhile. The store does not check who
-   * gives a shard away, so this node must never give a shard of another owner.
+   * False if this node has lost the shard or its lease in the meantime. The store does not check
+   * who hands a shard over, so this node must never hand over a shard of another owner.
    */
   isUnderWay(departure: Departure): boolean {
     if (this.get(departure) !== departure) return false;
@@ -99,32 +102,38 @@ export class Departures {
   }
 
   /**
-   * The shards of the next step; none while promises run in all of them. They have the same
-   * successor, as they share a statement.
+   * The next batch; empty while promises are running in all waiting shards. The shards of a batch
+   * have the same successor, because one statement transfers them.
    */
   next(): readonly Departure[] {
     const { waiting } = this;
     const going = waiting.filter(({ to }) => to !== null);
-    if (going.length === 0) return this.#isLast(waiting) ? waiting : [];
+    if (going.length === 0) return this.#mayRelease(waiting) ? waiting : [];
     const first = this.#firstOf(going);
     if (first === undefined) return [];
-    const size = this.#isNew(first.to) ? 1 : this.#sizeOf(going.length, first);
-    const step = [first];
+    const size = this.#isWarmingUp(first.to) ? 1 : this.#batchSize(going.length, first);
+    const batch = [first];
     for (const departure of going) {
-      if (step.length >= size) break;
+      if (batch.length >= size) break;
       const isNext = departure !== first && departure.to === first.to;
-      if (isNext && this.#isReady(departure)) step.push(departure);
+      if (isNext && this.#isReady(departure)) batch.push(departure);
     }
-    return step;
+    return batch;
   }
 
-  /** Nobody serves these after this node: they stay until all others are gone. */
-  #isLast(waiting: readonly Departure[]): boolean {
+  /**
+   * Whether the shards without a successor may be released now. Nobody will serve them afterwards,
+   * so they stay until all other shards have moved.
+   */
+  #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
     return waiting.every((each) => this.#isReady(each));
   }
 
-  /** A new node has to wait after its first shard, which should be one that gets requests. */
+  /**
+   * Picks the first shard of a batch, preferring one that is in use. A new node gets a single shard
+   * until it has warmed up, and only a shard that receives requests warms it up.
+   */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
     let owners: ReadonlySet<Life | null> | null = null;
@@ -132,36 +141,38 @@ export class Departures {
       owners ??= new Set(shards.all().map(({ life }) => life));
       return owners.has(to);
     };
-    const isFit = (each: Departure) =>
-      !(this.#isNew(each.to) && isOwner(each.to)) && this.#isReady(each);
+    const isEligible = (each: Departure) =>
+      !(this.#isWarmingUp(each.to) && isOwner(each.to)) && this.#isReady(each);
     const isAwake = ({ kind, shard }: Departure) => host.isAwake(kind, shard);
-    return going.find((each) => isAwake(each) && isFit(each)) ?? going.find(isFit);
+    return going.find((each) => isAwake(each) && isEligible(each)) ?? going.find(isEligible);
   }
 
-  /** The first requests of a process take long, since its code is compiled meanwhile. */
-  #isNew(to: Life | null): boolean {
-    const { clock, lives } = this.#needs;
-    const isLeaving = this.#lastPatienceMs !== null;
-    return !isLeaving && to !== null && lives.isNew(to, clock.now());
+  /**
+   * Whether the successor is still warming up: its first requests are slow while V8 compiles code.
+   */
+  #isWarmingUp(to: Life | null): boolean {
+    const { clock, lives: leases } = this.#needs;
+    const isLeaving = this.#leavingGracePeriodMs !== null;
+    return !isLeaving && to !== null && leases.isNew(to, clock.now());
   }
 
-  #patienceOf(kind: string): number {
-    return this.#lastPatienceMs ?? this.#patienceMs.get(kind) ?? 0;
+  #gracePeriodOf(kind: string): number {
+    return this.#leavingGracePeriodMs ?? this.#gracePeriodsMs.get(kind) ?? 0;
   }
 
-  #isReady({ kind, shard, sinceMs, patienceMs }: Departure): boolean {
+  #isReady({ kind, shard, sinceMs, patienceMs: gracePeriodMs }: Departure): boolean {
     const { clock, host } = this.#needs;
     if (host.isPinned?.(kind, shard)) return false;
-    return clock.now() >= sinceMs + patienceMs || host.isQuiet(kind, shard);
+    return clock.now() >= sinceMs + gracePeriodMs || host.isQuiet(kind, shard);
   }
 
-  /** The last step begins in time, however long each of them takes. */
-  #sizeOf(count: number, { sinceMs, patienceMs }: Departure): number {
+  /** The batch size that lets the last batch start in time, however long each batch takes. */
+  #batchSize(count: number, { sinceMs, patienceMs: gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();
-    const isPatient = now < sinceMs + patienceMs;
-    const until = sinceMs + patienceMs * (isPatient ? 1 : STEPS_SHARE);
-    const steps = Math.max(1, Math.floor((until - now) / STEP_MS));
-    return Math.max(MIN_STEP, Math.ceil(count / steps));
+    const isInGracePeriod = now < sinceMs + gracePeriodMs;
+    const until = sinceMs + gracePeriodMs * (isInGracePeriod ? 1 : LAST_BATCH_FACTOR);
+    const batches = Math.max(1, Math.floor((until - now) / STEP_MS));
+    return Math.max(MIN_BATCH_SIZE, Math.ceil(count / batches));
   }
 }
 

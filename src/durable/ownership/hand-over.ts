@@ -9,15 +9,17 @@ import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
 import { Alarm, atMost } from './waits.ts';
 
-/** A `give` without a reply is repeated. The epochs make the repetition harmless. */
+/**
+ * Attempts for a `give` that gets no reply. Retrying is safe, because the store checks the epochs.
+ */
 const ATTEMPTS = 3;
 
 export interface HandOverEvents {
-  /** Some shards did not go, or the store did not reply. The map has to be read. */
+  /** Some shards were not transferred, or the store did not reply. The shard map must be read. */
   failed(): void;
-  /** Some departures are over. */
+  /** A batch has been transferred or released, or has failed in the store. */
   settled(): void;
-  /** No shard waits to leave any more. */
+  /** No more shards are waiting to be handed over. */
   finished(): void;
 }
 
@@ -40,15 +42,15 @@ export interface HandOverNeeds {
 export class HandOver {
   readonly #needs: HandOverNeeds;
   readonly #departures: Departures;
-  readonly #nextStep: Alarm;
+  readonly #nextBatch: Alarm;
 
   constructor(needs: HandOverNeeds) {
     this.#needs = needs;
     this.#departures = new Departures(needs);
-    this.#nextStep = new Alarm(needs.clock, () => this.#step());
+    this.#nextBatch = new Alarm(needs.clock, () => this.#startBatch());
   }
 
-  /** Begins the departure of a shard, or changes its successor. */
+  /** Starts the hand-over of a shard, or changes its successor. */
   send(shard: Shard, to: Life | null): void {
     this.#needs.host.drain?.(shard.kind, shard.shard);
     const known = this.#departures.get(shard);
@@ -58,62 +60,65 @@ export class HandOver {
     }
     this.#departures.add(shard, to);
     this.#needs.shards.send(shard.kind, shard.shard, 'surplus');
-    this.#nextStep.setWithin(0);
+    this.#nextBatch.setWithin(0);
   }
 
-  /** Ends the departure of a shard that still serves requests. */
+  /** Cancels the hand-over of a shard, if the shard is still serving requests. */
   keep(shard: Shard): void {
     const departure = this.#departures.get(shard);
-    if (departure?.stage === 'waiting') this.#stay(departure);
+    if (departure?.stage === 'waiting') this.#cancel(departure);
   }
 
-  /** See `Departures.wait`. */
-  wait(patienceMs: number, kind: string | null): void {
-    this.#departures.wait(patienceMs, kind);
+  /** Sets the grace period for running promises of one kind, or of all kinds if `kind` is null. */
+  wait(gracePeriodMs: number, kind: string | null): void {
+    this.#departures.wait(gracePeriodMs, kind);
   }
 
-  /** Forgets all departures: this life is over. */
+  /** Drops all departures. Called when this node's lease has ended. */
   clear(): void {
     this.#departures.clear();
-    this.#nextStep.stop();
+    this.#nextBatch.stop();
   }
 
-  /** Null unless the shard is in a step, where its successor cannot change any more. */
+  /**
+   * The successor of a shard whose batch has started, which can no longer change; otherwise null.
+   */
   successorOf(shard: Shard): Life | null {
     return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;
   }
 
-  /** True for a shard that only waits for the end of this life. */
+  /** True for a shard without a successor, which only waits for this node's lease to end. */
   isReleased(shard: Shard): boolean {
     return this.#departures.get(shard)?.stage === 'released';
   }
 
-  /** Begins a step. When the store is slow, the next one does not wait for its end. */
-  #step(): void {
-    const step = this.#departures.next();
-    if (step.length > 0) void this.#hand(step).then((isDone) => this.#stepped(isDone));
-    if (this.#departures.waiting.length > 0) this.#nextStep.set(STEP_MS);
+  /** Starts a batch. If the store is slow, the next batch starts before this one has finished. */
+  #startBatch(): void {
+    const batch = this.#departures.next();
+    if (batch.length > 0)
+      void this.#transferBatch(batch).then((isDone) => this.#batchFinished(isDone));
+    if (this.#departures.waiting.length > 0) this.#nextBatch.set(STEP_MS);
   }
 
-  #stepped(isDone: boolean): void {
+  #batchFinished(isDone: boolean): void {
     if (this.#departures.waiting.length === 0) return this.#needs.events.finished();
-    if (isDone) this.#step();
-    else this.#nextStep.set(this.#needs.timing.retryMs);
+    if (isDone) this.#startBatch();
+    else this.#nextBatch.set(this.#needs.timing.retryMs);
   }
 
-  /** Resolves when the successor answers: a busy one gets the next shards a moment later. */
-  async #catchUp(to: Life | null): Promise<void> {
+  /** Backpressure: waits for the successor to reply, so a busy one gets its next batch later. */
+  async #awaitSuccessor(to: Life | null): Promise<void> {
     const { peers } = this.#needs;
     const node = to === null ? null : peers.nodeOf(to);
     if (node !== null) await peers.probe(node);
   }
 
-  /** False when the shards did not go. */
-  async #hand(departures: readonly Departure[]): Promise<boolean> {
+  /** Hands over one batch. Returns false if any of its shards was not transferred. */
+  async #transferBatch(departures: readonly Departure[]): Promise<boolean> {
     const { clock, timing, host, shards, events } = this.#needs;
     const to = departures[0]?.to ?? null;
-    if (to !== null && !this.#isThere(to)) {
-      for (const departure of departures) this.#stay(departure);
+    if (to !== null && !this.#isAvailable(to)) {
+      for (const departure of departures) this.#cancel(departure);
       events.failed();
       return false;
     }
@@ -128,7 +133,7 @@ export class HandOver {
     if (to === null) for (const departure of rest) departure.stage = 'released';
     else if (rest.length > 0) isDone = await this.#give(to, rest);
     events.settled();
-    if (isDone) await this.#catchUp(to);
+    if (isDone) await this.#awaitSuccessor(to);
     return isDone;
   }
 
@@ -138,11 +143,11 @@ export class HandOver {
     const claims = departures.map(({ kind, shard, epoch }) => ({ kind, shard, epoch }));
     const given = await this.#giveInStore(to, claims);
     if (given === 'undone') {
-      for (const departure of departures.filter(isUnderWay)) this.#stay(departure);
+      for (const departure of departures.filter(isUnderWay)) this.#cancel(departure);
       events.failed();
       return false;
     }
-    // The successor has to know its shards before the held requests arrive.
+    // Announce first: the successor must know its shards before the held requests reach it.
     peers.announce(to, given);
     for (const claim of given) shards.learn({ ...claim, life: to });
     for (const departure of departures.filter(isUnderWay)) {
@@ -153,14 +158,14 @@ export class HandOver {
     }
     if (given.length === claims.length) return true;
     events.failed();
-    // The reply to an earlier attempt may be lost, and with it the news for the successor: a
-    // greeting makes it read the map.
-    const { lives } = this.#needs;
-    peers.say({ type: 'hello', life: lives.own, isReply: false }, peers.nodeOf(to));
+    // An earlier attempt may have succeeded without a reply, so the successor was never notified. A
+    // greeting makes it read the shard map.
+    const { lives: leases } = this.#needs;
+    peers.say({ type: 'hello', life: leases.own, isReply: false }, peers.nodeOf(to));
     return false;
   }
 
-  /** Returns the shards given, or `undone` when the store is certain that none was. */
+  /** Returns the transferred shards, or `undone` if the store certainly transferred none. */
   async #giveInStore(
     to: Life,
     claims: readonly ShardClaim[],
@@ -169,21 +174,21 @@ export class HandOver {
       try {
         return await this.#needs.store.give(to, claims);
       } catch (error) {
-        // Without a reply the shards may be given. The next attempt then finds newer epochs.
+        // Without a reply, the transfer may have succeeded. The retry then finds newer epochs.
         if (attempt === 0 && StoreError.is(error) && error.outcome === 'undone') return 'undone';
       }
     }
     return [];
   }
 
-  #stay(departure: Departure): void {
+  #cancel(departure: Departure): void {
     this.#departures.forget(departure);
     this.#needs.shards.send(departure.kind, departure.shard, 'keep');
   }
 
-  #isThere(life: Life): boolean {
-    const { lives, peers } = this.#needs;
-    return lives.staying.some((row) => row.life === life) && peers.isReachable(life);
+  #isAvailable(leaseId: Life): boolean {
+    const { lives: leases, peers } = this.#needs;
+    return leases.staying.some((row) => row.life === leaseId) && peers.isReachable(leaseId);
   }
 }
 

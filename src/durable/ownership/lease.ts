@@ -1,19 +1,19 @@
-/** The lease time of a node: where it is stored, and the margins that follow from it. */
+/** The duration of a node's lease: where it is stored, and the safety margin derived from it. */
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { LifeRow } from '../store/entity-store.ts';
 
-/** Releases without `leaseMs` store no lease time, and apply this one to every node. */
+/** Releases before the option `leaseMs` store no duration, and apply this one to every node. */
 export const FIXED_LEASE_MS = 4_000;
 
 /** The holder gives up this part of its lease early, to allow for late timers and clock drift. */
 const MARGIN_SHARE = 1 / 8;
 
-/** The lease time that the holder has stored. */
+/** The lease duration in ms that the holder has stored. */
 export function leaseOf({ serves }: Pick<LifeRow, 'serves'>): number {
   return serves[0]?.leaseMs ?? FIXED_LEASE_MS;
 }
 
-/** True for a node of a release that does not read the lease times of others. */
+/** True if the holder runs a release that ignores the lease durations of other nodes. */
 export function hasFixedLease({ serves }: LifeRow): boolean {
   return serves.some(({ leaseMs }) => leaseMs === undefined);
 }

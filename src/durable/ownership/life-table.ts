@@ -4,25 +4,25 @@ import { OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 
 interface Watched {
   readonly row: LifeRow;
-  /** The time at which this node learned of the present beat. */
+  /** When this node first saw the current renewal count. */
   readonly sinceMs: number;
-  /** The time at which this node learned of the life. */
+  /** When this node first saw the lease. */
   readonly newAtMs: number;
 }
 
 /**
- * The living lives as of this node's last renewal, and how long each beat has stood still.
+ * The active leases as of this node's last renewal, and how long each has gone without a renewal.
  *
- * Only the monotonic clock of this process counts. A date, here or in the store, may jump, and
- * would end lives that renew.
+ * All times come from the monotonic clock of this process. Wall-clock time, here or in the store,
+ * may jump, and would then expire leases that are being renewed.
  */
 export class LifeTable {
-  /** The life of this node; null while it has none. */
+  /** The lease of this node; null while it has none. */
   own: Life | null = null;
   readonly #timing: OwnershipTiming;
-  #lives: ReadonlyMap<Life, Watched> = new Map();
+  #leases: ReadonlyMap<Life, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
-  /** Ended lives that the reply to an earlier renewal may still contain. */
+  /** Ended leases that the delayed reply to an earlier renewal may still list as active. */
   #ended: ReadonlySet<Life> = new Set();
   readonly #leaving = new Set<Life>();
 
@@ -31,66 +31,73 @@ export class LifeTable {
   }
 
   get rows(): readonly LifeRow[] {
-    return [...this.#lives.values()].map(({ row }) => row);
+    return [...this.#leases.values()].map(({ row }) => row);
   }
 
-  /** The lives that take shards. */
+  /** The leases whose holders accept shards, because they are not leaving. */
   get staying(): readonly LifeRow[] {
     return this.rows.filter(({ life }) => !this.#leaving.has(life));
   }
 
-  get(life: Life): LifeRow | undefined {
-    return this.#lives.get(life)?.row;
+  get(leaseId: Life): LifeRow | undefined {
+    return this.#leases.get(leaseId)?.row;
   }
 
-  /** Takes the reply to a renewal. True when a life came, went, or serves different kinds. */
+  /**
+   * Applies the reply to a renewal. Returns true if a lease appeared, ended, or changed its kinds.
+   */
   read(found: readonly LifeRow[], nowMs: number): boolean {
     const rows = found.filter(({ life }) => !this.#ended.has(life));
-    this.#ended = new Set(found.map(({ life }) => life).filter((life) => this.#ended.has(life)));
+    this.#ended = new Set(
+      found.map(({ life }) => life).filter((leaseId) => this.#ended.has(leaseId)),
+    );
     const gapMs = nowMs - this.#readAtMs;
     this.#readAtMs = nowMs;
-    const before = this.#lives;
-    this.#lives = new Map(
+    const before = this.#leases;
+    this.#leases = new Map(
       rows.map((row) => {
         const known = before.get(row.life);
         const isAfterGap = gapMs > this.#maxGapMs(row);
-        const hasStoodStill = known !== undefined && known.row.beat === row.beat && !isAfterGap;
-        // The lives of the first reply are older than this node.
+        const isUnrenewed = known !== undefined && known.row.beat === row.beat && !isAfterGap;
+        // The leases in the first reply predate this node, so they never count as new.
         const newAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
-        const sinceMs = hasStoodStill ? known.sinceMs : nowMs;
+        const sinceMs = isUnrenewed ? known.sinceMs : nowMs;
         return [row.life, { row, sinceMs, newAtMs: known?.newAtMs ?? newAtMs }];
       }),
     );
-    for (const life of this.#leaving) if (!this.#lives.has(life)) this.#leaving.delete(life);
+    for (const leaseId of this.#leaving)
+      if (!this.#leases.has(leaseId)) this.#leaving.delete(leaseId);
     return rows.length !== before.size || rows.some((row) => !isSame(before.get(row.life), row));
   }
 
-  /** The life has begun since this node renews, and only a moment ago. */
-  isNew(life: Life, nowMs: number): boolean {
-    const { newAtMs = nowMs } = this.#lives.get(life) ?? {};
+  /** True if the lease appeared less than `warmMs` ago, and after this node's first renewal. */
+  isNew(leaseId: Life, nowMs: number): boolean {
+    const { newAtMs = nowMs } = this.#leases.get(leaseId) ?? {};
     return nowMs - newAtMs < this.#timing.warmMs;
   }
 
-  /** False when this node was away from the store, and its view of other lives may be old. */
+  /**
+   * False if this node has not reached the store recently, so its view of the leases may be stale.
+   */
   isFresh(nowMs: number): boolean {
     return nowMs - this.#readAtMs <= this.#timing.gapMs;
   }
 
-  /** The life is leaving: it hands its shards over and takes none. */
-  leave(life: Life): void {
-    this.#leaving.add(life);
+  /** Records that the holder is leaving: it hands its shards over and accepts no new ones. */
+  leave(leaseId: Life): void {
+    this.#leaving.add(leaseId);
   }
 
-  /** The life has ended. False when this node knew that already. */
-  end(life: Life): boolean {
-    const rest = new Map(this.#lives);
-    const wasThere = rest.delete(life);
-    this.#lives = rest;
-    this.#ended = new Set([...this.#ended, life]);
+  /** Records that the lease has ended. Returns false if this node already knew. */
+  end(leaseId: Life): boolean {
+    const rest = new Map(this.#leases);
+    const wasThere = rest.delete(leaseId);
+    this.#leases = rest;
+    this.#ended = new Set([...this.#ended, leaseId]);
     return wasThere;
   }
 
-  /** The other lives whose lease has expired. */
+  /** The leases of other nodes that have expired. */
   silent(nowMs: number): readonly LifeRow[] {
     return this.#others()
       .filter(({ row }) => nowMs - this.#readAtMs <= this.#maxGapMs(row))
@@ -98,23 +105,26 @@ export class LifeTable {
       .map(({ row }) => row);
   }
 
-  /** The time at which the next lease expires if no beat moves; infinite without other lives. */
+  /** When the next lease expires unless it is renewed; `Infinity` if there are no other leases. */
   get nextSilenceAtMs(): number {
     return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseOf(row)));
   }
 
-  /** A node of a release that does not read lease times, or null. */
+  /** The id of a node whose release ignores stored lease durations; null if there is none. */
   get withFixedLease(): string | null {
     return this.rows.find(hasFixedLease)?.name ?? null;
   }
 
-  /** With a fixed limit, an observer that is often slow would never see a long lease expire. */
+  /**
+   * The longest gap between this node's renewals that keeps its observation of a lease valid. It
+   * scales with the lease, or an observer that is often slow would never see a long lease expire.
+   */
   #maxGapMs(row: LifeRow): number {
     return this.#timing.gapMs * Math.max(1, leaseOf(row) / OWNERSHIP_TIMING.leaseMs);
   }
 
   #others(): readonly Watched[] {
-    return [...this.#lives.values()].filter(({ row }) => row.life !== this.own);
+    return [...this.#leases.values()].filter(({ row }) => row.life !== this.own);
   }
 }
 
@@ -122,7 +132,7 @@ function isSame(known: Watched | undefined, row: LifeRow): boolean {
   return known !== undefined && isEqual(known.row.serves, row.serves);
 }
 
-/** True for the same kinds in the same versions. */
+/** True if both lists have the same kinds at the same versions. */
 export function isEqual(some: LifeRow['serves'], others: LifeRow['serves']): boolean {
   if (some.length !== others.length) return false;
   return some.every(({ kind, version }) =>

@@ -1,4 +1,4 @@
-/** The messages between the ownership of two nodes: plain data, which may get lost. */
+/** The ownership messages that nodes exchange. They are plain data, and may be lost. */
 import * as v from 'valibot';
 import type { Life, ShardClaim } from '../store/entity-store.ts';
 
@@ -6,8 +6,9 @@ const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const MESSAGE = v.variant('type', [
   /**
-   * The sender's life; null while the sender joins. A reply gets no reply. `isAway`: the sender
-   * does not reach the store, so its life may have ended long ago.
+   * Announces the sender's lease id (`life`), which is null while the sender is joining. A reply is
+   * not answered. `isAway` means that the sender cannot reach the store, so its lease may have
+   * ended long ago.
    */
   v.object({
     type: v.literal('hello'),
@@ -15,27 +16,34 @@ const MESSAGE = v.variant('type', [
     isReply: v.boolean(),
     isAway: v.optional(v.boolean()),
   }),
-  /** The life owns these shards: kind, shard, and the first epoch of the tenure. */
+  /**
+   * The lease owns these shards. Each tuple is kind, shard, and the epoch at which it got the
+   * shard.
+   */
   v.object({
     type: v.literal('owner'),
     life: natural,
     shards: v.array(v.tuple([v.string(), natural, natural])),
   }),
-  /** The life hands its shards over, and takes none. */
+  /** The lease holder is handing its shards over, and accepts no new ones. */
   v.object({ type: v.literal('leaving'), life: natural }),
   v.object({ type: v.literal('ended'), life: natural }),
-  /** The sender cannot reach the life, and looks for its renewals in the store. */
+  /** The sender cannot reach the lease holder, and is watching the store for its renewals. */
   v.object({ type: v.literal('suspected'), life: natural }),
 ]);
 
 export type OwnershipMessage = v.InferOutput<typeof MESSAGE>;
 
-/** Null for a malformed message, and for a message of a later release. */
+/** Parses a message. Returns null if it is malformed, or of a type from a later release. */
 export function readMessage(value: unknown): OwnershipMessage | null {
   const result = v.safeParse(MESSAGE, value);
   return result.success ? result.output : null;
 }
 
-export function ownerMessage(life: Life, shards: readonly ShardClaim[]): OwnershipMessage {
-  return { type: 'owner', life, shards: shards.map((each) => [each.kind, each.shard, each.epoch]) };
+export function ownerMessage(leaseId: Life, shards: readonly ShardClaim[]): OwnershipMessage {
+  return {
+    type: 'owner',
+    life: leaseId,
+    shards: shards.map((each) => [each.kind, each.shard, each.epoch]),
+  };
 }

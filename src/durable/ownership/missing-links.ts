@@ -4,32 +4,36 @@ import type { Life, LifeRow } from '../store/entity-store.ts';
 
 interface Watched {
   readonly beat: number;
-  /** Null once this node has had a link to the life. */
+  /**
+   * Since when this node has seen the lease without a link to its holder; null once it had a link.
+   */
   readonly unmetSinceMs: number | null;
-  readonly isTold: boolean;
+  readonly isReported: boolean;
 }
 
 /**
- * Notices nodes that live on the store of this node, and that this node has never met. Nothing
- * leads such nodes to each other, so events for the entities of one never arrive from the other. A
- * link that was lost is not told here: membership reports it, and dials again.
+ * Detects nodes that hold a lease in this node's store, but have never been connected to this node.
+ * Such nodes will not discover each other, so events from one never reach the entities of the
+ * other. A lost link is not reported here: membership reports it and reconnects.
  */
 export class MissingLinks {
   readonly #hasLink: (row: LifeRow) => boolean;
-  readonly #tell: (node: string) => void;
+  readonly #report: (node: string) => void;
   #watched: ReadonlyMap<Life, Watched> = new Map();
 
-  constructor(hasLink: (row: LifeRow) => boolean, tell: (node: string) => void) {
+  constructor(hasLink: (row: LifeRow) => boolean, report: (node: string) => void) {
     this.#hasLink = hasLink;
-    this.#tell = tell;
+    this.#report = report;
   }
 
-  /** Whether a link that was told is still missing. */
+  /** Whether a link that was reported as missing is still missing. */
   get isAnyMissing(): boolean {
-    return [...this.#watched.values()].some((each) => each.isTold && each.unmetSinceMs !== null);
+    return [...this.#watched.values()].some(
+      (each) => each.isReported && each.unmetSinceMs !== null,
+    );
   }
 
-  /** Takes the lives of a renewal. */
+  /** Processes the leases that a renewal returned. */
   read(rows: readonly LifeRow[], nowMs: number): void {
     const before = this.#watched;
     const watched = new Map<Life, Watched>();
@@ -37,13 +41,13 @@ export class MissingLinks {
       const {
         beat = row.beat,
         unmetSinceMs: sinceMs = nowMs,
-        isTold = false,
+        isReported = false,
       } = before.get(row.life) ?? {};
       const unmetSinceMs = this.#hasLink(row) ? null : sinceMs;
-      // Only a beat that has moved tells a living node from one that was killed.
+      // Require a changed renewal count: only that distinguishes a live node from a killed one.
       const isDue = row.beat !== beat && nowMs - (unmetSinceMs ?? nowMs) >= DURABLE.missingLinkMs;
-      watched.set(row.life, { beat: row.beat, unmetSinceMs, isTold: isTold || isDue });
-      if (isDue && !isTold) this.#tell(row.name);
+      watched.set(row.life, { beat: row.beat, unmetSinceMs, isReported: isReported || isDue });
+      if (isDue && !isReported) this.#report(row.name);
     }
     this.#watched = watched;
   }

@@ -1,9 +1,9 @@
 /**
- * Decides which node owns which shard of which kind of entity.
+ * Decides which node owns each shard of each entity kind.
  *
- * The store is the judge. Clocks, sessions and messages decide which node should serve a shard,
- * never whether a record is the newest. A node that is wrong about a shard learns this from its
- * next read or write, and reports the answer to `refused`.
+ * The store is the authority. Clocks, sessions and messages decide which node should serve a shard,
+ * but never whether a record is the newest. A node that is wrong about a shard finds out from its
+ * next read or write, and reports that through `refused`.
  */
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
@@ -32,7 +32,7 @@ import { OWNERSHIP_TIMING, type OwnershipTiming, PATIENCE_SHARE } from './timing
 export interface OwnershipOptions {
   /** The id of this node. */
   readonly node: string;
-  /** The caller closes the session after `leave`. */
+  /** The store session. The caller closes it after `leave`. */
   readonly store: StoreSession;
   readonly clock: Clock;
   readonly random: Random;
@@ -41,20 +41,23 @@ export interface OwnershipOptions {
   /** The number of shards of each kind; the same on all nodes. */
   readonly shards: number;
   readonly timing?: OwnershipTiming;
-  /** What all ownerships of this process share: each store and connection pool has its own. */
+  /**
+   * The lease ids of this process, shared by all its `Ownership` instances. There is one instance
+   * for each store and connection pool.
+   */
   readonly siblings?: Set<Life>;
-  /** Called once for each living node of the store that this node has not met. */
+  /** Called once for each live node of the store that this node has never been connected to. */
   readonly unmet?: (node: string) => void;
-  /** Called when a node of an earlier release begins to override the lease time of this node. */
+  /** Called when a node of an earlier release starts to override this node's lease duration. */
   readonly overridden?: (node: string) => void;
-  /** Called after the event loop was blocked, with the lease time that applied. */
+  /** Called after the event loop was blocked, with the lease duration that applied. */
   readonly stalled?: (stall: Stall, leaseMs: number) => void;
 }
 
 export interface ShardOwner {
-  /** Null while the shard has no owner, or its owner is unknown. */
+  /** The id of the owning node; null while the shard has no owner, or its owner is unknown. */
   readonly node: string | null;
-  /** Counts the owners of the shard. */
+  /** The fencing token, which increases with each change of owner. */
   readonly epoch: number;
 }
 
@@ -63,7 +66,7 @@ export class Ownership {
   readonly strangers: Strangers;
   readonly #options: OwnershipOptions;
   readonly #timing: OwnershipTiming;
-  readonly #lives: LifeTable;
+  readonly #leases: LifeTable;
   readonly #shards: ShardTable;
   readonly #peers: Peers;
   readonly #reach: ReachWatch;
@@ -72,25 +75,25 @@ export class Ownership {
   readonly #balancer: Balancer;
   readonly #suspicion: Suspicion;
   readonly #registration: Registration;
-  readonly #conversation: Conversation;
-  /** The lives of this process, from before the store has them until they are over. */
+  readonly #protocol: Conversation;
+  /** The lease ids of this process, from before they are registered in the store until they end. */
   readonly #siblings: Set<Life>;
-  readonly #standing: Actor<typeof standingMachine>;
+  readonly #leaseChart: Actor<typeof standingMachine>;
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
-  /** By shard: the last epoch of an asker that has led to a look at the map. */
-  readonly #lookedFor = new ByKind<number, number>();
-  #isFirstLife = true;
+  /** By shard: the last epoch from a caller that triggered a read of the shard map. */
+  readonly #refreshedFor = new ByKind<number, number>();
+  #isFirstLease = true;
   #isOverridden = false;
-  #tellStarted = () => {};
-  #tellLeft = () => {};
+  #resolveStarted = () => {};
+  #resolveLeft = () => {};
 
   constructor(options: OwnershipOptions) {
     const { store, clock, host, timing = OWNERSHIP_TIMING, siblings = new Set() } = options;
     this.#options = options;
     this.#siblings = siblings;
     this.#timing = timing;
-    this.#lives = new LifeTable(timing);
+    this.#leases = new LifeTable(timing);
     this.#shards = new ShardTable(host);
     this.#peers = new Peers(options.mesh, siblings);
     this.missingLinks = new MissingLinks(
@@ -121,7 +124,7 @@ export class Ownership {
       timing,
       host,
       shards: this.#shards,
-      lives: this.#lives,
+      lives: this.#leases,
       peers: this.#peers,
     };
     this.#handOver = new HandOver({
@@ -129,7 +132,7 @@ export class Ownership {
       events: {
         failed: () => this.#balancer.retry(),
         settled: () => this.#checkEmpty(),
-        // Others may have given shards away meanwhile, and then the even shares are new ones.
+        // Other nodes may have moved shards in the meantime, which changes the even distribution.
         finished: () => this.#balancer.weigh(),
       },
     });
@@ -137,14 +140,14 @@ export class Ownership {
       ...shared,
       handOver: this.#handOver,
       marked: (kind) => this.#registration.upgraded(kind),
-      looked: () => this.#looked(),
+      looked: () => this.#mapRefreshed(),
     });
     this.#suspicion = new Suspicion({
       ...shared,
       renewals: this.#renewals,
-      ended: (life) => {
-        this.#peers.say({ type: 'ended', life });
-        this.#conversation.ended(life);
+      ended: (leaseId) => {
+        this.#peers.say({ type: 'ended', life: leaseId });
+        this.#protocol.ended(leaseId);
       },
     });
     this.#registration = new Registration({
@@ -155,7 +158,7 @@ export class Ownership {
       shards: options.shards,
       reach: this.#reach,
     });
-    this.#conversation = new Conversation({
+    this.#protocol = new Conversation({
       ...shared,
       shardCount: options.shards,
       reach: this.#reach,
@@ -165,17 +168,17 @@ export class Ownership {
       suspicion: this.#suspicion,
     });
     this.#started = new Promise((resolve) => {
-      this.#tellStarted = resolve;
+      this.#resolveStarted = resolve;
     });
     this.#left = new Promise((resolve) => {
-      this.#tellLeft = resolve;
+      this.#resolveLeft = resolve;
     });
-    this.#standing = this.#createStanding();
+    this.#leaseChart = this.#createLeaseChart();
   }
 
-  /** The life of this node in the store; null while the node has none. */
+  /** The id of this node's lease; null while the node has none. */
   get life(): Life | null {
-    return this.#lives.own;
+    return this.#leases.own;
   }
 
   get reach(): StoreReach {
@@ -183,30 +186,30 @@ export class Ownership {
   }
 
   /**
-   * Joins the nodes of the store, and keeps trying while the store is away. Resolves when the
-   * owners of all shards are known, or when this node has left.
+   * Takes a lease in the store, and keeps retrying while the store is unavailable. Resolves when
+   * the owners of all shards are known, or when this node has left.
    */
   start(): Promise<void> {
-    this.#standing.start();
+    this.#leaseChart.start();
     return this.#started;
   }
 
   /**
-   * Hands all shards over and ends the life of this node. Resolves after `limitMs` at the latest;
-   * the other nodes then notice the end of the renewals.
+   * Hands all shards over and ends this node's lease. Resolves after `limitMs` at the latest; in
+   * that case the other nodes notice that the renewals have stopped.
    */
   leave(limitMs: number): Promise<void> {
-    this.#standing.start();
-    this.#decide({ type: 'leave', limitMs });
+    this.#leaseChart.start();
+    this.#sendToChart({ type: 'leave', limitMs });
     return this.#left;
   }
 
   /**
-   * Registers a kind with the version of its machine, before or after `start`. `patienceMs`: for
-   * running promises, when a shard of the kind goes to another node.
+   * Registers a kind with the version of its machine, before or after `start`. `gracePeriodMs` is
+   * how long running promises may continue when a shard of the kind moves to another node.
    */
-  serve(kind: string, version: number, patienceMs = this.#timing.patienceMs): void {
-    this.#handOver.wait(patienceMs, kind);
+  serve(kind: string, version: number, gracePeriodMs = this.#timing.patienceMs): void {
+    this.#handOver.wait(gracePeriodMs, kind);
     this.#registration.serve(kind, version);
     void this.#register();
   }
@@ -216,11 +219,13 @@ export class Ownership {
     return { node: life === null ? null : this.#nameOf(life), epoch };
   }
 
-  /** Who has the kind in this store: nobody, or nodes of which format. */
+  /** The storage format of the nodes that serve the kind from this store; null if none does. */
   formatOf(kind: string): 1 | 2 | null {
-    const rows = this.#lives.rows;
-    const [life] = candidatesFor(kind, rows);
-    const served = rows.find((row) => row.life === life)?.serves.find((each) => each.kind === kind);
+    const rows = this.#leases.rows;
+    const [leaseId] = candidatesFor(kind, rows);
+    const served = rows
+      .find((row) => row.life === leaseId)
+      ?.serves.find((each) => each.kind === kind);
     if (served === undefined || served.version === 0) return null;
     return isOld(served.version) ? 1 : 2;
   }
@@ -237,7 +242,7 @@ export class Ownership {
     return this.isMine(kind, shard);
   }
 
-  /** Reports that the store answered "not mine" to a read or write of this epoch. */
+  /** Reports that a read or write in this epoch found that this node does not own the shard. */
   refused(kind: string, shard: number, epoch: number): void {
     if (this.#shards.get(kind, shard)?.epoch !== epoch) return;
     this.#shards.doubt(kind, shard);
@@ -245,84 +250,84 @@ export class Ownership {
   }
 
   /**
-   * Reports that an asker knows this epoch. A newer epoch than the known one leads to a look at the
-   * map.
+   * Reports an epoch that a caller knows. If it is new to this node, the shard map is read again.
    */
   outdated(kind: string, shard: number, epoch: number): void {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
-    // After a restore of the store, askers may keep an epoch that the map will not have for long.
-    if (this.#lookedFor.get(kind, shard) !== epoch) this.#balancer.look();
-    this.#lookedFor.set(kind, shard, epoch);
+    // Read only once per epoch: after the store is restored from a backup, callers may keep sending
+    // an epoch that the map will not reach for a long time.
+    if (this.#refreshedFor.get(kind, shard) !== epoch) this.#balancer.look();
+    this.#refreshedFor.set(kind, shard, epoch);
   }
 
-  /** A session with another node exists. */
+  /** Reports that a session with another node has been established. */
   peerUp(node: string): void {
-    this.#conversation.peerUp(node);
+    this.#protocol.peerUp(node);
   }
 
-  /** The session with the node has ended, for any reason. */
+  /** Reports that the session with the node has ended, for any reason. */
   peerGone(node: string, isGuest = false): void {
-    this.#conversation.peerGone(node, isGuest);
+    this.#protocol.peerGone(node, isGuest);
   }
 
-  /** Takes a message that another node passed to `OwnershipMesh.say`. */
+  /** Handles a message that another node passed to `OwnershipMesh.send`. */
   heard(message: unknown, from: string): void {
-    this.#conversation.heard(message, from);
+    this.#protocol.heard(message, from);
   }
 
-  #createStanding(): Actor<typeof standingMachine> {
+  #createLeaseChart(): Actor<typeof standingMachine> {
     const machine = standingMachine.provide({
       actions: {
-        takeLife: () => void this.#takeLife(),
+        takeLife: () => void this.#acquireLease(),
         serve: ({ context }) => this.#serve(context.life),
         handOver: ({ context }) => this.#depart(context.limitMs * PATIENCE_SHARE),
         drop: () => this.#drop(),
-        endLife: ({ context }) => void this.#endLife(context.life),
-        rest: () => this.#rest(),
+        endLife: ({ context }) => void this.#endLease(context.life),
+        rest: () => this.#shutDown(),
       },
     });
     return createActor(machine, { clock: chartClock(this.#options.clock) });
   }
 
-  /** Ignores events that arrive after this node has left. */
-  #decide(event: StandingEvent): void {
-    if (this.#standing.getSnapshot().status === 'active') this.#standing.send(event);
+  /** Sends an event to the lease chart, unless this node has already left. */
+  #sendToChart(event: StandingEvent): void {
+    if (this.#leaseChart.getSnapshot().status === 'active') this.#leaseChart.send(event);
   }
 
-  async #takeLife(): Promise<void> {
-    const isJoining = () => this.#standing.getSnapshot().value === 'joining';
-    const life = await this.#registration.create(isJoining);
-    if (life !== null) this.#decide({ type: 'joined', life });
+  async #acquireLease(): Promise<void> {
+    const isJoining = () => this.#leaseChart.getSnapshot().value === 'joining';
+    const leaseId = await this.#registration.create(isJoining);
+    if (leaseId !== null) this.#sendToChart({ type: 'joined', life: leaseId });
   }
 
-  #serve(life: Life | null): void {
-    if (life === null) return;
-    this.#lives.own = life;
-    this.#shards.live(life);
+  #serve(leaseId: Life | null): void {
+    if (leaseId === null) return;
+    this.#leases.own = leaseId;
+    this.#shards.live(leaseId);
     this.#reach.start();
-    this.#renewals.start(life);
-    this.#conversation.greet(null);
+    this.#renewals.start(leaseId);
+    this.#protocol.greet(null);
   }
 
-  #renewed({ isMine, lives }: Renewal, sentAtMs: number): void {
+  #renewed({ isMine, lives: leases }: Renewal, sentAtMs: number): void {
     const { node, clock } = this.#options;
     if (!isMine) {
       this.#reach.confirm(sentAtMs);
-      return this.#decide({ type: 'ended' });
+      return this.#sendToChart({ type: 'ended' });
     }
-    const isChanged = this.#lives.read(lives, clock.now());
+    const isChanged = this.#leases.read(leases, clock.now());
     this.#applyLease();
     this.#reach.confirm(sentAtMs);
     this.#suspicion.watch();
-    this.missingLinks.read(lives, clock.now());
-    this.strangers.read(lives, clock.now());
-    this.#conversation.renewed();
-    // No other process has this node's address, so a life of an earlier process has ended. Only the
-    // first life concludes this: two nodes with the same name by mistake would end each other for
-    // ever.
-    if (this.#isFirstLife) {
-      this.#isFirstLife = false;
-      for (const { life, name } of lives) {
+    this.missingLinks.read(leases, clock.now());
+    this.strangers.read(leases, clock.now());
+    this.#protocol.renewed();
+    // No other process can have this node's address, so another lease under its name belongs to a
+    // dead predecessor. Check this only for the first lease: two nodes that share a name by mistake
+    // would otherwise end each other's leases forever.
+    if (this.#isFirstLease) {
+      this.#isFirstLease = false;
+      for (const { life, name } of leases) {
         const isEarlier = name === node && !this.#siblings.has(life);
         if (isEarlier) void this.#suspicion.refused(life, sentAtMs);
       }
@@ -331,82 +336,87 @@ export class Ownership {
     void this.#register();
   }
 
-  /** The observer with the least patience decides how long this node keeps its shards. */
+  /**
+   * Sets the effective lease duration: the shortest time that any observer waits before a takeover.
+   */
   #applyLease(): void {
     const { leaseMs } = this.#timing;
-    const older = leaseMs === FIXED_LEASE_MS ? null : this.#lives.withFixedLease;
+    const older = leaseMs === FIXED_LEASE_MS ? null : this.#leases.withFixedLease;
     this.#reach.leaseMs = older === null ? leaseMs : Math.min(leaseMs, FIXED_LEASE_MS);
     if (older !== null && !this.#isOverridden) this.#options.overridden?.(older);
     this.#isOverridden = older !== null;
   }
 
   /**
-   * Who serves what is known after a renewal, and the next one may be a second away. A greeting
-   * makes the others renew: they would give back what this node does not serve any more.
+   * Updates the kinds in this node's lease row. Nodes learn of such changes only when they renew,
+   * which may be a second away. So this node renews at once, and its greeting makes the others do
+   * the same. Otherwise they would hand back shards of a kind that it no longer serves.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;
-    this.#conversation.greet(null);
+    this.#protocol.greet(null);
     await this.#renewals.renew();
   }
 
-  #looked(): void {
+  #mapRefreshed(): void {
     void this.#register();
-    this.#tellStarted();
+    this.#resolveStarted();
     this.#checkEmpty();
-    this.#conversation.greetUnknown();
+    this.#protocol.greetUnknown();
   }
 
-  #depart(patienceMs: number): void {
-    const life = this.#lives.own;
-    if (life === null) return;
-    this.#lives.leave(life);
-    this.#peers.say({ type: 'leaving', life });
-    this.#handOver.wait(patienceMs, null);
+  #depart(gracePeriodMs: number): void {
+    const leaseId = this.#leases.own;
+    if (leaseId === null) return;
+    this.#leases.leave(leaseId);
+    this.#peers.say({ type: 'leaving', life: leaseId });
+    this.#handOver.wait(gracePeriodMs, null);
     this.#balancer.leave();
     this.#checkEmpty();
   }
 
-  /** The chart ignores the event unless this node is leaving. */
+  /**
+   * Notifies the chart once this node holds no shards. The chart ignores that unless it is leaving.
+   */
   #checkEmpty(): void {
     const isEmpty = this.#shards
       .all()
       .every((shard) => shard.state === 'remote' || this.#handOver.isReleased(shard));
-    if (isEmpty) this.#decide({ type: 'emptied' });
+    if (isEmpty) this.#sendToChart({ type: 'emptied' });
   }
 
   #drop(): void {
     this.#renewals.stop();
     this.#suspicion.stop();
     this.#handOver.clear();
-    if (this.#lives.own !== null) this.#siblings.delete(this.#lives.own);
-    this.#lives.own = null;
+    if (this.#leases.own !== null) this.#siblings.delete(this.#leases.own);
+    this.#leases.own = null;
     this.#shards.live(null);
   }
 
-  async #endLife(life: Life | null): Promise<void> {
-    if (life !== null) {
+  async #endLease(leaseId: Life | null): Promise<void> {
+    if (leaseId !== null) {
       try {
-        await this.#options.store.end(life, null);
-        this.#peers.say({ type: 'ended', life });
-        this.#lives.end(life);
+        await this.#options.store.end(leaseId, null);
+        this.#peers.say({ type: 'ended', life: leaseId });
+        this.#leases.end(leaseId);
       } catch {
-        // The other nodes notice that the beat stands still.
+        // The lease expires anyway, once the other nodes see that it is no longer renewed.
       }
     }
-    this.#decide({ type: 'over' });
+    this.#sendToChart({ type: 'over' });
   }
 
-  #rest(): void {
+  #shutDown(): void {
     this.#drop();
     this.#balancer.stop();
     this.#reach.stop();
-    this.#tellStarted();
-    this.#tellLeft();
+    this.#resolveStarted();
+    this.#resolveLeft();
   }
 
-  #nameOf(life: Life): string | null {
-    if (life === this.#lives.own) return this.#options.node;
-    return this.#lives.get(life)?.name ?? this.#peers.nodeOf(life);
+  #nameOf(leaseId: Life): string | null {
+    if (leaseId === this.#leases.own) return this.#options.node;
+    return this.#leases.get(leaseId)?.name ?? this.#peers.nodeOf(leaseId);
   }
 }

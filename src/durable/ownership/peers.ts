@@ -1,27 +1,30 @@
 import type { Life, ShardClaim } from '../store/entity-store.ts';
 import { type OwnershipMessage, ownerMessage } from './messages.ts';
 
-/** Carries messages between the ownership of the nodes. */
+/** The transport for ownership messages between nodes. */
 export interface OwnershipMesh {
-  /** Sends to one node, or to all nodes with a session (null). The message may get lost. */
+  /** Sends to one node, or to all connected nodes if `to` is null. The message may be lost. */
   say(message: OwnershipMessage, to: string | null): void;
-  /** False only if the node's address refuses connections. True also without any answer in time. */
+  /** Resolves to false only if the node's address refuses connections. A timeout counts as true. */
   probe(node: string): Promise<boolean>;
 }
 
-/** Of one node. An ended life goes when its end is heard, and beyond this number in any case. */
-const MAX_LIVES = 1_000;
+/**
+ * Maximum number of lease ids kept for one node. An id is normally removed when its end is
+ * reported; beyond this limit the oldest is dropped.
+ */
+const MAX_LEASES_PER_NODE = 1_000;
 
 /**
- * The nodes that this node has a session with, and their lives. A process has a life for each of
- * its stores, and greets with all of them: only the store tells which of them it knows.
+ * The nodes that this node has a session with, and their lease ids. A process has one lease per
+ * store and announces all of them, so only the store can show which of them belong to it.
  */
 export class Peers {
   readonly #mesh: OwnershipMesh;
-  /** The lives of this process. */
+  /** The lease ids of this process. */
   readonly #siblings: ReadonlySet<Life>;
-  /** Empty for a node that is joining, and for a node without a store. */
-  readonly #lives = new Map<string, Set<Life>>();
+  /** The lease ids by node. The set is empty for a node that is joining or has no store. */
+  readonly #leaseIds = new Map<string, Set<Life>>();
 
   constructor(mesh: OwnershipMesh, siblings: ReadonlySet<Life>) {
     this.#mesh = mesh;
@@ -29,48 +32,48 @@ export class Peers {
   }
 
   has(node: string): boolean {
-    return this.#lives.has(node);
+    return this.#leaseIds.has(node);
   }
 
   livesOf(node: string): readonly Life[] {
-    return [...(this.#lives.get(node) ?? [])];
+    return [...(this.#leaseIds.get(node) ?? [])];
   }
 
-  /** Null without a session with the life's node. */
-  nodeOf(life: Life): string | null {
-    for (const [node, lives] of this.#lives) if (lives.has(life)) return node;
+  /** The node that holds the lease; null if this node has no session with it. */
+  nodeOf(leaseId: Life): string | null {
+    for (const [node, leaseIds] of this.#leaseIds) if (leaseIds.has(leaseId)) return node;
     return null;
   }
 
-  /** Whether the life can be told of shards that it gets. */
-  isReachable(life: Life): boolean {
-    return this.nodeOf(life) !== null || this.#siblings.has(life);
+  /** Whether the lease holder can be notified of shards that it receives. */
+  isReachable(leaseId: Life): boolean {
+    return this.nodeOf(leaseId) !== null || this.#siblings.has(leaseId);
   }
 
-  meet(node: string, life: Life | null): void {
-    const lives = this.#lives.get(node) ?? new Set();
-    this.#lives.set(node, lives);
-    if (life !== null) lives.add(life);
-    const [oldest] = lives;
-    if (oldest !== undefined && lives.size > MAX_LIVES) lives.delete(oldest);
+  meet(node: string, leaseId: Life | null): void {
+    const leaseIds = this.#leaseIds.get(node) ?? new Set();
+    this.#leaseIds.set(node, leaseIds);
+    if (leaseId !== null) leaseIds.add(leaseId);
+    const [oldest] = leaseIds;
+    if (oldest !== undefined && leaseIds.size > MAX_LEASES_PER_NODE) leaseIds.delete(oldest);
   }
 
-  /** The life has ended. */
-  forget(life: Life): void {
-    for (const lives of this.#lives.values()) lives.delete(life);
+  /** Removes a lease that has ended. */
+  forget(leaseId: Life): void {
+    for (const leaseIds of this.#leaseIds.values()) leaseIds.delete(leaseId);
   }
 
   part(node: string): void {
-    this.#lives.delete(node);
+    this.#leaseIds.delete(node);
   }
 
   say(message: OwnershipMessage, to: string | null = null): void {
     this.#mesh.say(message, to);
   }
 
-  /** Tells all nodes the owner of these shards. */
-  announce(life: Life, shards: readonly ShardClaim[]): void {
-    if (shards.length > 0) this.say(ownerMessage(life, shards));
+  /** Notifies all nodes that the lease now owns these shards. */
+  announce(leaseId: Life, shards: readonly ShardClaim[]): void {
+    if (shards.length > 0) this.say(ownerMessage(leaseId, shards));
   }
 
   probe(node: string): Promise<boolean> {

@@ -1,38 +1,43 @@
 /**
- * Which nodes get the shards of a kind while releases are mixed. A node of format 1 gives them to
- * the lives with the highest `version` in the store, and knows nothing else. So a node of format 2
- * writes its version as a rank that is below all of theirs, or above. Powers of two keep it exact.
+ * Decides which nodes get the shards of a kind in a cluster of mixed releases. A node of storage
+ * format 1 simply gives them to the leases with the highest `version` in the store. So a format 2
+ * node stores its version as a rank that is either below or above all format 1 versions. Scaling by
+ * a power of two keeps the version exact.
  */
 import type { Life, LifeRow } from '../store/entity-store.ts';
 
 const FACTOR = 2 ** 60;
 
-/** `isUpgraded`: the kind may have records of format 2. A version of 0 takes no shards. */
+/**
+ * Encodes a version as a rank. `isUpgraded` means that the kind may have records of format 2. A
+ * node with version 0 takes no shards.
+ */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
 }
 
-/** The version behind a rank of any format. */
+/** Decodes the version from a rank of either format. */
 export function versionOf(rank: number): number {
   if (isOld(rank)) return rank;
   return rank >= FACTOR ? rank / FACTOR : rank * FACTOR;
 }
 
-/** The life has format 1, and serves the kind. */
+/** True if the rank belongs to a format 1 node that serves the kind. */
 export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;
 }
 
 /**
- * The lives that may own shards of a kind: they serve its newest version present. `isMarked`: a
- * node of format 2 is known to have had shards of the kind, whatever the ranks say so far.
+ * The leases that may own shards of a kind: those that serve its newest version in the cluster.
+ * `isMarked` means that a format 2 node is known to have owned shards of the kind, even if the
+ * ranks do not show that yet.
  */
 export function candidatesFor(
   kind: string,
-  lives: readonly LifeRow[],
+  leases: readonly LifeRow[],
   isMarked = false,
 ): readonly Life[] {
-  const serving = lives.flatMap(({ life, serves }) => {
+  const serving = leases.flatMap(({ life, serves }) => {
     const served = serves.find((each) => each.kind === kind);
     return served ? [{ life, rank: served.version }] : [];
   });

@@ -4,7 +4,7 @@ import type { StoreReach } from './shard-host.ts';
 import { type Stall, StallWatch } from './stall-watch.ts';
 import { Alarm } from './waits.ts';
 
-/** The longest wait for a renewal after a stall: the time limit of one statement. */
+/** The longest wait for a renewal after a stall. It equals the timeout of one statement. */
 const MAX_WAKE_MS = 1_000;
 
 /**
@@ -13,7 +13,10 @@ const MAX_WAKE_MS = 1_000;
  * renewal, and the holder from the earlier moment at which it sent that renewal.
  */
 export class ReachWatch {
-  /** The shortest time that any observer waits. A change takes effect with the next `confirm`. */
+  /**
+   * The shortest time that any observer waits before a takeover. A change takes effect with the
+   * next `confirm`.
+   */
   leaseMs: number;
   readonly #clock: Clock;
   readonly #changed: (reach: StoreReach) => void;
@@ -23,24 +26,26 @@ export class ReachWatch {
   #failure: { readonly cause: unknown } | null = null;
   #confirmedAtMs: number;
   #confirmedAtWallMs: number;
-  /** After a stall: until when the node waits for the store to say whether the lease was taken. */
+  /**
+   * After a stall, the node waits until this time for a renewal to show if it still has its lease.
+   */
   #wakingUntilMs = Number.NEGATIVE_INFINITY;
-  #told: StoreReach = { state: 'reachable' };
+  #reported: StoreReach = { state: 'reachable' };
 
   constructor(clock: Clock, leaseMs: number, events: ReachEvents) {
     this.leaseMs = leaseMs;
     this.#clock = clock;
     this.#changed = events.changed;
-    this.#alarm = new Alarm(clock, () => this.#tell());
+    this.#alarm = new Alarm(clock, () => this.#report());
     this.#stalls = new StallWatch(clock, (stall) => {
-      this.#woke(stall);
+      this.#resumeAfterStall(stall);
       events.stalled(stall);
     });
     this.#confirmedAtMs = clock.now();
     this.#confirmedAtWallMs = clock.wallNow();
   }
 
-  /** Computed on each read: the timers of a process that was frozen run late. */
+  /** The status is computed on each read, because timers fire late in a process that was frozen. */
   get reach(): StoreReach {
     this.#stalls.check();
     const nowMs = this.#clock.now();
@@ -50,22 +55,22 @@ export class ReachWatch {
     return { state: 'away', since: this.#confirmedAtWallMs, cause, isReplaceable };
   }
 
-  /** The store confirmed a statement that left this node at the given time. */
+  /** Records that the store confirmed a statement that this node sent at `sentAtMs`. */
   confirm(sentAtMs: number): void {
     this.#failure = null;
-    // Replies may overtake each other.
+    // Replies may arrive out of order, so never move the confirmed time backwards.
     if (sentAtMs > this.#confirmedAtMs) {
       this.#confirmedAtMs = sentAtMs;
       this.#confirmedAtWallMs = this.#clock.wallNow() - (this.#clock.now() - sentAtMs);
     }
-    this.#tell();
+    this.#report();
   }
 
   fail(cause: unknown): void {
-    // A statement that has timed out during a stall says nothing about the store.
+    // Check for a stall first: a timeout during a stall says nothing about the store.
     this.#stalls.check();
     this.#failure ??= { cause };
-    this.#tell();
+    this.#report();
   }
 
   start(): void {
@@ -86,19 +91,19 @@ export class ReachWatch {
   }
 
   /**
-   * A stalled process could not renew, and its lease may still be untaken. So it keeps its work for
-   * one more renewal. The wait is within the margin: if the stall ends before the deadline, the
-   * node still gives up before its lease expires.
+   * A stalled process could not renew, but its lease may not have been ended yet. So it keeps its
+   * work running for one more renewal. The wait fits within the safety margin: if the stall ends
+   * before the deadline, the node still gives up before its lease expires.
    */
-  #woke({ sinceMs }: Stall): void {
+  #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
     this.#wakingUntilMs = this.#clock.now() + Math.min(marginOf(this.leaseMs), MAX_WAKE_MS);
   }
 
-  #tell(): void {
+  #report(): void {
     const { reach } = this;
-    const before = this.#told;
-    this.#told = reach;
+    const before = this.#reported;
+    this.#reported = reach;
     const isOver = reach.state === 'away' && reach.isReplaceable;
     if (isOver) this.#alarm.stop();
     else this.#alarm.set(Math.max(0, this.#deadlineMs - this.#clock.now()));
@@ -113,6 +118,7 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // After a pause of this process, the first failure shows that the store is away, too.
+  // Include whether a cause is known: after a stall of this process, the first failure must be
+  // reported too, since it shows that the store is also unavailable.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

@@ -14,16 +14,18 @@ export interface RegistrationNeeds {
   readonly timing: OwnershipTiming;
   readonly lives: LifeTable;
   readonly reach: ReachWatch;
-  /** The lives of this process, from before the store has them until they are over. */
+  /** The lease ids of this process, from before they are registered in the store until they end. */
   readonly siblings: Set<Life>;
   /** The number of shards of each kind. */
   readonly shards: number;
 }
 
-/** Keeps the row of this node's life in the store, with its kinds and its lease time. */
+/**
+ * Maintains this node's lease row in the store, with the kinds it serves and its lease duration.
+ */
 export class Registration {
   readonly #needs: RegistrationNeeds;
-  /** By kind. */
+  /** The machine version of each kind that this node serves. */
   readonly #versions = new Map<string, number>();
   /** Kinds that may have records of format 2. */
   readonly #upgraded = new Set<string>();
@@ -41,7 +43,10 @@ export class Registration {
     this.#upgraded.add(kind);
   }
 
-  /** A rank is raised only against a node of format 1, which saves all others a write. */
+  /**
+   * The kinds to store in the lease row. A rank is raised only while a format 1 node serves the
+   * kind, which saves a write in all other clusters.
+   */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;
     const served = this.#needs.lives.rows.flatMap(({ serves }) => serves);
@@ -51,47 +56,45 @@ export class Registration {
     });
   }
 
-  /**
-   * Resolves with a new life when the store has its row, or with null when the node leaves first.
-   */
+  /** Registers a new lease and resolves with its id, or with null if the node leaves first. */
   async create(isWanted: () => boolean): Promise<Life | null> {
     const { store, clock, random, timing, reach, siblings } = this.#needs;
-    const life = randomId(random);
-    siblings.add(life);
+    const leaseId = randomId(random);
+    siblings.add(leaseId);
     for (;;) {
       const sentAtMs = clock.now();
       try {
-        await this.#write(life);
+        await this.#write(leaseId);
         reach.confirm(sentAtMs);
-        if (isWanted()) return life;
-        siblings.delete(life);
-        await store.end(life, null);
+        if (isWanted()) return leaseId;
+        siblings.delete(leaseId);
+        await store.end(leaseId, null);
         return null;
       } catch (error) {
         if (!isWanted()) {
-          siblings.delete(life);
+          siblings.delete(leaseId);
           return null;
         }
         reach.fail(error);
-        // The same life again: the store may have its row, although the reply got lost.
+        // Retry with the same lease id: the row may have been written although the reply was lost.
         await pause(clock, timing.retryMs);
       }
     }
   }
 
   /**
-   * Corrects the row if its kinds are outdated. The caller repeats this after each renewal. True
-   * when the row has changed.
+   * Rewrites the lease row if its kinds are outdated, and returns true if it did. The caller calls
+   * this after each renewal.
    */
   async update(): Promise<boolean> {
-    const { lives } = this.#needs;
-    if (this.#isWriting || lives.own === null || !this.#isOutdated()) return false;
+    const { lives: leases } = this.#needs;
+    if (this.#isWriting || leases.own === null || !this.#isOutdated()) return false;
     this.#isWriting = true;
     try {
-      await this.#write(lives.own);
+      await this.#write(leases.own);
       return true;
     } catch {
-      // The next renewal finds the row outdated again.
+      // The row is still outdated after the next renewal, which triggers a retry.
       return false;
     } finally {
       this.#isWriting = false;
@@ -99,13 +102,13 @@ export class Registration {
   }
 
   #isOutdated(): boolean {
-    const { lives } = this.#needs;
-    const row = lives.own === null ? undefined : lives.get(lives.own);
+    const { lives: leases } = this.#needs;
+    const row = leases.own === null ? undefined : leases.get(leases.own);
     return row !== undefined && !isEqual(row.serves, this.#serves);
   }
 
-  #write(life: Life): Promise<void> {
+  #write(leaseId: Life): Promise<void> {
     const { node, store, shards } = this.#needs;
-    return store.join(life, node, this.#serves, shards);
+    return store.join(leaseId, node, this.#serves, shards);
   }
 }

@@ -4,93 +4,99 @@ import type { OwnershipTiming } from './timing.ts';
 import { Alarm } from './waits.ts';
 
 export interface RenewalEvents {
-  /**
-   * The store answered for the present life. `sentAtMs` is the time at which the statement left.
-   */
+  /** The store replied to a renewal of the current lease, which was sent at `sentAtMs`. */
   renewed(renewal: Renewal, sentAtMs: number): void;
   failed(error: unknown): void;
-  /** The store has a lower beat of this life than it has confirmed before. */
+  /**
+   * The store returned a lower renewal count than it had confirmed before, so it has lost commits.
+   */
   rewound(): void;
   /** True while a renewal can still save the work of this node. */
   isUrgent(): boolean;
 }
 
-/** Renews this node's life: one small statement a second, for any number of shards. */
+/** Renews this node's lease with one small statement per second, for any number of shards. */
 export class RenewalLoop {
   readonly #store: StoreSession;
   readonly #clock: Clock;
   readonly #timing: OwnershipTiming;
   readonly #events: RenewalEvents;
   readonly #alarm: Alarm;
-  #life: Life | null = null;
-  /** The highest of this life in a reply. */
-  #knownBeat = 0;
+  #leaseId: Life | null = null;
+  /**
+   * Highest renewal count that the store has returned for this lease. A lower one means lost
+   * commits.
+   */
+  #highestCount = 0;
   #isBusy = false;
-  #hurryUntilMs = Number.NEGATIVE_INFINITY;
+  #rapidUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(store: StoreSession, clock: Clock, timing: OwnershipTiming, events: RenewalEvents) {
     this.#store = store;
     this.#clock = clock;
     this.#timing = timing;
     this.#events = events;
-    this.#alarm = new Alarm(clock, () => void this.#beat());
+    this.#alarm = new Alarm(clock, () => void this.#renewOnSchedule());
   }
 
   /** Renews at once, and then every `renewMs`. A failed renewal is retried after `retryMs`. */
-  start(life: Life): void {
-    this.#life = life;
-    this.#knownBeat = 0;
+  start(leaseId: Life): void {
+    this.#leaseId = leaseId;
+    this.#highestCount = 0;
     this.#alarm.set(0);
   }
 
   stop(): void {
-    this.#life = null;
+    this.#leaseId = null;
     this.#alarm.stop();
   }
 
-  /** Renews often for a while, because other nodes may look for renewals in the store. */
+  /** Renews rapidly for a while, because other nodes may be checking whether this node is alive. */
   hurry(): void {
-    if (this.#life === null) return;
-    this.#hurryUntilMs = this.#clock.now() + this.#timing.hurryForMs;
+    if (this.#leaseId === null) return;
+    this.#rapidUntilMs = this.#clock.now() + this.#timing.hurryForMs;
     this.#alarm.setWithin(0);
   }
 
-  /** Makes one additional renewal. False when the store did not confirm the life. */
+  /** Renews once, outside the schedule. Returns false if the store did not confirm the lease. */
   async renew(): Promise<boolean> {
-    const life = this.#life;
-    if (life === null) return false;
+    const leaseId = this.#leaseId;
+    if (leaseId === null) return false;
     const sentAtMs = this.#clock.now();
-    // Replies may overtake each other, so only those from before this statement count.
-    const knownBeat = this.#knownBeat;
+    // Replies may arrive out of order, so compare only with those received before this is sent.
+    const knownCount = this.#highestCount;
     try {
-      const renewal = await this.#store.renew(life);
-      if (life === this.#life)
-        this.#compare(renewal.lives.find((row) => row.life === life)?.beat, knownBeat);
-      if (life === this.#life) this.#events.renewed(renewal, sentAtMs);
-      return renewal.isMine && life === this.#life;
+      const renewal = await this.#store.renew(leaseId);
+      if (leaseId === this.#leaseId)
+        this.#detectLostCommits(
+          renewal.lives.find((row) => row.life === leaseId)?.beat,
+          knownCount,
+        );
+      if (leaseId === this.#leaseId) this.#events.renewed(renewal, sentAtMs);
+      return renewal.isMine && leaseId === this.#leaseId;
     } catch (error) {
-      if (life === this.#life) this.#events.failed(error);
+      if (leaseId === this.#leaseId) this.#events.failed(error);
       return false;
     }
   }
 
-  #compare(beat: number | undefined, knownBeat: number): void {
-    if (beat === undefined) return;
-    this.#knownBeat = beat < knownBeat ? beat : Math.max(beat, this.#knownBeat);
-    if (beat < knownBeat) this.#events.rewound();
+  #detectLostCommits(count: number | undefined, knownCount: number): void {
+    if (count === undefined) return;
+    this.#highestCount = count < knownCount ? count : Math.max(count, this.#highestCount);
+    if (count < knownCount) this.#events.rewound();
   }
 
-  async #beat(): Promise<void> {
+  async #renewOnSchedule(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    const beganAtMs = this.#clock.now();
+    const startedAtMs = this.#clock.now();
     const isRenewed = await this.renew();
     this.#isBusy = false;
-    if (this.#life === null) return;
+    if (this.#leaseId === null) return;
     const nowMs = this.#clock.now();
     const { hurryMs, retryMs, renewMs } = this.#timing;
     const usualMs = !isRenewed && this.#events.isUrgent() ? retryMs : renewMs;
-    const period = nowMs < this.#hurryUntilMs ? hurryMs : usualMs;
-    this.#alarm.setWithin(Math.max(0, beganAtMs + period - nowMs));
+    const period = nowMs < this.#rapidUntilMs ? hurryMs : usualMs;
+    this.#alarm.setWithin(Math.max(0, startedAtMs + period - nowMs));
   }
 }

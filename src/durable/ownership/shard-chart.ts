@@ -19,15 +19,15 @@ import { setup, transition } from 'xstate';
 export type ShardEvent =
   /** The shard is free, and this node claims it. */
   | 'claim'
-  /** The store names this life as the owner. */
+  /** The store names this node's lease as the owner. */
   | 'mine'
   /** The store names another owner, or the owner is unknown. */
   | 'elsewhere'
-  /** The shard has to go to another node. */
+  /** The shard must move to another node. */
   | 'surplus'
-  /** The shard stays after all. */
+  /** The hand-over is cancelled, and the shard stays on this node. */
   | 'keep'
-  /** No promise runs in the shard any more, or the time for promises is over. */
+  /** No promise is running in the shard any more, or the grace period has expired. */
   | 'ready';
 
 export type ShardState = 'remote' | 'claiming' | 'owned' | 'preparing' | 'handing';

@@ -1,32 +1,33 @@
-/** The part of a node that serves the keys of its shards, as ownership sees it. */
+/** The interface through which ownership controls the part of a node that runs the entities. */
 
 export interface ShardHost {
-  /** This node owns the shard from here on. The host looks up the due work of its keys. */
+  /** This node now owns the shard. The host looks up the due work of the shard's entities. */
   gained(kind: string, shard: number, epoch: number): void;
-  /** This node does not own the shard any more. The host drops its keys and answers "moved". */
+  /** This node no longer owns the shard. The host drops its entities and replies "moved". */
   lost(kind: string, shard: number): void;
-  /** The shard is to move, so the host holds back new work. `kept` ends that. */
+  /** The shard is about to move, so the host holds back new work until `kept` is called. */
   drain?(kind: string, shard: number): void;
   /**
-   * Moving the shard now would repeat an attempt of a step. Rebalancing waits for this without a
-   * time limit of its own: the timeouts of the attempts bound it. False while the host is stopping.
+   * True if moving the shard now would repeat an attempt of a step. Rebalancing waits for that
+   * without a timeout of its own, since the attempts have timeouts. False while the host is
+   * stopping.
    */
   isPinned?(kind: string, shard: number): boolean;
   /**
-   * No promise runs in the shard, and none is about to start. Asked before a hand-over, which goes
-   * on without an end of the promises after a time limit.
+   * True if no promise is running or about to start in the shard. A hand-over waits for this, but
+   * only until its grace period expires.
    */
   isQuiet(kind: string, shard: number): boolean;
-  /** Some of the shard's keys are in use. */
+  /** True if some of the shard's entities are in use. */
   isAwake(kind: string, shard: number): boolean;
-  /** The shard stays here after all, perhaps after `finish`. */
+  /** The hand-over was cancelled and the shard stays here. This may be called after `finish`. */
   kept(kind: string, shard: number): void;
-  /** The shards get no more requests. Resolves when their running writes have ended. */
+  /** Stops requests to the shards, and resolves when their writes in flight have finished. */
   finish(kind: string, shards: readonly number[]): Promise<void>;
-  /** `ownerOf` has a new result for the shard. */
+  /** The owner or epoch that `Ownership.ownerOf` returns for the shard has changed. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
-  /** The store has gone back to an earlier state, as after a restore: it has lost commits. */
+  /** The store has lost commits, for example because it was restored from a backup. */
   rewound?(): void;
 }
 
@@ -34,13 +35,13 @@ export type StoreReach =
   | { readonly state: 'reachable' }
   | {
       readonly state: 'away';
-      /** Wall ms of the last renewal that the store confirmed, or of the start. */
+      /** Wall-clock time in ms of the last confirmed renewal, or of the start if there was none. */
       readonly since: number;
       /** The error of the first failed statement; null when this process itself was frozen. */
       readonly cause: unknown;
       /**
-       * Other nodes may soon own the shards, and run their invoked logic. The host stops its own.
-       * Loaded state stays, as its tags decide.
+       * True if other nodes may soon take over the shards and run their invoked logic, so the host
+       * must stop its own. Loaded state can stay, because compare-and-swap tags guard it.
        */
       readonly isReplaceable: boolean;
     };

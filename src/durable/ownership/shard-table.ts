@@ -7,14 +7,14 @@ export interface Shard {
   readonly kind: string;
   readonly shard: number;
   readonly state: ShardState;
-  /** The owner; null without an owner, and while the owner is in doubt. */
+  /** The owner's lease id; null if the shard has no owner, or while the owner is in doubt. */
   readonly life: Life | null;
   readonly epoch: number;
-  /** The time at which this node saw the shard without a living owner; null with an owner. */
+  /** When this node first saw the shard without a live owner; null while it has one. */
   readonly freeSinceMs: number | null;
 }
 
-/** One tenure of a shard. */
+/** The ownership of a shard by one lease, during one epoch. */
 export interface Tenure extends ShardClaim {
   readonly life: Life;
 }
@@ -22,27 +22,29 @@ export interface Tenure extends ShardClaim {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry extends Mutable<Shard> {
-  /** The turn in which owner and epoch became known. */
+  /** The local sequence number at which this node learned the owner and epoch. */
   learnedAt: number;
   waiting: (() => void)[];
 }
 
 /**
- * The shards of all kinds: the last known owner and epoch, and the state of each shard on this
- * node.
+ * The shards of all kinds: the last known owner and epoch, and each shard's state on this node.
  *
- * Epochs only grow, so the highest epoch is right, in any order of messages and replies. A map with
- * a lower epoch is either older than this node's knowledge, or shows that the store lost writes in
- * a fail-over. `turn` distinguishes the two.
+ * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. A shard
+ * map with a lower epoch is either older than this node's knowledge, or shows that the store lost
+ * writes in a failover. A local sequence number (`nextSequence`) distinguishes the two cases.
  */
 export class ShardTable {
   readonly #host: ShardHost;
   readonly #kinds = new Map<string, Map<number, Entry>>();
-  /** Remembered until a shard or a kind is added: they are read several times in each step. */
+  /**
+   * These lists are cached until a shard is added, since each hand-over batch reads them
+   * repeatedly.
+   */
   readonly #sorted = new Map<string, readonly Entry[]>();
   #all: readonly Entry[] | null = null;
   #own: Life | null = null;
-  #turn = 0;
+  #sequence = 0;
 
   constructor(host: ShardHost) {
     this.#host = host;
@@ -56,7 +58,7 @@ export class ShardTable {
     return [...this.#kinds.keys()];
   }
 
-  /** In the order of their numbers. */
+  /** The shards of a kind, ordered by shard number. */
   ofKind(kind: string): readonly Shard[] {
     const known = this.#sorted.get(kind);
     if (known) return known;
@@ -75,30 +77,31 @@ export class ShardTable {
     return this.all().filter(isHeld);
   }
 
-  /** Sets the life of this node; null when the node has none. */
-  live(life: Life | null): void {
-    this.#own = life;
+  /** Sets this node's lease id; null if the node has no lease. */
+  live(leaseId: Life | null): void {
+    this.#own = leaseId;
     for (const entry of this.#entries) this.#compare(entry);
   }
 
   /**
-   * Marks the time of a question for the map. The caller passes the mark to `read` with the reply.
+   * Returns the next local sequence number. The caller takes one before it requests the shard map,
+   * and passes it to `read` with the reply.
    */
   turn(): number {
-    this.#turn += 1;
-    return this.#turn;
+    this.#sequence += 1;
+    return this.#sequence;
   }
 
   /**
-   * Takes the map. Returns the shards of this node for which the store went back to an older epoch:
-   * these shards need a new one.
+   * Applies the shard map from the store. Returns this node's shards for which the store has
+   * regressed to an older epoch; the caller must give them a new one.
    */
-  read(rows: readonly ShardRow[], askedAt: number, nowMs: number): readonly ShardClaim[] {
+  read(rows: readonly ShardRow[], requestedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];
     let isRewound = false;
     for (const { kind, shard, life, epoch, isFree } of rows) {
       const entry = this.#entry(kind, shard);
-      if (entry.learnedAt > askedAt && epoch <= entry.epoch) continue;
+      if (entry.learnedAt > requestedAt && epoch <= entry.epoch) continue;
       const hasRegressed = epoch < entry.epoch;
       isRewound ||= hasRegressed;
       entry.freeSinceMs = isFree ? (entry.freeSinceMs ?? nowMs) : null;
@@ -114,7 +117,9 @@ export class ShardTable {
     return regressed;
   }
 
-  /** Takes an owner from a message or from the reply to a claim. False without a newer epoch. */
+  /**
+   * Applies an owner from a message or a claim's reply. Returns false unless its epoch is newer.
+   */
   learn({ kind, shard, epoch, life }: Tenure): boolean {
     const entry = this.#entry(kind, shard);
     if (epoch <= entry.epoch) return false;
@@ -123,7 +128,7 @@ export class ShardTable {
     return true;
   }
 
-  /** The owner is in doubt until the next look at the map. */
+  /** Treats the owner as unknown until the shard map is read again. */
   doubt(kind: string, shard: number): void {
     const entry = this.#entry(kind, shard);
     this.#set(entry, null, entry.epoch);
@@ -136,17 +141,18 @@ export class ShardTable {
   /** Waits while the shard is being claimed or handed over. */
   settled(kind: string, shard: number): Promise<void> {
     const entry = this.#entry(kind, shard);
-    if (!isBetween(entry.state)) return Promise.resolve();
+    if (!isTransitional(entry.state)) return Promise.resolve();
     return new Promise((resolve) => entry.waiting.push(resolve));
   }
 
-  #set(entry: Entry, life: Life | null, epoch: number): void {
-    const isMoved = entry.life !== life || entry.epoch !== epoch;
+  #set(entry: Entry, leaseId: Life | null, epoch: number): void {
+    const isMoved = entry.life !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.turn();
     if (!isMoved) return;
-    // Even with the same owner as before: another node may have served the shard in between.
+    // A new epoch drops the shard even if the owner is the same as before, because another node may
+    // have served it in between.
     if (entry.epoch !== epoch) this.#send(entry, 'elsewhere');
-    entry.life = life;
+    entry.life = leaseId;
     entry.epoch = epoch;
     this.#compare(entry);
     this.#host.moved(entry.kind, entry.shard);
@@ -165,7 +171,7 @@ export class ShardTable {
       if (effect === 'lose') this.#host.lost(entry.kind, entry.shard);
       if (effect === 'retain') this.#host.kept(entry.kind, entry.shard);
     }
-    if (!isBetween(state)) for (const resolve of entry.waiting.splice(0)) resolve();
+    if (!isTransitional(state)) for (const resolve of entry.waiting.splice(0)) resolve();
   }
 
   get #entries(): readonly Entry[] {
@@ -195,8 +201,8 @@ export class ShardTable {
   }
 }
 
-/** In these states requests wait. */
-function isBetween(state: ShardState): boolean {
+/** True for the transitional states, in which requests wait. */
+function isTransitional(state: ShardState): boolean {
   return state === 'claiming' || state === 'handing';
 }
 

@@ -1,12 +1,15 @@
 import type { Clock } from '../../ports.ts';
 import { Alarm } from './waits.ts';
 
-/** The period of the timer, and the least lateness that counts as a stall. */
+/** The interval of the timer, and also the minimum lateness that counts as a stall. */
 const TICK_MS = 250;
 
-/** A time in which no timer of this process ran. It may have begun one tick before `sinceMs`. */
+/**
+ * A period in which no timer of this process ran. It may have started up to `TICK_MS` before
+ * `sinceMs`.
+ */
 export interface Stall {
-  /** By `clock.now()`. */
+  /** When the overdue timer should have fired, by the monotonic `clock.now()`. */
   readonly sinceMs: number;
   readonly forMs: number;
 }

@@ -1,34 +1,34 @@
 /**
- * The standing of this node among the nodes of the store.
+ * The lifecycle of this node's lease in the store.
  *
  *   joining ──joined──▶ serving ──leave──▶ leaving: handing ──emptied, time is up──▶ ending
  *      │  ◀───ended───────┘                             │                              │
  *      └──leave──▶ left ◀────────────ended──────────────┴───────────over, time is up───┘
  *
- * The chart holds the number of a life, never a connection. When another node ends the life, this
- * node loses all shards and joins again under a new life.
+ * The chart holds only the lease id, never a connection. When another node ends the lease, this
+ * node loses all shards and joins again with a new lease.
  */
 import { assign, setup } from 'xstate';
 import type { Life } from '../store/entity-store.ts';
 
 export type StandingEvent =
-  /** The store has the row of the life. */
+  /** The lease has been registered in the store. */
   | { readonly type: 'joined'; readonly life: Life }
-  /** The store answered that another node has ended the life. */
+  /** The store replied that another node has ended the lease. */
   | { readonly type: 'ended' }
   | { readonly type: 'leave'; readonly limitMs: number }
   /** This node holds no shard any more. */
   | { readonly type: 'emptied' }
-  /** The row of the life is ended, or the store did not answer. */
+  /** This node has ended its lease in the store, or the store did not reply. */
   | { readonly type: 'over' };
 
 export interface StandingContext {
   readonly life: Life | null;
-  /** The time limit for the whole departure. */
+  /** The timeout for leaving, which covers the hand-overs and ending the lease. */
   readonly limitMs: number;
 }
 
-/** The part of the time limit for hand-overs. The rest is for the end of the life. */
+/** The fraction of that timeout that hand-overs may use. The rest is for ending the lease. */
 const HANDING_SHARE = 0.8;
 
 const unprovided = (name: string) => () => {
@@ -55,7 +55,7 @@ export const standingMachine = setup({
     limit: assign((_, { limitMs }: { limitMs: number }) => ({ limitMs })),
   },
 }).createMachine({
-  id: 'standing',
+  id: 'lease',
   context: { life: null, limitMs: 0 },
   initial: 'joining',
   states: {
@@ -90,8 +90,8 @@ export const standingMachine = setup({
         },
         ending: {
           entry: ['drop', 'endLife'],
-          on: { over: '#standing.left' },
-          after: { endingLimit: '#standing.left' },
+          on: { over: '#lease.left' },
+          after: { endingLimit: '#lease.left' },
         },
       },
     },

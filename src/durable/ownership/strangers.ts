@@ -2,29 +2,40 @@ import { LRUCache } from 'lru-cache';
 import type { Life, LifeRow } from '../store/entity-store.ts';
 import type { Peers } from './peers.ts';
 
-/** A life is in the store before its node greets with it, so the next renewal shows it. */
-const PATIENCE_MS = 10_000;
-/** A longer time between two renewals does not count: the store may have been away for both. */
-const MAX_STEP_MS = 1_500;
-/** Many times the lives of the largest cluster. */
+/**
+ * How long to wait for a peer's lease to appear in this store. A node registers its lease before it
+ * announces it, so the next renewal normally shows it.
+ */
+const GRACE_PERIOD_MS = 10_000;
+/**
+ * Caps the wait counted between two renewals: in a longer gap, the store may have been unavailable
+ * to both nodes.
+ */
+const MAX_COUNTED_GAP_MS = 1_500;
+/** Maximum number of remembered lease ids, many times the leases of the largest cluster. */
 const MAX_SEEN = 10_000;
 
 interface Claim {
-  /** Since the node has greeted with a life. */
+  /** The time waited since the node announced a lease. */
   waitedMs: number;
-  readonly tell: () => void;
+  readonly report: () => void;
 }
 
 /**
- * Notices connected nodes that name the id of this store, and whose lives this store has never had.
- * A copy of a database has the id of its original, so only the lives tell the two apart.
+ * Detects connected nodes that use a clone of this store: they report the same store id, but their
+ * leases never appear here. A copied database keeps its id, so only the leases reveal it.
  */
 export class Strangers {
   readonly #peers: Pick<Peers, 'has' | 'livesOf'>;
-  /** Also ended ones: a node that cannot reach the store still greets with its last life. */
+  /**
+   * Leases seen in this store. Ended ones are kept, because a node that cannot reach the store
+   * still announces its last lease.
+   */
   readonly #seen = new LRUCache<Life, true>({ max: MAX_SEEN });
-  /** Their nodes do not reach their store. Such a life may have ended before this node began. */
-  readonly #away = new LRUCache<Life, true>({ max: MAX_SEEN });
+  /**
+   * Leases whose holders cannot reach their store. These may have ended before this node started.
+   */
+  readonly #cutOff = new LRUCache<Life, true>({ max: MAX_SEEN });
   readonly #claims = new Map<string, Claim>();
   #readAtMs = Number.NEGATIVE_INFINITY;
 
@@ -32,30 +43,31 @@ export class Strangers {
     this.#peers = peers;
   }
 
-  /** The node says that it has this store. `tell` is called if the renewals never show the node. */
-  expect(node: string, tell: () => void): void {
-    this.#claims.set(node, { waitedMs: 0, tell });
+  /** Watches a node that claims to use this store. Calls `report` if its lease never appears. */
+  expect(node: string, report: () => void): void {
+    this.#claims.set(node, { waitedMs: 0, report });
   }
 
-  greeted(life: Life, isAway: boolean): void {
-    if (isAway) this.#away.set(life, true);
-    else this.#away.delete(life);
+  greeted(leaseId: Life, isAway: boolean): void {
+    if (isAway) this.#cutOff.set(leaseId, true);
+    else this.#cutOff.delete(leaseId);
   }
 
-  /** Takes the lives of a renewal. */
+  /** Processes the leases that a renewal returned. */
   read(rows: readonly LifeRow[], nowMs: number): void {
-    const stepMs = Math.min(MAX_STEP_MS, nowMs - this.#readAtMs);
+    const elapsedMs = Math.min(MAX_COUNTED_GAP_MS, nowMs - this.#readAtMs);
     this.#readAtMs = nowMs;
     for (const { life } of rows) this.#seen.set(life, true);
     for (const [node, claim] of this.#claims) {
-      const lives = this.#peers.livesOf(node);
-      const isOpen = lives.length === 0 || lives.some((life) => this.#away.has(life));
-      claim.waitedMs = isOpen ? 0 : claim.waitedMs + stepMs;
-      if (!this.#peers.has(node) || lives.some((life) => this.#seen.has(life))) {
+      const leaseIds = this.#peers.livesOf(node);
+      const isUndecidable =
+        leaseIds.length === 0 || leaseIds.some((leaseId) => this.#cutOff.has(leaseId));
+      claim.waitedMs = isUndecidable ? 0 : claim.waitedMs + elapsedMs;
+      if (!this.#peers.has(node) || leaseIds.some((leaseId) => this.#seen.has(leaseId))) {
         this.#claims.delete(node);
-      } else if (claim.waitedMs >= PATIENCE_MS) {
+      } else if (claim.waitedMs >= GRACE_PERIOD_MS) {
         this.#claims.delete(node);
-        claim.tell();
+        claim.report();
       }
     }
   }

@@ -6,10 +6,10 @@ import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
 import { Alarm, pause } from './waits.ts';
 
-/** The last renewal of a dead process may still be under way at the first attempt. */
+/** Two attempts, because the last renewal of a dead process may be in flight during the first. */
 const ATTEMPTS = 2;
 
-/** A living node may need this many round trips to the store for a timely renewal. */
+/** A live node may need this many round trips to the store before its renewal is visible. */
 const ROUND_TRIPS = 3;
 
 export interface SuspicionNeeds {
@@ -19,77 +19,76 @@ export interface SuspicionNeeds {
   readonly lives: LifeTable;
   readonly peers: Peers;
   readonly renewals: RenewalLoop;
-  /** Called after this node has ended a life. */
-  readonly ended: (life: Life) => void;
+  /** Called after this node has ended another lease. */
+  readonly ended: (leaseId: Life) => void;
 }
 
 /**
- * Ends the lives of dead nodes. The store has the last word, and ends a life only if its beat has
- * not moved since this node's last look.
+ * Ends the leases of dead nodes. The store makes the final decision: it ends a lease only if the
+ * renewal count has not changed since this node last read it.
  */
 export class Suspicion {
   readonly #needs: SuspicionNeeds;
   readonly #suspected = new Set<Life>();
-  readonly #window: Alarm;
+  readonly #expiryAlarm: Alarm;
 
   constructor(needs: SuspicionNeeds) {
     this.#needs = needs;
-    this.#window = new Alarm(needs.clock, () => this.#endSilent());
+    this.#expiryAlarm = new Alarm(needs.clock, () => this.#endExpired());
   }
 
-  /** Sets the timer for silent lives. The caller repeats this after each renewal. */
+  /** Sets the timer for the next lease expiry. The caller calls this after each renewal. */
   watch(): void {
-    const { clock, lives } = this.#needs;
-    this.#window.set(Math.max(0, lives.nextSilenceAtMs - clock.now()));
+    const { clock, lives: leases } = this.#needs;
+    this.#expiryAlarm.set(Math.max(0, leases.nextSilenceAtMs - clock.now()));
   }
 
   stop(): void {
-    this.#window.stop();
+    this.#expiryAlarm.stop();
   }
 
   /**
-   * Ends the life of a process that seems dead: its session ended at `sinceMs`, and its address
-   * refuses connections. A living node renews often for a second after it loses a session, so a
-   * beat that stands still during this second belongs to a dead process.
+   * Ends the lease of a process that seems dead: its session ended at `sinceMs`, and its address
+   * refuses connections. A live node renews rapidly for a second after it loses a session, so a
+   * renewal count that does not change in that second belongs to a dead process.
    */
-  async refused(life: Life, sinceMs: number): Promise<void> {
-    const { clock, lives, peers } = this.#needs;
-    // After a gap in its own renewals this node may see the end of the session too late.
-    if (this.#suspected.has(life) || !lives.isFresh(clock.now())) return;
-    this.#suspected.add(life);
-    peers.say({ type: 'suspected', life });
+  async refused(leaseId: Life, sinceMs: number): Promise<void> {
+    const { clock, lives: leases, peers } = this.#needs;
+    // After a gap in its own renewals, this node may have noticed the lost session too late.
+    if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
+    this.#suspected.add(leaseId);
+    peers.say({ type: 'suspected', life: leaseId });
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
-      if (await this.#endStill(life, sinceMs)) break;
+      if (await this.#endUnlessRenewed(leaseId, sinceMs)) break;
     }
-    this.#suspected.delete(life);
+    this.#suspected.delete(leaseId);
   }
 
-  /** True when no further attempt is needed. */
-  async #endStill(life: Life, sinceMs: number): Promise<boolean> {
-    const { clock, timing, lives, renewals } = this.#needs;
-    const askedAtMs = clock.now();
+  /** Ends the lease unless it is renewed shortly. Returns true if no further attempt is needed. */
+  async #endUnlessRenewed(leaseId: Life, sinceMs: number): Promise<boolean> {
+    const { clock, timing, lives: leases, renewals } = this.#needs;
+    const sentAtMs = clock.now();
     if (!(await renewals.renew())) return false;
-    const row = lives.get(life);
+    const row = leases.get(leaseId);
     if (row === undefined) return true;
-    // After this second a living node renews once a second again, and its beat stands still
-    // meanwhile.
+    // Too late: a live node is back to one renewal per second, so a short silence proves nothing.
     if (clock.now() - sinceMs > timing.hurryForMs - timing.graceMs) return true;
-    const tookMs = clock.now() - askedAtMs;
+    const tookMs = clock.now() - sentAtMs;
     await pause(clock, Math.max(timing.graceMs, ROUND_TRIPS * tookMs));
-    return this.#end(life, row.beat);
+    return this.#end(leaseId, row.beat);
   }
 
-  #endSilent(): void {
-    const { clock, lives } = this.#needs;
-    for (const { life, beat } of lives.silent(clock.now())) void this.#end(life, beat);
+  #endExpired(): void {
+    const { clock, lives: leases } = this.#needs;
+    for (const { life, beat } of leases.silent(clock.now())) void this.#end(life, beat);
   }
 
-  async #end(life: Life, beat: number): Promise<boolean> {
-    const { store, lives, ended } = this.#needs;
-    if (lives.own === null) return true;
+  async #end(leaseId: Life, renewalCount: number): Promise<boolean> {
+    const { store, lives: leases, ended } = this.#needs;
+    if (leases.own === null) return true;
     try {
-      const isOver = await store.end(life, beat);
-      if (isOver) ended(life);
+      const isOver = await store.end(leaseId, renewalCount);
+      if (isOver) ended(leaseId);
       return isOver;
     } catch {
       return false;

@@ -1,46 +1,51 @@
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 
-/** The part of a time limit for hand-overs that running promises get. */
+/** The fraction of a hand-over timeout that running promises get as their grace period. */
 export const PATIENCE_SHARE = 0.5;
 
-/** The times of ownership. `timingFor` applies the option `leaseMs`; only tests change the rest. */
+/**
+ * Timing of shard ownership. `timingFor` applies the option `leaseMs`; only tests change the rest.
+ */
 export interface OwnershipTiming {
-  /** Between two renewals of this node's life. */
+  /** The interval between renewals of this node's lease. */
   readonly renewMs: number;
-  /** Other nodes end this node's life after this time without a renewal. */
+  /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
   /**
-   * A longer gap between this node's own renewals means that the store or this node was away. The
-   * leases of all other lives then start anew, since older observations prove nothing. A lease
-   * above the default tolerates a gap that is longer in proportion.
+   * A longer gap between this node's own renewals means that the store or this node was
+   * unavailable. The expiry timers of all other leases then restart, since older observations prove
+   * nothing. A lease longer than the default tolerates a proportionally longer gap.
    */
   readonly gapMs: number;
-  /** After a life's address refused connections, its beat must stand still for this time. */
+  /**
+   * If a holder's address refuses connections, its lease is ended after this time without renewal.
+   */
   readonly graceMs: number;
   /**
-   * After the loss of a session a node renews every `hurryMs` for `hurryForMs`, as a sign of life.
+   * After losing a session, a node renews every `rapidRenewMs` for `rapidRenewForMs`, to show that
+   * it is alive.
    */
   readonly hurryMs: number;
   readonly hurryForMs: number;
-  /**
-   * A free shard waits this long for the node with the highest score. Then any node may claim it.
-   */
+  /** How long a free shard is reserved for its preferred successor. Then any node may claim it. */
   readonly heirMs: number;
-  /** Between two looks at the map in an idle cluster, to make up for lost messages. */
+  /**
+   * The interval for polling the shard map in an idle cluster, which makes up for lost messages.
+   */
   readonly mapMs: number;
-  /** Until the next attempt after a failure of the store. */
+  /** The delay before a retry after a store failure. */
   readonly retryMs: number;
-  /** Changes within this time are considered together. */
+  /** The debounce time for rebalancing: changes within it are handled together. */
   readonly gatherMs: number;
   /**
-   * The time for running promises in a hand-over, unless the kind or the node has another limit.
+   * The grace period for running promises in a hand-over, unless the kind or the node sets another.
    */
   readonly patienceMs: number;
-  /** A node that has just started gets only its first shards within this time. */
+  /** The warm-up time of a new node, during which it gets only its first shards. */
   readonly warmMs: number;
   /**
-   * The time for running writes in a hand-over. The last event and the end of its effects take two
-   * statements.
+   * How long a hand-over waits for writes in flight. It allows for two statements: one for the last
+   * event, and one to record that its effects have finished.
    */
   readonly finishMs: number;
 }

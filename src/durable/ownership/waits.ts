@@ -6,7 +6,7 @@ export function pause(clock: Clock, ms: number): Promise<void> {
   });
 }
 
-/** Resolves when the work has ended or failed, or after `ms`. */
+/** Resolves when `work` has settled, or after `ms` at the latest. It never rejects. */
 export function atMost(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {
   return new Promise((resolve) => {
     const timer = clock.setTimeout(resolve, ms);
@@ -18,7 +18,7 @@ export function atMost(clock: Clock, ms: number, work: Promise<unknown>): Promis
   });
 }
 
-/** One timer that can be set again. */
+/** A one-shot timer that can be rescheduled. */
 export class Alarm {
   readonly #clock: Clock;
   readonly #ring: () => void;
@@ -30,13 +30,13 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** Replaces an earlier time. An infinite delay stops the alarm. */
+  /** Schedules the alarm, replacing any previous schedule. An infinite delay stops it. */
   set(delayMs: number): void {
     this.stop();
     if (!Number.isFinite(delayMs)) return;
     this.#atMs = this.#clock.now() + delayMs;
-    // Rounded down by a hair, the time has not come when the alarm rings, which would ring for
-    // ever.
+    // Round the delay up. A timer that fired just before the deadline would be set again in an
+    // endless loop.
     this.#timer = this.#clock.setTimeout(() => {
       this.#timer = null;
       this.#atMs = Number.POSITIVE_INFINITY;
@@ -44,7 +44,7 @@ export class Alarm {
     }, Math.ceil(delayMs));
   }
 
-  /** Keeps an earlier time. */
+  /** Schedules the alarm, unless it is already set to fire sooner. */
   setWithin(delayMs: number): void {
     if (this.#clock.now() + delayMs < this.#atMs) this.set(delayMs);
   }
@@ -56,7 +56,7 @@ export class Alarm {
   }
 }
 
-/** The pause after so many failures of the store in a row: it doubles from 25 ms to 800 ms. */
+/** The backoff after this many consecutive store failures. It doubles from 25 ms up to 800 ms. */
 export function backoffMs(failures: number): number {
   return 25 * 2 ** Math.min(failures, 5);
 }

@@ -36,6 +36,7 @@ import { PATIENCE_SHARE, timingFor } from '../ownership/timing.ts';
 import { Alarm, pause } from '../ownership/waits.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventPrint } from '../record/event-print.ts';
+import { isOnce } from '../record/request-id.ts';
 import { storedReferences } from '../record/stored-references.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { measured } from '../store/measured.ts';
@@ -46,7 +47,6 @@ import {
   comesAgain,
   type EntityAnswer,
   type EntityRequest,
-  isOnce,
   type QueryRequest,
   type RelayRequest,
   type RequestFrame,

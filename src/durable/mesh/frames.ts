@@ -1,4 +1,5 @@
 /** Messages between the entities of nodes: arrays, whose positions later releases may add to. */
+
 import type { Delivered } from '../../errors/actors.ts';
 import {
   EntityError,
@@ -11,6 +12,7 @@ import type { Expectation } from '../entity/expectation.ts';
 import { isRepairable } from '../entity/outcome.ts';
 import type { Order } from '../entity/queue.ts';
 import type { ShownDelay, ShownState } from '../entity/shown-state.ts';
+import { isOnce } from '../record/request-id.ts';
 
 export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 } as const;
 /**
@@ -21,11 +23,6 @@ export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
 /** No state has this tag, so the state after it is the present one. */
 export const NO_TAG = -1;
-
-/** The id is a user's `once`. No id that a node makes begins like that. */
-export function isOnce(id: string): boolean {
-  return id.startsWith('=');
-}
 
 /** What is asked of the node that serves an entity. */
 export type EntityRequest =

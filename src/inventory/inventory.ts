@@ -1,4 +1,7 @@
-/** What this process runs: each machine with its states, and each instance with its last steps. */
+/**
+ * What this process runs: each machine with its states, and each instance with its recent
+ * transitions.
+ */
 import {
   type AnyActorRef,
   type AnyMachineSnapshot,
@@ -24,42 +27,45 @@ import { type InstanceView, viewOf } from './view.ts';
 
 export interface StateCounts {
   readonly count: number;
-  /** When the oldest instance came into the state, in milliseconds since 1970. */
+  /** When the longest-waiting instance entered the state, in milliseconds since 1970. */
   readonly oldest: number;
-  /** Nine of ten stays were shorter. Null while hardly any has ended. */
+  /** 90th percentile of the time spent in the state. Null until enough instances have left it. */
   readonly usualMs: number | null;
   /** `meta.stuckAfterMs` of the state, if it has that. */
   readonly declaredMs?: number | undefined;
-  /** In the state for longer than it declares, or much longer than usual without a plan. */
+  /**
+   * Instances that have been in the state for longer than `declaredMs` or, without that, much
+   * longer than usual with no timer pending.
+   */
   readonly stuck: number;
 }
 
 export interface MachineCounts {
   /** Where the machine comes from: `entity:orders`, `actor:cart`, `node:peer`. */
   readonly machine: string;
-  /** `Chart.hash`. */
+  /** Identifies the machine's definition; equals `Chart.hash`. */
   readonly chart: string;
-  /** Instances on this node; of entities those that are awake. */
+  /** Instances on this node. Entities count only while they are loaded. */
   readonly running: number;
-  /** Since the start of the process. */
+  /** Instances that have ended since the process started. */
   readonly ended: number;
-  /** By the id of the state. States without instances are left out. */
+  /** Counts by state id. States without instances are left out. */
   readonly states: Readonly<Record<string, StateCounts>>;
-  /** How often each edge was taken, by its place in `Chart.edges`. */
+  /** How often each edge was taken, by its index in `Chart.edges`. */
   readonly edges: Readonly<Record<number, number>>;
-  /** Missing without failing steps, and in the answers of releases up to 1e0283a1. */
+  /** Steps that are being retried. Absent if there are none, and from releases up to 1e0283a1. */
   readonly failing?: readonly FailingStep[] | undefined;
 }
 
-/** A program may make a machine for each actor. */
+/** Bounds memory, since an application may create a new machine for each actor. */
 const MAX_MACHINES = 1_000;
-/** A larger difference means that a clock was set. */
+/** A larger change of the wall-clock offset means that the system clock was set. */
 const STEADY_MS = 100;
 
 export class Inventory implements RecordHost {
-  /** By machine: what lives in stores, as far as this node serves it. */
+  /** Access to the stored entities of each kind that this node serves, by machine id. */
   readonly stored = new Map<string, StoredInstances>();
-  /** Names of fields whose values nobody shall see, besides the usual ones. */
+  /** Field names whose values are redacted, in addition to the built-in ones. */
   secretNames: readonly string[] = [];
   #offset = 0;
   readonly #clock: Clock;
@@ -70,9 +76,9 @@ export class Inventory implements RecordHost {
   }
 
   /**
-   * Notes the steps of a machine and of the machines inside it. Call this before the start of the
-   * actor. `restored`: in milliseconds since 1970. Returns null for logic without states, and
-   * beyond a thousand machines.
+   * Records the transitions of an actor and its child machines. Call it before the actor starts.
+   * The times in `restored` are in milliseconds since 1970. Returns null if the logic is not a
+   * state machine, or if `MAX_MACHINES` is reached.
    */
   watch(
     actor: AnyActorRef,
@@ -94,7 +100,7 @@ export class Inventory implements RecordHost {
     return instance;
   }
 
-  /** Notes an attempt that is retried. The error of a last attempt goes to the machine instead. */
+  /** Records a failed attempt that will be retried. A final failure goes to the machine instead. */
   attemptFailed(
     machine: string,
     key: string,
@@ -111,7 +117,10 @@ export class Inventory implements RecordHost {
     return Math.round(this.#clock.now());
   }
 
-  /** Another machine of the same name, after a change of the program, has its own record. */
+  /**
+   * Finds or creates the record of a machine. A different definition under the same id gets its own
+   * record. Returns null if `MAX_MACHINES` is reached.
+   */
   machineOf(id: string, machine: AnyStateMachine): MachineRecord | null {
     const known = this.#machines.get(id);
     if (known?.isOf(machine)) return known;
@@ -127,7 +136,9 @@ export class Inventory implements RecordHost {
     return created;
   }
 
-  /** The machine runs here no more. The next one of its name begins anew, with those inside it. */
+  /**
+   * Drops the records of a machine and its child machines, so the next one of that id starts fresh.
+   */
   forget(id: string): void {
     for (const name of this.#machines.keys()) {
       if (name === id || name.startsWith(`${id}/`)) this.#machines.delete(name);
@@ -137,7 +148,10 @@ export class Inventory implements RecordHost {
   readonly isSecret = (name: string): boolean =>
     isSecretName(name) || this.secretNames.includes(name);
 
-  /** From the clock of the records to the date. Steady, so that reported times do not tremble. */
+  /**
+   * Milliseconds to add to a recorded monotonic time to get wall-clock time. Small drift is
+   * ignored, so that reported times do not jitter.
+   */
   get offset(): number {
     const offset = Math.round(this.#clock.wallNow()) - this.now();
     if (Math.abs(offset - this.#offset) > STEADY_MS) this.#offset = offset;
@@ -150,7 +164,10 @@ export class Inventory implements RecordHost {
     return listInstances(record, node, this.offset, filter);
   }
 
-  /** `isGuess`: the key may belong to any machine, so this one gets no index for it. */
+  /**
+   * Describes one instance. `isGuess` means that the key may belong to any machine, so no key index
+   * is built for this one.
+   */
   show(machine: string, key: string, node: string, isGuess = false): InstanceView | null {
     const record = this.#machines.get(machine);
     const instance = record && (isGuess ? searchInstance : findInstance)(record, key);
@@ -158,7 +175,7 @@ export class Inventory implements RecordHost {
     return viewOf(instance, { node, offset: this.offset, isSecret: this.isSecret });
   }
 
-  /** Their ids. */
+  /** The ids of all known machines, running or stored. */
   get machines(): readonly string[] {
     return [...new Set([...this.#machines.keys(), ...this.stored.keys()])];
   }
@@ -168,12 +185,14 @@ export class Inventory implements RecordHost {
     return this.#machines.get(machine)?.chart ?? plain;
   }
 
-  /** Also for a state that has no instances now. */
+  /** The usual time spent in a state, even if no instance is in it now. Null if not known yet. */
   usualMs(machine: string, state: string): number | null {
     return this.#machines.get(machine)?.states.get(state)?.usualMs ?? null;
   }
 
-  /** Stored entities without states. Only their store knows how many there are. */
+  /**
+   * Zero counts for stored kinds that have no statechart. Only the store knows their real number.
+   */
   plainCounts(): readonly MachineCounts[] {
     const plain = [...this.stored.keys()].filter((id) => !this.#machines.has(id));
     const none = { chart: PLAIN_CHART.hash, running: 0, ended: 0, states: {}, edges: {} };
@@ -208,7 +227,7 @@ export class Inventory implements RecordHost {
     const { declaredMs } = patience;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
-    // Only the store knows all delays of an entity.
+    // Entities need a declared limit to count as stuck here: only the store knows all their timers.
     const isJudged = declaredMs !== null || !(isEntity || patience.isTimed);
     const stuck = isJudged ? stuckIn(state, now - stuckAfterMs(usualMs, declaredMs)) : 0;
     return { ...counts, stuck, ...(declaredMs !== null && { declaredMs }) };
@@ -225,7 +244,10 @@ function stuckIn({ oldest, patience }: StateRecord, before: number): number {
   return stuck;
 }
 
-/** Other logic may have no state before its start: XState then throws, now and at the start. */
+/**
+ * Returns null unless the actor runs a state machine. Other logic may have no snapshot before it
+ * starts; XState then throws, both here and on start.
+ */
 function stateOf(actor: AnyActorRef): AnyMachineSnapshot | null {
   try {
     const snapshot: unknown = actor.getSnapshot();

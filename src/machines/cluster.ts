@@ -1,5 +1,5 @@
 /**
- * The life of the local node.
+ * The lifecycle of the local node.
  *
  *   stopped ──start──▶ starting ──joined──▶ running ──stop──▶ stopping ──▶ stopped
  *      ▲               binding                                goodbye
@@ -25,7 +25,7 @@ import { type SeedInput, seedMachine } from './seed.ts';
 
 export interface StartOptions {
   readonly seeds: readonly SeedInput[];
-  /** The start also waits for the nodes in a store, which settles as the seed `STORE_SEED`. */
+  /** If true, the start also waits for discovery through the store, tracked as `STORE_SEED`. */
   readonly hasStore?: boolean;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
@@ -42,7 +42,7 @@ export type LifecycleEvent =
   | { readonly type: 'stop' }
   | { readonly type: 'listener.bound' }
   | ({ readonly type: 'listener.failed' } & StartFailure)
-  /** The first round of a seed has ended, with or without success. */
+  /** The first round of dials to a seed has ended, successfully or not. */
   | { readonly type: 'seed.settled'; readonly seed: string }
   | { readonly type: 'peer.known'; readonly peer: PeerInput }
   | { readonly type: 'peer.forgotten'; readonly peer: string }
@@ -53,13 +53,13 @@ export type LifecycleEvent =
 
 export interface LifecycleContext {
   readonly options: StartOptions;
-  /** Seeds whose first round has not ended. */
+  /** Seeds whose first round of dials has not ended. */
   readonly pending: readonly string[];
   readonly peers: readonly string[];
   readonly failure: StartFailure | null;
 }
 
-/** An effect of the node. Runs until its stop, reports by events, and never throws. */
+/** A side effect that the node provides. It runs until stopped, sends events, and never throws. */
 export type NodeEffect = CallbackActorLogic<EventObject>;
 
 const unprovided: NodeEffect = fromCallback(() => {
@@ -71,7 +71,9 @@ const GOODBYE_SHARE = 0.8;
 
 const NO_OPTIONS: StartOptions = { seeds: [], joinTimeoutMs: 0, leaveTimeoutMs: 0 };
 
-/** No seed has this text, since it has no port. */
+/**
+ * Pseudo-seed for discovery through the store. Real seeds have a port, so none collides with it.
+ */
 export const STORE_SEED = 'store';
 
 export const peerActorId = (peer: string): string => `peer:${peer}`;
@@ -150,7 +152,7 @@ const lifecycle = base.extend({
   },
 });
 
-/** Peers come and go in `starting` and `running`. */
+/** Peers are added and removed in both `starting` and `running`. */
 const peerEvents = lifecycle.createStateConfig({
   on: {
     'peer.known': {

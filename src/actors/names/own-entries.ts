@@ -5,17 +5,17 @@ import type { ServiceSend } from '../association/service-messages.ts';
 import { type Change, chunksOf, type Entry, keyOf, pieceBytes, writeChange } from './entry.ts';
 import type { Owner, Registry } from './registry.ts';
 
-/** Time until a node with a full outbox is tried again. */
+/** Delay before retrying a peer whose send queue was full. */
 const RETRY_MS = 100;
 
 type OwnHost = Pick<PartHost, 'self' | 'ports' | 'limits'> & { readonly registry: Registry };
 
-/** Tells peers the names and groups of local actors: all on connecting, then each change. */
+/** Replicates the names and groups of local actors to peers: all on connect, then each change. */
 export class OwnEntries extends NodePart<OwnHost> implements Owner {
   readonly nodeId = this.node.self.id;
   readonly uid = this.node.self.uid;
   readonly entries = new Map<string, Entry>();
-  /** Entries for other nodes: all except names of scope 'node'. */
+  /** Entries that are replicated to peers: all except names with scope 'node'. */
   readonly #shared = new Map<string, Entry>();
   readonly #byActor = new Map<number, Set<string>>();
   readonly #peers = new Map<Association, DirectorySync>();
@@ -46,7 +46,7 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
     for (const peer of this.#peers.values()) peer.put(key, entry);
   }
 
-  /** Returns the removed entry. */
+  /** Returns the removed entry, or undefined if there was none. */
   remove(key: string): Entry | undefined {
     const entry = this.node.registry.remove(this, key);
     if (!entry) return undefined;
@@ -66,8 +66,8 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
   }
 
   /**
-   * Sends the changes at once, since a requesting node must hear of its change before the answer.
-   * An outbox without room for the change has no room for the answer, either.
+   * Sends pending changes now, so that a requesting node sees its change before the reply. A send
+   * queue that has no room for the change has none for the reply either, so the order holds.
    */
   flush(): void {
     for (const peer of this.#peers.values()) if (!peer.flush()) this.#retry.plan();
@@ -84,23 +84,23 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
 
 interface Untold {
   readonly entry: Entry;
-  /** Whether the peer may have an entry with the same key. */
+  /** Whether the peer may already hold an entry with this key, so that a removal must be sent. */
   readonly isKnown: boolean;
 }
 
-/** The entries that one node has not been told yet. */
+/** Tracks and sends the entry changes that one peer has not received yet. */
 export class DirectorySync {
   readonly #association: Pick<Association, 'tellService'>;
   readonly #chunkBytes: number;
   /**
-   * Entries to tell, as present or as removed. An entry is in neither map if it came and went
-   * before it was told: the maps never hold more entries than the two nodes.
+   * Unsent additions and removals. An entry that was added and removed before being sent is in
+   * neither map, so the maps never hold more entries than the two nodes do.
    */
   readonly #present = new Map<string, Untold>();
   readonly #removed = new Map<string, Entry>();
-  /** A repetition of all entries. At its end, the peer removes the entries not repeated. */
+  /** Progress of a full resync. At its end, the peer removes the entries that were not resent. */
   #repetition: 'no' | 'to begin' | 'begun' = 'no';
-  /** The number of messages in the repetition. */
+  /** Messages sent in the current resync. */
   #pieces = 0;
 
   constructor(association: Pick<Association, 'tellService'>, maxMessageBytes: number) {
@@ -119,13 +119,13 @@ export class DirectorySync {
     if (isKnown) this.#removed.set(key, entry);
   }
 
-  /** Tells all entries, so that the peer has exactly these. */
+  /** Starts a full resync, after which the peer holds exactly these entries. */
   repeatAll(own: ReadonlyMap<string, Entry>): void {
     this.#repetition = 'to begin';
     for (const [key, entry] of own) this.put(key, entry);
   }
 
-  /** Returns false when too many messages wait for the node. */
+  /** Sends the pending changes. Returns false if the peer's send queue is full. */
   flush(): boolean {
     if (this.#repetition === 'to begin') {
       if (!this.#send(['entries.anew'])) return false;
@@ -152,7 +152,7 @@ export class DirectorySync {
       this.#association.tellService(message);
       return true;
     } catch {
-      // Too many messages wait for the node, or a message of the user is being written.
+      // The peer's send queue is full, or an application message is being encoded right now.
       return false;
     }
   }

@@ -1,15 +1,15 @@
-/** The memory into which a writer puts its messages, record after record. */
+/** Buffer management for the encoder, which writes consecutive records into slabs of memory. */
 import { Slab } from './slabs.ts';
 
-/** The size of a slab doubles from the first to the last size as slabs are used up. */
+/** Slab sizes double from this size up to `MAX_SLAB_BYTES` as slabs fill up. */
 const FIRST_SLAB_BYTES = 4_096;
-/** Room for a full record, and for a small message that does not fit into it any more. */
+/** Room for a full record plus the small message that overflows it. */
 const MAX_SLAB_BYTES = 73_728;
-/** The writer drops a larger slab, made for one large message. */
+/** A larger slab was allocated for one large message, and is not reused. */
 const MAX_KEPT_SLAB_BYTES = 262_144;
-/** From this size up to `GOOD_SHARE` of the largest slab, a record gets a slab of its size. */
+/** Records from this size up to `GOOD_SHARE` of `MAX_SLAB_BYTES` get a slab sized to fit. */
 const FITTED_BYTES = 32_768;
-/** A record that takes less of its slab wastes memory while it waits. */
+/** A record that fills less than this share of its slab wastes memory while it is queued. */
 const GOOD_SHARE = 0.75;
 
 const NOTHING = Slab.take(0);
@@ -17,11 +17,11 @@ const NOTHING = Slab.take(0);
 export class RecordMemory {
   protected bytes: Buffer = NOTHING.bytes;
   protected view: DataView = NOTHING.view;
-  /** The start of the current record. */
+  /** Offset of the current record in the slab. */
   protected start = 0;
   protected at = 0;
   #slab = NOTHING;
-  /** The length of the last records: the next one is mostly as long. */
+  /** Decaying maximum of recent record lengths, used to predict the length of the next record. */
   #usualBytes = 0;
 
   /** The bytes of the current record so far. */
@@ -29,12 +29,12 @@ export class RecordMemory {
     return this.at - this.start;
   }
 
-  /** The memory in which the current record lies, and after `finish` the last one. */
+  /** The slab that holds the current record or, after `finish`, the record just finished. */
   get slab(): Slab {
     return this.#slab;
   }
 
-  /** Whether the current record takes little of its slab. */
+  /** Whether the current record fills less than `GOOD_SHARE` of its slab. */
   get isWasteful(): boolean {
     return this.length < GOOD_SHARE * this.bytes.length;
   }
@@ -45,7 +45,7 @@ export class RecordMemory {
     this.start = this.at;
     const { length } = this.bytes;
     const usual = this.#usualBytes;
-    // A long record would outgrow its slab later, and move.
+    // Switch slabs now if a record of the usual length would not fit, to avoid copying it later.
     const isUsedUp = this.at > 0 && this.at + usual > length;
     const isFitted = usual >= FITTED_BYTES && usual < GOOD_SHARE * MAX_SLAB_BYTES;
     const isTooLarge = isFitted ? usual < GOOD_SHARE * length : length > MAX_KEPT_SLAB_BYTES;
@@ -65,7 +65,7 @@ export class RecordMemory {
     return record;
   }
 
-  /** The same as a copy: at the start of `into`, or else in memory of its own. */
+  /** Like `finish`, but copies the record to the start of `into`, or to a new buffer. */
   finishCopy(reservedBytes: number, into: Slab | null = null): Buffer {
     const length = this.length + reservedBytes;
     const record = into?.bytes.subarray(0, length) ?? Buffer.allocUnsafeSlow(length);
@@ -75,19 +75,24 @@ export class RecordMemory {
     return record;
   }
 
-  /** Returns a copy of the bytes before this length. The rest stays in its place as a record. */
+  /**
+   * Returns a copy of the first `length` bytes, followed by `after` free bytes. The rest stays in
+   * the slab as the current record, with `before` bytes reserved at its start.
+   */
   split(length: number, before: number, after: number): Buffer {
     const record = this.#copy(0, length, 0, after);
     this.start += length - before;
     return record;
   }
 
-  /** Removes the bytes of the record after this length. */
+  /** Shortens the current record to `length` bytes. */
   truncate(length: number): void {
     this.at = this.start + length;
   }
 
-  /** Removes the bytes after this length, and returns a copy with free bytes around it. */
+  /**
+   * Cuts the record at `length` and returns a copy of the tail, with free bytes before and after.
+   */
   takeBack(length: number, before: number, after: number): Buffer {
     const taken = this.#copy(length, this.length, before, after);
     this.truncate(length);
@@ -104,7 +109,7 @@ export class RecordMemory {
   protected ensure(bytes: number): void {
     if (this.at + bytes <= this.bytes.length) return;
     const { length } = this;
-    // With a reserve, so the end of the record does not make the whole record move again.
+    // Allocate extra room, so that finishing the record does not move all of it again.
     this.#move(length, Math.max(this.#nextBytes, 2 * length + bytes + FIRST_SLAB_BYTES));
   }
 
@@ -112,7 +117,7 @@ export class RecordMemory {
     return Math.min(Math.max(2 * this.bytes.length, FIRST_SLAB_BYTES), MAX_SLAB_BYTES);
   }
 
-  /** Goes on in another slab, with the first `length` bytes of the current record. */
+  /** Switches to a new slab, and copies the first `length` bytes of the current record into it. */
   #move(length: number, slabBytes: number): void {
     const slab = Slab.take(slabBytes);
     this.bytes.copy(slab.bytes, 0, this.start, this.start + length);

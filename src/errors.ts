@@ -9,11 +9,13 @@ export interface Cause {
 
 /** The base of every error that this package throws or rejects with. */
 export abstract class ClusterError extends Error {
-  /** Names the kind of error. Compare the code, which stays the same in later releases. */
+  /**
+   * Identifies the type of error. Codes stay the same in later releases, so compare against them.
+   */
   abstract readonly code: string;
-  /** Advice for the operator or the programmer. */
+  /** How to fix the problem, for the operator or the programmer. */
   abstract readonly hint: string;
-  /** Whether the same call may succeed later without a change. */
+  /** Whether retrying the same call unchanged may succeed. */
   readonly retryable: boolean = false;
 
   constructor(message: string, options?: Cause) {
@@ -42,20 +44,20 @@ function isNamed(error: Error, errorClass: { readonly name: string }): boolean {
   return errorClass.name === ClusterError.name || error.name === errorClass.name;
 }
 
-/** The reasons of an error. The keys of `hints` are the type of the reasons. */
+/** The hint for each reason of an error class. The keys of `hints` define the type of `reason`. */
 export interface Advice<TReason extends string> {
   readonly hints: Readonly<Record<TReason, string>>;
   /** The reasons for which the same call may succeed later. */
   readonly retryable: readonly TReason[];
 }
 
-/** Returns a function to recognise a reason, also in a message of another node. */
+/** Returns a type guard for the reasons, which also validates reasons received from other nodes. */
 export function reasonIn<TReason extends string>({ hints }: Advice<TReason>) {
   return (value: unknown): value is TReason =>
     typeof value === 'string' && Object.hasOwn(hints, value);
 }
 
-/** An error whose `reason` decides about its hint and about a retry. */
+/** An error whose `reason` determines its hint and whether it is retryable. */
 export abstract class ReasonError<TReason extends string> extends ClusterError {
   readonly hint: string;
   readonly reason: TReason;
@@ -72,7 +74,7 @@ export abstract class ReasonError<TReason extends string> extends ClusterError {
 export class InvalidClusterConfigError extends ClusterError {
   readonly code = 'INVALID_CLUSTER_CONFIG';
   readonly hint = 'Correct the named option of Cluster.start().';
-  /** Names the option, its value and the rule. */
+  /** The invalid option, its value and the rule that it breaks. */
   readonly reason: string;
 
   constructor(reason: string, options?: Cause) {
@@ -139,7 +141,7 @@ export class ClusterStartError extends ReasonError<ClusterStartReason> {
 
 const CONNECT_ADVICE = {
   hints: {
-    // The most informative reason for an operator comes first.
+    // These reasons are ordered by how informative they are to an operator, most informative first.
     auth: 'The secrets differ: all nodes of a cluster need the same clusterSecret.',
     certificate: 'A certificate was not accepted: compare `tls` on both nodes, and its validity.',
     plaintext: 'One of the two nodes uses TLS and the other does not: give both the same `tls`.',
@@ -167,7 +169,7 @@ export const isConnectReason = reasonIn(CONNECT_ADVICE);
 
 const CONNECT_REASONS = Object.keys(CONNECT_ADVICE.hints).filter(isConnectReason);
 
-/** The reason that tells an operator most. */
+/** Picks the reason that is most informative to an operator. */
 export function mostTelling(reasons: readonly ConnectReason[]): ConnectReason | undefined {
   return CONNECT_REASONS.find((reason) => reasons.includes(reason));
 }
@@ -190,9 +192,9 @@ export class ConnectError extends ReasonError<ConnectReason> {
   }
 }
 
-/** The value as a short text in one line, which is safe in an error message. */
+/** Formats a value as a short single-line string that is safe to put in an error message. */
 export function preview(value: unknown): string {
-  // JSON escapes the half of a surrogate pair, which peers would refuse.
+  // JSON escapes unpaired surrogates, which peers would refuse.
   if (typeof value === 'string') return JSON.stringify(cut(value, 100));
   if (typeof value === 'bigint') return `${value}n`;
   if (value === null || ['undefined', 'number', 'boolean'].includes(typeof value)) {

@@ -689,6 +689,8 @@ export const LISTS = {
   maxSteps: 25_000,
   /** Most entities in the requested states that one statement sorts by key. */
   maxSorted: 125_000,
-  /** Pending calls per kind on one node. They run one at a time, so further ones would time out. */
+  /**
+   * Pending calls per kind on one node. Pages load one at a time, so further calls would time out.
+   */
   maxOpen: 1_000,
 } as const;

@@ -5,27 +5,31 @@
  * can therefore run on a virtual clock and a memory network with one seed.
  */
 
-/** Only the clock that made a timer can read it. */
+/** An opaque timer handle, meaningful only to the clock that created it. */
 export type Timer = unknown;
 
 export interface Clock {
-  /** Monotonic milliseconds with a fraction, unrelated to the date. */
+  /** Monotonic time in fractional milliseconds, unrelated to wall-clock time. */
   now(): number;
-  /** The value of `now` at the start of the machine: the same moment for all its processes. */
+  /** The value of `now` when the host booted, which is the same moment for all its processes. */
   readonly machineStartedAt: number;
-  /** Milliseconds since 1970 by the clock of the machine, which may jump. */
+  /** The host's wall-clock time in milliseconds since 1970. It may jump. */
   wallNow(): number;
   setTimeout(fire: () => void, delayMs: number): Timer;
   clearTimeout(timer: Timer): void;
-  /** Runs after the current callback and before any I/O. The writes of a turn are joined here. */
+  /**
+   * Calls `run` after the current callback and before any I/O. Used to batch the writes of a tick.
+   */
   endOfTurn(run: () => void): void;
-  /** Runs after all readable data was read and handled. Only then may a node judge silence. */
+  /**
+   * Calls `run` after all readable data has been handled. Only then may a peer be judged silent.
+   */
   afterPoll(run: () => void): void;
 }
 
 export interface Random {
   bytes(length: number): Uint8Array;
-  /** Uniform in [0, 1). */
+  /** Returns a uniformly distributed number in [0, 1). */
   float(): number;
 }
 
@@ -152,7 +156,7 @@ export interface Network {
   listen(at: SocketAddress, handlers: ListenHandlers): Listener;
 }
 
-/** The part of the pino interface in use. */
+/** The subset of pino's logger interface that chartmesh uses. */
 export interface Logger {
   debug(fields: object, message: string): void;
   info(fields: object, message: string): void;
@@ -234,11 +238,11 @@ export interface Collector {
 
 /** Everything a node is given besides its configuration. */
 export interface Ports {
-  /** The date and the timers. */
+  /** The source of time and timers. */
   readonly clock: Clock;
   /** The source of all random values. */
   readonly random: Random;
-  /** Makes the short-lived keys of handshakes. */
+  /** Generates the ephemeral keys for handshakes. */
   readonly keys: Keys;
   /** Looks up the addresses of host names. */
   readonly resolver: Resolver;
@@ -248,7 +252,7 @@ export interface Ports {
   readonly counters: Counters;
   /** The points at which a simulation can inject a fault. */
   readonly faults: Faults;
-  /** Missing where the process has not exposed `gc`. */
+  /** Triggers garbage collection. Absent unless the process exposes `gc`. */
   readonly collector?: Collector | undefined;
   /** The size to which the heap may grow. Missing in a simulation. */
   readonly heapLimitBytes?: number | undefined;
@@ -299,9 +303,9 @@ export interface OpenOptions {
 
 /** A store, as far as a node knows it. The stores of `chartmesh/durable` are such stores. */
 export interface ClusterStore {
-  /** For messages: `postgres`, `sqlite` or `memory`. */
+  /** The type of store, as shown in messages: `postgres`, `sqlite` or `memory`. */
   readonly name: string;
-  /** Whether the nodes of the store may run on several machines. */
+  /** Whether nodes on different hosts can share this store. */
   readonly spansMachines?: boolean;
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<NodeList>;
 }

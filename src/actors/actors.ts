@@ -30,9 +30,9 @@ import type { Inspect } from './running/launch.ts';
 export interface SpawnOptions extends AskOptions {
   /** The node that runs the actor. Default: this node. */
   readonly on?: Placement | undefined;
-  /** The input of the behavior. Travels in a message, so every value must be sendable. */
+  /** The behavior's input. It is sent in a message, so it must be serializable. */
   readonly input?: unknown;
-  /** The id of the XState actor, for inspection and logs. No call finds an actor by this id. */
+  /** The id of the XState actor, for inspection and logs. Actors cannot be looked up by this id. */
   readonly id?: string | undefined;
 }
 

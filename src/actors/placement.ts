@@ -5,8 +5,9 @@ import type { Association } from './association/association.ts';
 import type { ServicePart } from './association/service.ts';
 
 /**
- * A node id; 'local' for this node; 'any' for a random node; 'least' for the node with the fewest
- * actors; or a function that chooses. The function gets this node first, then the connected nodes.
+ * Where to spawn an actor: a node id; 'local' for this node; 'any' for a random node; 'least' for
+ * the node with the fewest actors; or a function that chooses. The function receives this node
+ * first, then the connected nodes.
  */
 export type Placement =
   | NodeId

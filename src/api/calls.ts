@@ -18,14 +18,14 @@ import type { NodeLifecycle } from './node-lifecycle.ts';
 import type { Reports } from './reports/reports.ts';
 
 export interface CallOptions {
-  /** Time limit in milliseconds. Default 5,000. */
+  /** Timeout in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
   /** Aborting it rejects the call with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface ClusterHealth {
-  /** Null while this node does not run. */
+  /** This node's id. Null while the node is not running. */
   readonly self: NodeId | null;
   /** Whether the status of this node is `running`. */
   readonly isRunning: boolean;

@@ -56,9 +56,9 @@ export interface RegisterOptions extends AskOptions {
 }
 
 export interface WhereisOptions {
-  /** Default 'cluster'. With 'node', only the names known to this node alone. */
+  /** Default 'cluster'. With 'node', only this node's local names are searched. */
   readonly scope?: NameScope | undefined;
-  /** Leave it out to search on this node. `WhereisOnOptions` asks another node. */
+  /** Omit it to search on this node. See `WhereisOnOptions` for searching on another node. */
   readonly on?: undefined;
 }
 
@@ -68,26 +68,27 @@ export interface WhereisOnOptions extends AskOptions {
 }
 
 export interface UnregisterOptions extends RegisterOptions {
-  /** For scope 'node', the node with the name; default: this node. Cluster names need none. */
+  /** With scope 'node', the node that holds the name (default: this node). Not needed otherwise. */
   readonly on?: NodeId | undefined;
 }
 
 export class ClusterActors extends ActorsOwner {
   /**
-   * Actors of this node that lost their name. Two unconnected nodes can give the same name. Once
-   * connected, all nodes keep the older registration.
+   * Emits when an actor on this node loses its name. Two disconnected nodes can register the same
+   * name; once they connect, all nodes keep the older registration.
    */
   readonly nameLost$: Observable<NameLost>;
   /**
-   * Dead letters: messages without a receiver, reported by the node that notices the loss. A failed
-   * ask rejects instead. Dead letters from a subscriber's own call are counted, but not reported.
+   * Emits dead letters: undeliverable messages, reported by the node that notices the loss. A
+   * failed ask rejects instead. Dead letters caused by a subscriber's own call are counted but not
+   * emitted.
    */
   readonly deadLetters$: Observable<DeadLetter>;
   /**
-   * Nodes with a long queue of messages: the busy nodes at once, then every change. A node becomes
-   * busy when more than half of `limits.maxDataQueueBytes` waits for it, or when a call throws
-   * OverloadedError. The node stays busy until at most an eighth of the limit waits. Changes are
-   * reported at the end of a turn. A node without a connection is not busy.
+   * Backpressure: emits the currently busy nodes on subscription, then every change. A node becomes
+   * busy when more than half of `limits.maxDataQueueBytes` is queued for it, or when a call throws
+   * OverloadedError. It stays busy until the queue drains to an eighth of the limit. Changes are
+   * emitted at the end of the tick. A disconnected node is not busy.
    */
   readonly busy$: Observable<NodeBusy>;
   readonly #actors: Actors;
@@ -121,14 +122,14 @@ export class ClusterActors extends ActorsOwner {
     return this.#counters.get('letters.dead') + this.#counters.get('letters.lost');
   }
 
-  /** Whether too many messages wait for a node, so the caller should pause. */
+  /** Whether too many messages are queued for a node, in which case the caller should back off. */
   isBusy(nodeId: string): boolean {
     checkNodeId(nodeId);
     const id = NodeId.tryParse(nodeId);
     return id !== undefined && this.#actors.isBusy(id);
   }
 
-  /** The behaviors for actors that any node may start here. They survive a restart of the node. */
+  /** The behaviors that any node may spawn on this node. They survive a restart of the node. */
   get behaviors(): Behaviors {
     return this.#actors.behaviors;
   }
@@ -136,10 +137,10 @@ export class ClusterActors extends ActorsOwner {
   /**
    * Starts an actor of a registered behavior, on this node or on another. Resolves once the actor
    * runs. With `on: 'any'` or `'least'`, a node that does not know the behavior or is full is
-   * skipped, and the next node is tried. The time limit is 5,000 ms by default, for each node.
+   * skipped, and the next node is tried. The default timeout is 5,000 ms per node.
    *
    * @throws SpawnError, NotSerializableError (the input), OverloadedError, ClusterNotStartedError,
-   *   InvalidArgumentError
+   * InvalidArgumentError
    */
   async spawn<TBehavior = unknown>(
     name: string,
@@ -154,15 +155,15 @@ export class ClusterActors extends ActorsOwner {
   // ---- names ---------------------------------------------------------------------------------
 
   /**
-   * Gives a name to an actor on any node. An actor may have several names. Resolves once the
-   * actor's node has accepted the name and this node knows it. Default time limit 5,000 ms.
+   * Registers a name for an actor on any node. An actor may have several names. Resolves once the
+   * actor's node has accepted the name and this node knows it. Default timeout 5,000 ms.
    *
-   * A name is no lock. When two nodes register the same name at the same moment, both calls
+   * A name is not a lock. When two nodes register the same name at the same moment, both calls
    * resolve; soon after, the later registration is lost (`nameLost$`). The name becomes free when
    * the actor ends or its node is gone.
    *
    * @throws NameTakenError, NameError, OverloadedError, ClusterNotStartedError,
-   *   InvalidArgumentError
+   * InvalidArgumentError
    */
   async register(name: string, ref: Ref, options: RegisterOptions = {}): Promise<void> {
     checkRef('ref', ref);
@@ -173,8 +174,9 @@ export class ClusterActors extends ActorsOwner {
   }
 
   /**
-   * Finds an actor by its name, at once, as known on this node. With `on`, asks another node for a
-   * name of scope 'node'. Returns undefined for a free name, and while this node does not run.
+   * Looks up an actor by name, synchronously, in this node's copy of the registry. With `on`, asks
+   * another node for a name of scope 'node'. Returns undefined for an unregistered name, and while
+   * this node is not running.
    *
    * @throws with `on`: NameError, OverloadedError, ClusterNotStartedError
    */
@@ -224,14 +226,14 @@ export class ClusterActors extends ActorsOwner {
     return this.#naming.all(scope);
   }
 
-  /** The group with a name. A group needs no creation: the first join makes the group. */
+  /** Returns the group with this name. Groups are created implicitly by the first join. */
   group<TBehavior = unknown>(name: string): Group<MessagesOf<TBehavior>> {
     return new Group(name, this.#naming, this.#actors.directoryWatch);
   }
 
   // ---- ends -----------------------------------------------------------------------------------
 
-  /** Reports the end of an entity, wherever it runs by then. */
+  /** Reports when an entity ends, on whichever node it is running by then. */
   monitor(ref: EntityRef, handler: DownHandler<EntityRef>): Monitor<EntityRef>;
   /**
    * Calls a function, or sends the event `down` to an actor, once, when `ref` ends. The event comes
@@ -282,9 +284,9 @@ export class ClusterActors extends ActorsOwner {
     monitor.stop();
   }
 
-  /** The end of an entity, then completes. */
+  /** Emits once when the entity ends, then completes. */
   down$(ref: EntityRef): Observable<Down<EntityRef>>;
-  /** The end of an actor as one value, then completion. Each subscription is a monitor. */
+  /** Emits once when the actor ends, then completes. Each subscription creates a monitor. */
   down$(ref: Ref): Observable<Down>;
   down$(ref: Ref | EntityRef): Observable<Down | Down<EntityRef>> {
     return new Observable((subscriber) => {
@@ -297,17 +299,17 @@ export class ClusterActors extends ActorsOwner {
   }
 
   /**
-   * Links two actors, on any nodes. When either actor fails, does not exist, or is on a node that
-   * the second node has lost, the second actor ends, too. Its reason is `error`, with a
-   * LinkedActorError, so the end passes on through further links. A behavior does not restart an
-   * actor after such an end. An actor that finishes, is stopped, or is restarted does not end the
-   * linked actor.
+   * Links two actors, on any nodes. If either actor fails, does not exist, or is on a node that the
+   * other's node has lost, the other actor ends too. Its reason is `error`, with a
+   * LinkedActorError, so the failure propagates through further links. A behavior does not restart
+   * an actor after such an end. An actor that finishes, is stopped, or is restarted does not end
+   * the linked actor.
    *
    * Resolves once the nodes of both actors know the link. The link does not depend on this node.
-   * Default time limit 5,000 ms.
+   * Default timeout 5,000 ms.
    *
    * @throws ActorLinkError (the actors are not linked), OverloadedError (nothing has changed),
-   *   ClusterNotStartedError, InvalidArgumentError
+   * ClusterNotStartedError, InvalidArgumentError
    */
   async link(a: Ref, b: Ref, options?: AskOptions): Promise<void> {
     checkRef('a', a);
@@ -328,25 +330,25 @@ export class ClusterActors extends ActorsOwner {
   }
 
   /**
-   * Makes a running XState actor of this process, root or child, reachable for all nodes. Other
+   * Makes a running XState actor of this process, root or child, reachable from all nodes. Other
    * actors can send to the returned reference, ask, monitor and link. From then on, messages may
    * contain the actor itself, which arrives as a reference.
    *
    * The same actor always gives an equal reference, until the node stops; the actor continues after
    * the stop. `ref.stop()` stops a root actor, and fails for a child, which only its parent may
-   * stop. Exposed actors count for `limits.maxActors`, but not for `processCount`.
+   * stop. Exposed actors count towards `limits.maxActors`, but not towards `processCount`.
    *
-   * @throws ActorLimitError, ClusterNotStartedError, TypeError (the value is no actor)
+   * @throws ActorLimitError, ClusterNotStartedError, TypeError (the value is not an actor)
    */
   expose<TActor extends AnyActorRef>(actor: TActor): Ref<Parameters<TActor['send']>[0]> {
     return this.#actors.expose(actor);
   }
 
   /**
-   * Ends the references to an exposed actor. Other nodes see a stopped actor; the actor itself
-   * continues. Returns false when the actor was not exposed.
+   * Undoes `expose`. Other nodes see a stopped actor, while the actor itself keeps running. Returns
+   * false if the actor was not exposed.
    *
-   * @throws InvalidArgumentError (the reference in place of the actor)
+   * @throws InvalidArgumentError (a reference was passed instead of the actor)
    */
   conceal(actor: AnyActorRef): boolean {
     checkNoReference(actor);

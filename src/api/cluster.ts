@@ -28,23 +28,26 @@ import { type Readiness, readinessOf } from './readiness.ts';
 import { Reports } from './reports/reports.ts';
 import type { NodeDown } from './reports/streams.ts';
 
-/** A node of a cluster. A stopped node can start again; observables and callbacks continue. */
+/**
+ * A node of a cluster. A stopped node can be started again, and keeps its observables and
+ * callbacks.
+ */
 export class LocalCluster {
-  /** The status of this node: the current status at once, then every change. */
+  /** Emits this node's current status on subscription, then every change. */
   readonly status$: Observable<ClusterStatus>;
-  /** All other known nodes: the list at once, and again whenever a node or its info changes. */
+  /** Emits all other known nodes on subscription, and again whenever a node or its info changes. */
   readonly nodes$: Observable<readonly NodeInfo[]>;
-  /** The connected nodes: the list at once, and again whenever a node connects or disconnects. */
+  /** Emits the connected nodes on subscription, and again whenever one connects or disconnects. */
   readonly connectedNodes$: Observable<readonly NodeInfo[]>;
-  /** Each node that connects. */
+  /** Emits each node that connects. */
   readonly nodeUp$: Observable<NodeInfo>;
-  /** Each node that disconnects, and why. */
+  /** Emits each node that disconnects, with the reason. */
   readonly nodeDown$: Observable<NodeDown>;
-  /** Every event worth a line in a log. */
+  /** Emits the node's operational events, such as failures and warnings, for logging. */
   readonly events$: Observable<ClusterEvent>;
   /** The actor of the lifecycle chart. Its children are the charts of peers and seeds. */
   readonly actor: Lifecycle;
-  /** Actors on all nodes. */
+  /** Spawns, finds and monitors actors on any node. */
   readonly actors: ClusterActors;
 
   readonly #reports: Reports;
@@ -73,8 +76,8 @@ export class LocalCluster {
 
   /**
    * Starts the node: binds the port and tries every seed once. Resolves when the node is `running`.
-   * An unreachable seed is no error, and is tried again later. With a `store`, it also tries the
-   * nodes that the store lists.
+   * An unreachable seed is not an error, and is tried again later. With a `store`, it also tries
+   * the nodes that the store lists.
    *
    * @throws InvalidClusterConfigError, ClusterAlreadyStartedError, ClusterStartError
    */
@@ -87,14 +90,15 @@ export class LocalCluster {
     return this.#lifecycle.stop();
   }
 
-  /** The status of this node. Unlike the other queries, this one answers at any time. */
+  /** The status of this node. Unlike the other queries, it also works while the node is stopped. */
   getStatus(): ClusterStatus {
     return this.#lifecycle.status;
   }
 
   /**
-   * Tells whether this node can serve now, or why not. It can while it runs, is not refused by its
-   * peers, and its entities and shards can answer. False as soon as `stop` is called. Never throws.
+   * Reports whether this node can serve requests now and, if not, why. A node is ready while it is
+   * running, its peers do not refuse it, and its entities and shards can reply. It stops being
+   * ready as soon as `stop` is called. Never throws.
    */
   ready(): Readiness {
     return readinessOf(this.#lifecycle, this.#actors);
@@ -117,7 +121,9 @@ export class LocalCluster {
     return this.#lifecycle.answering().nodes.uptimeMs;
   }
 
-  /** All known nodes except this node, in any status. A node is dropped after its goodbye. */
+  /**
+   * All other known nodes, in any status. A node that leaves gracefully is dropped from the list.
+   */
   getNodes(): readonly NodeInfo[] {
     return this.#lifecycle.answering().nodes.others();
   }
@@ -128,8 +134,8 @@ export class LocalCluster {
   }
 
   /**
-   * Another node. `nodeId` is its id, or the name and address that this node dialled for the
-   * current session. For this node itself, use `getLocalNodeInfo`.
+   * Returns the info of another node. `nodeId` is its id, or the name and address that this node
+   * dialled for the current session. For this node itself, use `getLocalNodeInfo`.
    */
   getNode(nodeId: string): NodeInfo | undefined {
     checkNodeId(nodeId);
@@ -154,7 +160,7 @@ export class LocalCluster {
     return this.getConnectedNodes().length;
   }
 
-  /** The guests connected to this node: programs, not nodes. */
+  /** The guests (client processes, not nodes) that are connected to this node. */
   getGuests(): readonly GuestInfo[] {
     return this.#lifecycle.answering().nodes.guests();
   }
@@ -176,7 +182,9 @@ export class LocalCluster {
     return this.#reports.onStatus.add(handler);
   }
 
-  /** The current info of a node at once, then every change. Undefined for an unknown node. */
+  /**
+   * Emits a node's current info on subscription, then every change. Undefined for an unknown node.
+   */
   node$(nodeId: string): Observable<NodeInfo | undefined> {
     checkNodeId(nodeId);
     return this.nodes$.pipe(
@@ -189,7 +197,7 @@ export class LocalCluster {
 
   /**
    * Connects to a node, given by its id or as `host:port`. Resolves to the id of the node after its
-   * `nodeUp`, or earlier if flap damping delays the `nodeUp`. Default time limit 5,000 ms.
+   * `nodeUp`, or earlier if flap damping delays the `nodeUp`. Default timeout 5,000 ms.
    *
    * @throws ConnectError, ClusterNotStartedError, InvalidNodeIdError, or the signal's reason
    */
@@ -198,8 +206,8 @@ export class LocalCluster {
   }
 
   /**
-   * Ends the session with a node, until either node connects again. Waiting messages are sent
-   * first. Both nodes report nodeDown `connection_closed`. Resolves to whether there was a session.
+   * Ends the session with a node, until either node connects again. Queued messages are sent first.
+   * Both nodes report nodeDown `connection_closed`. Resolves to whether there was a session.
    */
   disconnect(target: string): Promise<boolean> {
     return this.#calls.disconnect(target);
@@ -224,7 +232,7 @@ export class LocalCluster {
   }
 
   /**
-   * Pings all connected nodes at the same time, for 5,000 ms by default.
+   * Pings all connected nodes at the same time. Default timeout 5,000 ms.
    *
    * @throws InvalidArgumentError, InvalidClusterConfigError (wrong options) and nothing else
    */
@@ -245,8 +253,9 @@ export class LocalCluster {
   }
 
   /**
-   * The number of sessions proven by each accepted secret, in the order of `setSecrets`. The list
-   * is empty without a secret. A secret with no session on any node can be removed everywhere.
+   * The number of sessions authenticated with each accepted secret, in the order of `setSecrets`.
+   * The list is empty without a secret. A secret with no session on any node can be removed
+   * everywhere.
    *
    * @throws ClusterNotStartedError
    */

@@ -22,12 +22,12 @@ class DefaultCluster extends LocalCluster {
 /** The default node of the process. */
 export const Cluster: LocalCluster = new DefaultCluster(systemPorts(BehaviorRegistry));
 
-/** Creates a further node in this process. It has behaviors of its own. */
+/** Creates an additional node in this process, with its own behavior registry. */
 export function createCluster(): LocalCluster {
   return new LocalCluster(systemPorts());
 }
 
-/** Builds delays for retries. Each method returns a new policy. */
+/** Builds a backoff policy for retries. Each method returns a new policy. */
 export const retryPolicy = createRetryPolicy(() => systemRandom.float());
 
 /** Two copies of the package in one process have two default nodes, which is hardly ever meant. */

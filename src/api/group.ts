@@ -13,8 +13,8 @@ import { checkRef } from './config/arguments.ts';
 
 /**
  * Which member gets an ask. 'roundRobin': the members in turn. 'leastPending': the member with the
- * fewest open asks of this node through this group. `key`: the same member for the same key, on
- * every node, as long as the actor is a member.
+ * fewest pending asks from this node through this group. `key`: the same member for the same key,
+ * on every node, as long as the actor is a member.
  */
 export type MemberChoice = 'roundRobin' | 'leastPending' | { readonly key: string };
 
@@ -32,7 +32,7 @@ const pending = new WeakMap<Ref, number>();
  */
 export class Group<TMessage = unknown> {
   readonly name: string;
-  /** The members at once, then the list again whenever actors join or leave. */
+  /** Emits the members on subscription, and again whenever actors join or leave. */
   readonly members$: Observable<readonly Ref<TMessage>[]>;
   readonly #naming: Naming;
 
@@ -74,8 +74,9 @@ export class Group<TMessage = unknown> {
   }
 
   /**
-   * Sends a message to every member, on this node, too. Returns the number of members. When too
-   * many messages wait for some members, the rest still get the message, and then the call throws.
+   * Sends a message to every member, including those on this node. Returns the number of members.
+   * If the send queue for some members is full, the rest still get the message, and then the call
+   * throws.
    *
    * @throws NotSerializableError, OverloadedError
    */
@@ -96,7 +97,7 @@ export class Group<TMessage = unknown> {
   }
 
   /**
-   * Asks one member, as `Ref.ask` does. After a failure no second member is asked.
+   * Asks one member, as `Ref.ask` does. A failed ask is not retried with another member.
    *
    * @throws EmptyGroupError, AskError, NotSerializableError, OverloadedError, InvalidArgumentError
    */

@@ -17,7 +17,7 @@ import type { ClusterConfig } from './config/config.ts';
 const LISTENING = ['host', 'port', 'advertiseHost', 'advertisePort'] as const;
 
 type GuestOptions = Omit<ClusterConfig, 'nodeName' | (typeof LISTENING)[number]> & {
-  /** The beginning of the name in the id of the guest. Default 'guest'. */
+  /** The prefix of the name in the guest's id. Default 'guest'. */
   readonly nodeName?: string | undefined;
 };
 
@@ -28,8 +28,8 @@ export interface GuestConfig extends GuestOptions {
 
 export interface StoreGuestConfig extends GuestOptions {
   /**
-   * The store of the nodes, which lists their addresses. The guest writes nothing into it but its
-   * posts for a kind that no node serves.
+   * The cluster's store, in which the guest finds the addresses of the nodes. The guest writes to
+   * it only when it posts to a kind that no node serves.
    */
   readonly store: ClusterStore;
 }
@@ -37,13 +37,13 @@ export interface StoreGuestConfig extends GuestOptions {
 export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
 
 /**
- * Joins a cluster as a guest. A guest reaches actors, names, groups, keys and entities like a node,
- * but no node dials, reports or awaits a guest. A guest keeps a link to one node, and opens more
- * links for messages to further nodes. Resolves once the guest knows all nodes and names. The
- * returned object has the members of `Cluster`.
+ * Joins a cluster as a guest (a client). A guest reaches actors, names, groups, keys and entities
+ * like a node, but no node dials, reports or awaits a guest. A guest keeps a link to one node, and
+ * opens more links for messages to further nodes. Resolves once the guest knows all nodes and
+ * names. The returned object has the members of `Cluster`.
  *
- * @throws ConnectError when no seed leads to a node that takes the guest: `version` for an older
- *   release, `busy` at `limits.maxGuests`
+ * @throws ConnectError when no seed leads to a node that accepts the guest: `version` for an older
+ * release, `busy` at `limits.maxGuests`
  * @throws InvalidClusterConfigError, ClusterStartError (`store`)
  */
 export function createGuest(config: AnyGuestConfig): Promise<LocalCluster> {

@@ -22,7 +22,7 @@ interface Reply {
   hijack(): unknown;
 }
 
-/** For `createServer` of `node:http`, `app.use` of Express, and the routes of Fastify. */
+/** A request handler for `createServer` of `node:http`, Express's `app.use`, or a Fastify route. */
 export type HealthHandler = (
   request: Request,
   response: Response | Reply,
@@ -32,10 +32,11 @@ export type HealthHandler = (
 const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 
 /**
- * Answers `/livez` and `/readyz`, also below a longer path, with 200 or 503 and the cause as JSON.
- * All further requests go to `next`, or get 404 without `next`.
+ * Serves `/livez` and `/readyz`, also under a path prefix, with status 200 or 503 and the cause as
+ * JSON. Other requests go to `next`, or get 404 if there is no `next`.
  *
- * `/livez` fails only when a new process is the remedy, `/readyz` while `cluster.ready()` is false.
+ * `/livez` fails only if the process needs a restart. `/readyz` fails while `cluster.ready()`
+ * reports that the node is not ready.
  */
 export function healthHandler(cluster: HealthCluster): HealthHandler {
   if (typeof cluster?.ready !== 'function') {

@@ -26,7 +26,7 @@ export type RestartingHandler = Handler<Restarting, RestartingEvent>;
 
 export interface Monitor<TRef = Ref> {
   readonly ref: TRef;
-  /** Ends the monitor. The handler is not called any more, even for an event on its way. */
+  /** Stops the monitor. The handler is not called again, even for an event already in flight. */
   stop(): void;
 }
 

@@ -18,7 +18,7 @@ export interface Readiness {
   readonly isReady: boolean;
   /** Null when the node is ready. */
   readonly reason: UnreadyReason | null;
-  /** The reason for people. Holds no texts of errors, which may name hosts. */
+  /** A human-readable reason. It contains no error messages, since those may reveal host names. */
   readonly detail: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** The errors of actors: of behaviors, messages and names. */
+/** Errors about actors, their behaviors, messages and names. */
 import {
   type Advice,
   type Cause,
@@ -24,7 +24,7 @@ export class InvalidBehaviorError extends ClusterError {
   readonly code = 'INVALID_BEHAVIOR';
   readonly hint = 'Correct the named value where register() is called.';
   readonly behavior: string;
-  /** Names the field and the rule. */
+  /** The invalid field and the rule that it breaks. */
   readonly reason: string;
 
   constructor(behavior: string, reason: string) {
@@ -38,7 +38,7 @@ export class InvalidBehaviorError extends ClusterError {
 export class InvalidArgumentError extends ClusterError {
   readonly code = 'INVALID_ARGUMENT';
   readonly hint = 'Correct the named argument.';
-  /** Names the argument, its value and the rule. */
+  /** The invalid argument, its value and the rule that it breaks. */
   readonly reason: string;
   /** The name of the argument or the option. Empty when the options as a whole are wrong. */
   readonly path: string;
@@ -51,17 +51,17 @@ export class InvalidArgumentError extends ClusterError {
   }
 }
 
-/** Whether a message has reached its target. `maybe`: no answer came that could have told. */
+/** Whether a message reached its target. `maybe` means that no reply came, so it is unknown. */
 export type Delivered = 'no' | 'maybe' | 'yes';
 
 const SENDABLE_HINT =
   'Send JSON data, undefined, Date, Uint8Array, Map, Set, BigInt, Error, or references to actors.';
 
-/** A message holds an unsendable value. Nothing was sent. */
+/** A message contains a value that cannot be serialized. Nothing was sent. */
 export class NotSerializableError extends ClusterError {
   readonly code = 'NOT_SERIALIZABLE';
   readonly hint: string;
-  /** The place of the value in the message, e.g. `list[3].name`; empty for the message itself. */
+  /** The path of the value in the message, such as `list[3].name`. Empty for the message itself. */
   readonly path: string;
   readonly reason: string;
   readonly delivered = 'no';
@@ -74,7 +74,7 @@ export class NotSerializableError extends ClusterError {
   }
 }
 
-/** `queue`: the queue to the node is full; `asks`: too many asks to the node have no answer yet. */
+/** `queue`: the send queue to the node is full. `asks`: too many asks to the node are pending. */
 export type OverloadedReason = 'queue' | 'asks';
 
 const OVERLOADED_ADVICE: Advice<OverloadedReason> = {
@@ -85,7 +85,7 @@ const OVERLOADED_ADVICE: Advice<OverloadedReason> = {
   retryable: ['queue', 'asks'],
 };
 
-/** Too many messages or asks wait for a node. Nothing was sent. */
+/** Too many messages or asks are queued for a node. Nothing was sent. */
 export class OverloadedError extends ReasonError<OverloadedReason> {
   readonly code = 'OVERLOADED';
   readonly nodeId: string;
@@ -98,7 +98,10 @@ export class OverloadedError extends ReasonError<OverloadedReason> {
   }
 }
 
-/** After a retryable reason, ask the actor again, or another actor like it if the actor is gone. */
+/**
+ * Hints for failed asks. After a retryable reason, the caller can retry with the same actor, or
+ * with an equivalent one if that actor is gone.
+ */
 const ASK_ADVICE = {
   hints: {
     timeout: 'No answer came in time: raise `timeoutMs`, or look why the actor does not answer.',
@@ -158,7 +161,7 @@ export type SpawnReason = keyof typeof SPAWN_ADVICE.hints;
 
 export const isSpawnReason = reasonIn(SPAWN_ADVICE);
 
-/** No actor was started. An actor that starts all the same is stopped. */
+/** `spawn` failed. If the actor starts anyway, it is stopped again. */
 export class SpawnError extends ReasonError<SpawnReason> {
   readonly code = 'SPAWN_FAILED';
   readonly nodeId: string;
@@ -190,7 +193,7 @@ const REMOTE_STATE_HINTS = {
 /** The methods of an XState actor that a reference does not have. */
 export type RemoteStateMethod = keyof typeof REMOTE_STATE_HINTS;
 
-/** A reference was used as a local XState actor, whose state can be read without waiting. */
+/** A reference was used like a local XState actor, whose state can be read synchronously. */
 export class RemoteStateError extends ClusterError {
   readonly code = 'REMOTE_STATE';
   readonly hint: string;
@@ -204,7 +207,7 @@ export class RemoteStateError extends ClusterError {
   }
 }
 
-/** The actor that has a name: a `Ref`. */
+/** The `Ref` of the actor that holds a name. */
 export interface NameHolder {
   readonly id: string;
   readonly nodeId: string;
@@ -215,7 +218,7 @@ export interface NameHolder {
 export class NameTakenError extends ClusterError {
   readonly code = 'NAME_TAKEN';
   readonly hint = 'Use that actor, choose another name, or unregister that actor first.';
-  /** The taken name. `name` is the name of the class, as in every error. */
+  /** The name that is taken. (`name` holds the class name, as in every error.) */
   readonly actorName: string;
   readonly holder: NameHolder;
 
@@ -241,7 +244,7 @@ const NAME_ADVICE = {
 
 export type NameReason = keyof typeof NAME_ADVICE.hints;
 
-/** A name or a group membership could not be given, taken back or looked up. */
+/** Registering, removing or looking up a name or a group membership failed. */
 export class NameError extends ReasonError<NameReason> {
   readonly code = 'NAME_FAILED';
   /** The name of the actor or the group. */
@@ -314,7 +317,7 @@ export class ActorLinkError extends ReasonError<ActorLinkReason> {
   }
 }
 
-/** The reason for the end of an actor after the end of a linked actor. */
+/** The error with which an actor ends because a linked actor has ended. */
 export class LinkedActorError extends ClusterError {
   readonly code = 'LINKED_ACTOR_DOWN';
   readonly hint = 'See `cause`, and `target` for the actor that ended first.';

@@ -1,4 +1,4 @@
-/** The errors of entities. */
+/** Errors about entities. */
 import { type Cause, ClusterError, preview, ReasonError, reasonIn } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Delivered } from './actors.ts';
@@ -15,7 +15,7 @@ export class InvalidEntityOptionError extends ClusterError {
   }
 }
 
-/** A machine holds something of which no record can be made. */
+/** A machine definition contains something that cannot be stored. */
 export class UnstorableMachineError extends ClusterError {
   readonly code = 'UNSTORABLE_MACHINE';
   readonly hint =
@@ -28,7 +28,7 @@ export class UnstorableMachineError extends ClusterError {
   }
 }
 
-/** A value of an entity that no record can hold. */
+/** An entity holds a value that cannot be stored. */
 export class NotStorableError extends ClusterError {
   readonly code = 'NOT_STORABLE';
   readonly hint =
@@ -55,7 +55,9 @@ export class UnreadableRecordError extends ClusterError {
   }
 }
 
-/** The work of an entity has thrown. The entity keeps its last good record until `retry(key)`. */
+/**
+ * The entity's code threw an error. The entity is halted at its last good state until `retry(key)`.
+ */
 export class EntityHaltedError extends ClusterError {
   readonly code = 'ENTITY_HALTED';
   readonly hint = 'See `cause`; correct the machine, then call retry(key).';
@@ -67,7 +69,7 @@ export class EntityHaltedError extends ClusterError {
   }
 }
 
-/** The work of an entity has ended or blocked its process again and again. */
+/** An entity's code has repeatedly crashed or blocked its process. */
 export class PoisonError extends ClusterError {
   readonly code = 'POISON_WORK';
   readonly hint =
@@ -79,7 +81,7 @@ export class PoisonError extends ClusterError {
   }
 }
 
-/** Messages of entities lie in the store, and no node takes them. */
+/** Messages for entities are waiting in the store, and no node is consuming them. */
 export class MessagesWaitError extends ClusterError {
   readonly code = 'MESSAGES_WAIT';
   readonly hint =
@@ -92,7 +94,7 @@ export class MessagesWaitError extends ClusterError {
   }
 }
 
-/** Two connected nodes keep one kind in different tables, so each has its own entity for a key. */
+/** Two connected nodes store one kind in different tables, so a key can run on both of them. */
 export class StoresDifferError extends ClusterError {
   readonly code = 'STORES_DIFFER';
   readonly hint =
@@ -103,7 +105,9 @@ export class StoresDifferError extends ClusterError {
   }
 }
 
-/** All places of `maxAwake` are taken, and entities have waited for one for a minute. */
+/**
+ * Capacity is reached: `maxAwake` entities are active, and others have waited a minute for a slot.
+ */
 export class NoPlaceError extends ClusterError {
   readonly code = 'NO_PLACE';
   readonly hint =
@@ -114,7 +118,10 @@ export class NoPlaceError extends ClusterError {
   }
 }
 
-/** After several deaths in a row, entities with unfinished work take turns. */
+/**
+ * Crash-loop isolation: after repeated crashes, entities with unfinished work resume in small
+ * groups, to find the one that causes the crashes.
+ */
 export class ProbationError extends ClusterError {
   readonly code = 'PROBATION';
   readonly hint =
@@ -128,7 +135,8 @@ export class ProbationError extends ClusterError {
 }
 
 /**
- * A function of `index` has given no value. The entity goes on, and no `where` finds it by that.
+ * An `index` function did not produce a valid value. The entity keeps running, but `where` cannot
+ * find it by that index.
  */
 export class IndexValueError extends ClusterError {
   readonly code = 'INDEX_VALUE';
@@ -142,7 +150,7 @@ export class IndexValueError extends ClusterError {
   }
 }
 
-/** An event came with the `once` of another event. */
+/** An idempotency key (`once`) was reused for a different event. */
 export class OnceConflictError extends ClusterError {
   readonly code = 'ONCE_CONFLICT';
   readonly hint = 'Give each event an id of its own, such as the id of the payment or the order.';
@@ -220,13 +228,13 @@ export const isEntityErrorReason = reasonIn(ENTITY_ADVICE);
 /** An event for an entity failed. */
 export class EntityError extends ReasonError<EntityErrorReason> {
   readonly code = 'ENTITY_FAILED';
-  /** `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly entity: string;
   readonly delivered: Delivered;
 
   /**
-   * `isRepeatable`: the call changes nothing, or has a `once`. `subject` names a call that is no
-   * event.
+   * `isRepeatable` means that the call is read-only or has an idempotency key (`once`). `subject`
+   * names the call in the message if it is not an event.
    */
   constructor(
     entity: string,
@@ -234,11 +242,11 @@ export class EntityError extends ReasonError<EntityErrorReason> {
     delivered: Delivered,
     options?: Cause & { readonly isRepeatable?: boolean; readonly subject?: string | undefined },
   ) {
-    // Only the cause knows which node or record it is, and many logs print the message alone.
+    // Copy the node or record that the cause names into the message: many logs print nothing else.
     const named = reason === 'outdated' ? fieldsOf(options?.cause).message : undefined;
     const why = typeof named === 'string' ? named : TEXTS[reason];
     const message = `${options?.subject ?? `The event for ${entity}`} failed: ${why}`;
-    // A repetition would run the event twice, or would get the same stored refusal.
+    // Otherwise a retry could run the event twice, or would get the same stored refusal.
     const isSafe = delivered === 'no' || (options?.isRepeatable && reason !== 'no_transition');
     super(message, reason, isSafe ? ENTITY_ADVICE : { ...ENTITY_ADVICE, retryable: [] }, options);
     this.entity = entity;

@@ -1,4 +1,4 @@
-/** The error of feeds. */
+/** The error class for feeds. */
 import { type Cause, preview, ReasonError } from '../errors.ts';
 import { textOf } from './short-text.ts';
 

@@ -1,10 +1,10 @@
-/** The errors of the handlers of keyed requests: of keys, actors and messages. */
+/** Errors from the handlers of keyed requests. */
 import { type Cause, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
 import { ShardingError } from './sharding.ts';
 import { isError } from './short-text.ts';
 
-/** The handler works longer than `handlerTimeoutMs` allows. Its signal has told the handler so. */
+/** The handler ran longer than `handlerTimeoutMs`. Its signal has been aborted. */
 export class HandlerTimeoutError extends ShardingError {
   readonly code = 'HANDLER_TIMEOUT';
   readonly hint = 'Let the handler do less, or raise `handlerTimeoutMs` of its transport.';
@@ -21,9 +21,9 @@ export class HandlerTimeoutError extends ShardingError {
 }
 
 /**
- * The handler threw. `cause` has the name and the message of the thrown error, and its code if
- * there is one. `delivered: 'no'`: the handler could not be created, and the next message tries
- * again, or the machine of the key has dropped the event.
+ * The handler threw. `cause` has the name, the message and any code of the thrown error.
+ * `delivered: 'no'` means that the handler could not be created (the next message tries again), or
+ * that the key's machine dropped the event.
  */
 export class HandlerError extends ShardingError {
   readonly code = 'HANDLER_FAILED';
@@ -74,7 +74,7 @@ export class MessageTypeError extends ShardingError {
   }
 }
 
-/** The node of the shard has no handler for this type of message. */
+/** The node that owns the shard has no handler for this message type. */
 export class UnknownMessageError extends ShardingError {
   readonly code = 'UNKNOWN_MESSAGE';
   readonly hint = 'Add the type to the handler, or compare the releases of both sides.';
@@ -87,7 +87,9 @@ export class UnknownMessageError extends ShardingError {
   }
 }
 
-/** A payload does not fit its schema. `of: 'output'`: the request was handled already. */
+/**
+ * A payload failed schema validation. With `of: 'output'`, the request has already been handled.
+ */
 export class InvalidPayloadError extends ShardingError {
   readonly code = 'INVALID_PAYLOAD';
   readonly hint = 'Send a value that JSON can hold and that fits the schemas of both sides.';
@@ -117,7 +119,7 @@ export class HandlerClosedError extends ShardingError {
   }
 }
 
-/** The actor of a key ended without an answer. The next message starts another actor. */
+/** The actor of a key ended without replying. The next message starts a new actor. */
 export class ActorEndedError extends ShardingError {
   readonly code = 'ACTOR_ENDED';
   readonly hint = 'See `cause` if it failed; the next message starts another actor for the key.';
@@ -135,7 +137,10 @@ export class ActorEndedError extends ShardingError {
   }
 }
 
-/** A handler asked its own key, directly or through other keys. Keys take one request at a time. */
+/**
+ * A handler sent a request to its own key, directly or through other keys. That would deadlock,
+ * because a key handles one request at a time.
+ */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
   readonly hint =

@@ -1,13 +1,13 @@
-/** What the machine of an entity does wrong while it runs. */
+/** Errors about mistakes that an entity's machine makes at run time. */
 import { ClusterError } from '../errors.ts';
 import { textOf } from './short-text.ts';
 
-/** The actors of an entity took step after step for one event, and never came to rest. */
+/** One event caused an endless series of transitions in an entity's actors. */
 export class EndlessLoopError extends ClusterError {
   readonly code = 'ENDLESS_LOOP';
   readonly hint =
     'Look for a cycle of `always`, `raise` or `sendTo`. A machine that needs more steps sets options.maxIterations.';
-  /** The machine that took the last step. */
+  /** The machine that made the last transition. */
   readonly machine: string;
 
   constructor(machine: string, steps: number, lastEvent: string) {
@@ -18,7 +18,7 @@ export class EndlessLoopError extends ClusterError {
   }
 }
 
-/** An async action has rejected. As in XState, the machine has not waited for it. */
+/** An async action rejected. As in XState, the machine did not await it. */
 export class ActionRejectedError extends ClusterError {
   readonly code = 'ACTION_REJECTED';
   readonly hint = 'Invoke work that may fail as a `step`, which is retried and has `onError`.';
@@ -32,7 +32,7 @@ export class ActionRejectedError extends ClusterError {
   }
 }
 
-/** A machine does something that works in a plain actor, but does not outlive a process. */
+/** A machine does something that works in a plain actor but would not survive a process restart. */
 export class NotDurableError extends ClusterError {
   readonly code = 'NOT_DURABLE';
   readonly hint: string;

@@ -1,4 +1,4 @@
-/** The errors of keyed requests on their way: of keys, envelopes, transports and nodes. */
+/** Errors in routing keyed requests: about keys, envelopes, transports and nodes. */
 
 import { type Cause, ClusterError, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
@@ -34,7 +34,7 @@ export class InvalidShardCountError extends ShardingError {
   }
 }
 
-/** The number names no shard. */
+/** The number is not a valid shard. */
 export class InvalidShardError extends ShardingError {
   readonly code = 'INVALID_SHARD';
   readonly hint = 'Shards are whole numbers from 0; compare `numShards` of nodes and clients.';
@@ -51,11 +51,11 @@ export class InvalidShardError extends ShardingError {
 export class InvalidShardingOptionError extends ShardingError {
   readonly code = 'INVALID_SHARDING_OPTION';
   readonly hint = 'Correct the named option.';
-  /** Names the option and the rule. */
+  /** The invalid option and the rule that it breaks. */
   readonly reason: string;
   readonly delivered = 'no';
 
-  /** The reason names the `given` value, if any. */
+  /** If a `given` value is passed, it is appended to `reason`. */
   constructor(rule: string, ...given: readonly unknown[]) {
     const reason = withGiven(rule, given);
     super(`Invalid option: ${reason}`);
@@ -63,7 +63,7 @@ export class InvalidShardingOptionError extends ShardingError {
   }
 }
 
-/** The name of the header is reserved for this package, in upper and lower case. */
+/** The header name is reserved for this package. The comparison ignores case. */
 export class ReservedHeaderError extends ShardingError {
   readonly code = 'RESERVED_HEADER';
   readonly hint = 'Headers that begin with `x-clstr-` are reserved: use another name.';
@@ -80,11 +80,11 @@ export class ReservedHeaderError extends ShardingError {
 export class InvalidEnvelopeError extends ShardingError {
   readonly code = 'INVALID_ENVELOPE';
   readonly hint = 'Correct the named field.';
-  /** Names the field and the rule. */
+  /** The invalid field and the rule that it breaks. */
   readonly reason: string;
   readonly delivered = 'no';
 
-  /** The reason names the `given` value, if any. */
+  /** If a `given` value is passed, it is appended to `reason`. */
   constructor(rule: string, ...given: readonly unknown[]) {
     const reason = withGiven(rule, given);
     super(`Invalid envelope: ${reason}`);
@@ -92,7 +92,7 @@ export class InvalidEnvelopeError extends ShardingError {
   }
 }
 
-/** A request or an answer has too many bytes. A request whose answer is too large was handled. */
+/** A request or a reply is too large. If it is the reply, the request has been handled. */
 export class PayloadTooLargeError extends ShardingError {
   readonly code = 'PAYLOAD_TOO_LARGE';
   readonly hint = 'Send less at once, or a reference to where the rest can be read.';
@@ -110,7 +110,7 @@ export class PayloadTooLargeError extends ShardingError {
   }
 }
 
-/** The time to live of the request was over before a handler saw the request. */
+/** The request's time to live (TTL) expired before a handler saw it. */
 export class EnvelopeExpiredError extends ShardingError {
   readonly code = 'ENVELOPE_EXPIRED';
   readonly hint = 'Give the request a longer TTL, or look why the request waited.';
@@ -124,7 +124,7 @@ export class EnvelopeExpiredError extends ShardingError {
   }
 }
 
-/** The transport was closed. `delivered: 'maybe'`: a sent request was waiting for its answer. */
+/** The transport was closed. `delivered: 'maybe'` means that the request had already been sent. */
 export class TransportClosedError extends ShardingError {
   readonly code = 'TRANSPORT_CLOSED';
   readonly hint = 'Open another transport.';
@@ -136,7 +136,7 @@ export class TransportClosedError extends ShardingError {
   }
 }
 
-/** No node takes requests for the shard at the moment. */
+/** No node is serving the shard at the moment. */
 export class NoShardSubscriberError extends ShardingError {
   readonly code = 'NO_SHARD_SUBSCRIBER';
   readonly hint = 'Start the node that owns the shard; compare `numShards` and seed of all nodes.';
@@ -150,12 +150,12 @@ export class NoShardSubscriberError extends ShardingError {
   }
 }
 
-/** Nodes or clients of one transport were given different numbers of shards, or seeds. */
+/** Nodes or clients of one transport are configured with different shard counts or hash seeds. */
 export class ShardsDifferError extends ShardingError {
   readonly code = 'SHARDS_DIFFER';
   readonly hint =
     'Give the same `numShards` and `seed` to all nodes and clients, or another name to the transport.';
-  /** Names the nodes or clients, and their numbers and seeds. */
+  /** The nodes or clients that disagree, with their shard counts and seeds. */
   readonly reason: string;
   readonly delivered = 'no';
 
@@ -165,7 +165,7 @@ export class ShardsDifferError extends ShardingError {
   }
 }
 
-/** The node that worked on the request is gone. A handler may have seen the request. */
+/** The node that was handling the request is gone. A handler may have seen the request. */
 export class ShardOwnerLostError extends ShardingError {
   readonly code = 'SHARD_OWNER_LOST';
   readonly hint =
@@ -191,15 +191,15 @@ const OVERLOADED: Record<OverloadedPart, string> = {
   key: 'too many requests wait for the same key',
 };
 
-/** Too many messages wait already. No handler has seen the message. */
+/** Too many messages are already queued. No handler has seen this message. */
 export class ShardOverloadedError extends ShardingError {
   readonly code = 'SHARD_OVERLOADED';
   readonly hint = 'Send less, or wait before trying again.';
   override readonly retryable = true;
   readonly shard: number;
   /**
-   * The full part: requests waiting for answers (`requests`), for the carrier (`carrier`), for a
-   * handler (`handlers`) or for their key (`key`).
+   * Which queue is full: requests waiting for replies (`requests`), for the carrier (`carrier`),
+   * for a handler (`handlers`) or for their key (`key`).
    */
   readonly full: OverloadedPart;
   readonly delivered = 'no';
@@ -211,7 +211,7 @@ export class ShardOverloadedError extends ShardingError {
   }
 }
 
-/** No answer came in time. A handler may have seen the request. */
+/** No reply came before the timeout. A handler may have seen the request. */
 export class RequestTimeoutError extends ShardingError {
   readonly code = 'REQUEST_TIMEOUT';
   readonly hint = 'Raise `timeoutMs`, or look why the handler does not answer.';
@@ -241,7 +241,7 @@ export class RequestCancelledError extends ShardingError {
   }
 }
 
-/** The node was stopped before it took requests. */
+/** The node was stopped before it began to serve requests. */
 export class NodeStoppedError extends ShardingError {
   readonly code = 'NODE_STOPPED';
   readonly hint = 'A node can be started only once: create another one.';
@@ -254,7 +254,7 @@ export class NodeStoppedError extends ShardingError {
   }
 }
 
-/** The node could not take requests for a shard. The node has given back its other shards. */
+/** The node could not subscribe to a shard, and has released its other shards. */
 export class SubscribeError extends ShardingError {
   readonly code = 'SUBSCRIBE_FAILED';
   readonly hint = 'See `cause`.';
@@ -282,15 +282,15 @@ export class UnknownFailureError extends ShardingError {
 }
 
 /**
- * The cluster is not running, or there is no connection to the server. `delivered: 'maybe'`: the
- * connection was lost while a request was under way.
+ * The cluster is not running, or there is no connection to the server. `delivered: 'maybe'` means
+ * that the connection was lost while a request was in flight.
  */
 export class TransportDownError extends ShardingError {
   readonly code = 'TRANSPORT_DOWN';
   readonly hint =
     'Await `cluster.start()`. With a server: see `cause`, and check its address and your login.';
   override readonly retryable = true;
-  /** `the cluster`, or `NATS at` and the address of the server. */
+  /** What is down: `the cluster`, or `NATS at` followed by the server's address. */
   readonly carrier: string;
   readonly delivered: Delivered;
 

@@ -2,33 +2,36 @@ import { types } from 'node:util';
 import { cut, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 
-/** Causes may form a circle. */
+/** Bounds the walk along `cause`, which may form a cycle. */
 const MAX_CAUSES = 4;
-/** An error may hold a text of any length, which must not travel to another node as a whole. */
+/** Error messages can be of any length, so they are truncated before they go to another node. */
 const MAX_LENGTH = 1_000;
 
 /** `instanceof` fails for errors of another realm, such as a test file of Jest. */
 export const isError = (value: unknown): value is Error =>
   value instanceof Error || types.isNativeError(value);
 
-/** The text in at most `maxLength` characters and an ellipsis, as well-formed Unicode. */
+/**
+ * Truncates a string to `maxLength` characters plus an ellipsis, keeping it well-formed Unicode.
+ */
 export function shortened(text: string, maxLength = MAX_LENGTH): string {
   return cut(text, maxLength).toWellFormed();
 }
 
-/** The thrown value as a short text. Never throws, not even for a throwing getter. */
+/** Describes a thrown value in a short string. Never throws, even if a getter does. */
 export function textOf(thrown: unknown): string {
   return safely(() => String(thrown));
 }
 
-/** The same without the name of an error. */
+/** Like `textOf`, but without the error's name. */
 export function thrownText(thrown: unknown): string {
   return safely(() => (isError(thrown) ? thrown.message : String(thrown)));
 }
 
 /**
- * The same with the texts of its causes, as in `fetch failed: connect ECONNREFUSED 10.0.0.7:443`.
- * A cause that the text already has is left out. The text begins with `start`.
+ * Like `thrownText`, followed by the messages of the causes, as in `fetch failed: connect
+ * ECONNREFUSED 10.0.0.7:443`. A cause that the result already contains is left out. The result
+ * begins with `start`.
  */
 export function explainedText(thrown: unknown, start = ''): string {
   return safely(() => {
@@ -47,7 +50,7 @@ export function explainedText(thrown: unknown, start = ''): string {
   });
 }
 
-/** Adds the value behind a broken rule, if any. */
+/** Appends the offending value, if any, to the description of a broken rule. */
 export function withGiven(rule: string, given: readonly unknown[]): string {
   return given.length === 0 ? rule : `${rule}, got ${preview(given[0])}`;
 }

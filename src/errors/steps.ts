@@ -1,4 +1,4 @@
-/** What a step says of its own attempts. Browsers load this file. */
+/** Errors about the attempts of a step. Browsers also load this file. */
 import { ReasonError } from '../errors.ts';
 
 const STEP_ADVICE = {
@@ -22,10 +22,10 @@ const TEXTS: Record<StepErrorReason, string> = {
   unsettled: 'was aborted and has not ended, so it keeps a turn for which others wait',
 };
 
-/** An attempt of a step has no result. */
+/** An attempt of a step ended without a result. */
 export class StepError extends ReasonError<StepErrorReason> {
   readonly code = 'STEP_FAILED';
-  /** The key of the step, which all its attempts share. */
+  /** The step's idempotency key, which all its attempts share. */
   readonly key: string;
   readonly attempt: number;
 

@@ -42,7 +42,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
 
 export class StoreError extends ReasonError<StoreErrorReason> {
   readonly code = 'STORE_FAILED';
-  /** `postgres`, `sqlite` or `memory`. */
+  /** The type of store: `postgres`, `sqlite` or `memory`. */
   readonly store: string;
   readonly outcome: StoreOutcome;
 
@@ -56,7 +56,7 @@ export class StoreError extends ReasonError<StoreErrorReason> {
   }
 }
 
-/** When all addresses of a name refuse a connection, Node.js gives an error without a message. */
+/** If all addresses of a host refuse the connection, Node.js throws an error without a message. */
 function textOf(cause: Error): string {
   if (cause.message !== '' || !(cause instanceof AggregateError)) return cause.message;
   return cause.errors.map((each) => (isError(each) ? each.message : preview(each))).join(', ');
@@ -64,7 +64,7 @@ function textOf(cause: Error): string {
 
 export type StoreSetupReason = 'invalid' | 'file' | 'tables' | 'format';
 
-/** The store is unusable until its options, its tables or this release are changed. */
+/** The store is unusable until you change its options, its tables or the installed release. */
 export class StoreSetupError extends ClusterError {
   readonly code = 'STORE_SETUP';
   readonly hint: string;
@@ -85,17 +85,17 @@ export class StoreSetupError extends ClusterError {
   }
 }
 
-/** For a visitor, which creates no tables. */
+/** The error for a tool that finds no tables in a store and does not create them itself. */
 export function unusedStore(store: string, table = 'chartmesh_node'): StoreSetupError {
   const hint = 'Name the store of the nodes, or start a node with Cluster.start({ store }).';
   return new StoreSetupError(store, 'tables', `it has no table ${table}`, hint);
 }
 
-/** Some stores cannot hold the text. Nothing was stored. */
+/** A string contains characters that some stores cannot hold. Nothing was stored. */
 export class UnstorableTextError extends ClusterError {
   readonly code = 'UNSTORABLE_TEXT';
   readonly hint = 'Use well-formed Unicode without NUL, and short keys and ids.';
-  /** Which text, for example `key` or `id of once`. */
+  /** Which string it is, for example `key` or `id of once`. */
   readonly field: string;
   readonly reason: string;
   readonly delivered = 'no';
@@ -137,7 +137,10 @@ const TRANSACTION_TEXTS: Record<TransactionErrorReason, string> = {
 
 export const isTransactionReason = reasonIn(TRANSACTION_ADVICE);
 
-/** The `tx` of `post` or `create` is refused. Unless it is `aborted`, the transaction can go on. */
+/**
+ * The `tx` passed to `post` or `create` was refused. Unless the reason is `aborted`, the
+ * transaction is still usable.
+ */
 export class TransactionError extends ReasonError<TransactionErrorReason> {
   readonly code = 'TRANSACTION_REFUSED';
   readonly delivered = 'no';

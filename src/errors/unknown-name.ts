@@ -1,7 +1,7 @@
-/** The advice of an error about an unknown option name. */
+/** "Did you mean" suggestions for errors about unknown option names. */
 import { preview } from '../errors.ts';
 
-/** The reason for an error about the first unknown name, with the name probably meant, or null. */
+/** Describes the first unknown name and suggests the likely one. Null if all names are known. */
 export function unknownName(
   names: readonly string[],
   known: readonly string[],
@@ -13,13 +13,13 @@ export function unknownName(
     : `unknown ${kind} ${preview(unknown)}; ${adviceFor(unknown, known)}`;
 }
 
-/** Names the known name that is nearest to `unknown`, or all known names when none is near. */
+/** Suggests the known name closest to `unknown`, or lists all known names if none is close. */
 export function adviceFor(unknown: string, known: readonly string[]): string {
   const meant = nearest(unknown, known);
   return meant === null ? `known are ${known.join(', ')}` : `did you mean "${meant}"?`;
 }
 
-/** Null when the nearest candidate differs by more than a slip of the finger. */
+/** Returns the closest candidate, or null if it differs by more than a typo. */
 export function nearest(word: string, candidates: readonly string[]): string | null {
   const lower = word.toLowerCase();
   let best: string | null = null;

@@ -5,7 +5,7 @@ export class UnsupportedXStateError extends ClusterError {
   readonly code = 'UNSUPPORTED_XSTATE';
   readonly hint =
     '`npm ls xstate` shows the installed version. Install xstate 5.33, or a later chartmesh.';
-  /** Names the part. */
+  /** The part of XState that behaves differently. */
   readonly reason: string;
 
   constructor(reason: string, options?: Cause) {

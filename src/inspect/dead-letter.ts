@@ -31,17 +31,20 @@ export type DeadLetterReason =
   | 'not_serializable';
 
 export interface DeadLetter {
-  /** The text of the reference to the actor. For `lost` letters only the node and its life. */
+  /**
+   * The target actor's reference as a string. For reason `lost`, only its node and process
+   * instance.
+   */
   readonly target: string;
   /** The sending node. */
   readonly from: NodeId;
   readonly reason: DeadLetterReason;
   /**
-   * The kind of the message without its content: the `type` of an event, up to 100 characters, or
-   * else the result of `typeof`. Null for `lost` letters.
+   * The message's type, without its content: the `type` of an event (up to 100 characters), or else
+   * the result of `typeof`. Null for reason `lost`.
    */
   readonly message: string | null;
-  /** Greater than 1 for `lost` letters only, which are reported together. */
+  /** The number of messages. Greater than 1 only for reason `lost`, which is reported in bulk. */
   readonly count: number;
   /** The error that the actor threw, or the reason of the refusal. */
   readonly error?: unknown;

@@ -15,7 +15,7 @@ export interface Trouble {
 
 export interface Diagnosis {
   readonly release: string;
-  /** Milliseconds since 1970 by the clock of the machine. */
+  /** The host's wall-clock time, in milliseconds since 1970. */
   readonly wallMs: number;
   readonly troubles: readonly Trouble[];
   /** The option of the node, for programs that print whole states. Older releases leave it out. */

@@ -34,7 +34,7 @@ export type SessionCause =
 /** Dead letters: one event per sender, receiver, reason and `limits.reportIntervalMs`. */
 export interface DeadLetterEvent extends DeadLetter {
   readonly type: 'letter.dead';
-  /** Events of the same kind left out since the last event. */
+  /** How many similar events were suppressed since the last one. */
   readonly suppressed: number;
 }
 
@@ -54,9 +54,9 @@ export interface FailedAttempt {
 export type ClusterEvent =
   | { readonly type: 'node.up'; readonly nodeId: NodeId }
   | { readonly type: 'node.down'; readonly nodeId: NodeId; readonly reason: NodeDownReason }
-  /** A guest has connected: a program, not a node. */
+  /** A guest (a client process, not a node) has connected. */
   | { readonly type: 'guest.joined'; readonly nodeId: NodeId; readonly address: string }
-  /** `session.closed`, just before, has the cause. */
+  /** A guest has disconnected. The preceding `session.closed` event has the cause. */
   | { readonly type: 'guest.left'; readonly nodeId: NodeId }
   | {
       readonly type: 'session.opened';
@@ -78,19 +78,22 @@ export type ClusterEvent =
       readonly direction: 'inbound' | 'outbound';
       readonly reason: ConnectReason;
       readonly address: string;
-      /** The id that the peer claimed, mostly without a proof. */
+      /** The id that the peer claimed, usually not authenticated. */
       readonly nodeId: string | null;
       readonly detail: string;
       /** The configured seed that this node dialled, if the handshake was for a seed. */
       readonly seed?: string | undefined;
-      /** Events of the same kind left out since the last event. */
+      /** How many similar events were suppressed since the last one. */
       readonly suppressed: number;
     }
   | {
-      /** A link was reset unread: too many handshakes were open, or failed from its address. */
+      /**
+       * A connection was reset without being read, because too many handshakes were pending or too
+       * many from its address had failed.
+       */
       readonly type: 'link.reset';
       readonly host: string;
-      /** Events of this type left out since the last event, for all hosts. */
+      /** How many events of this type were suppressed since the last one, across all hosts. */
       readonly suppressed: number;
     }
   | {
@@ -100,28 +103,31 @@ export type ClusterEvent =
       readonly reason: 'connection_refused';
       readonly failure: ConnectReason;
     }
-  /** A heartbeat is late. `peer.fresh` takes this back, and gossip never spreads it. */
+  /** A peer's heartbeat is late. `peer.fresh` clears the suspicion, which is never gossiped. */
   | { readonly type: 'peer.suspect'; readonly nodeId: NodeId }
   | { readonly type: 'peer.fresh'; readonly nodeId: NodeId }
   | {
       /**
-       * The link to a node is broken: this node heard nothing for the silence limit, but its peers
-       * still do. Only this node reports nodeDown.
+       * The link to a node is broken: this node received nothing from it within the heartbeat
+       * timeout, but other nodes still do. Only this node reports nodeDown.
        */
       readonly type: 'link.fault';
       readonly nodeId: NodeId;
-      /** Connected nodes that heard from the node after this node asked. */
+      /** Connected nodes that received something from the node after this node asked them. */
       readonly witnesses: readonly NodeId[];
     }
   | {
-      /** A node comes and goes too often. Its nodeUp is delayed until the node stays. */
+      /**
+       * A node is flapping (connecting and disconnecting too often). Its nodeUp is delayed until it
+       * is stable.
+       */
       readonly type: 'node.held';
       readonly nodeId: NodeId;
       readonly holdMs: number;
     }
   /**
-   * The doubt of this node about itself, from 0 (healthy) to 8. A silent peer counts as down after
-   * up to 1 + score / 4 times the silence limit.
+   * This node's local health score has changed: 0 is healthy, 8 the worst. The heartbeat timeout
+   * for peers is multiplied by up to 1 + score / 4.
    */
   | { readonly type: 'health.changed'; readonly score: number }
   | { readonly type: 'seed.unreachable'; readonly seed: string; readonly failure: ConnectReason }
@@ -143,28 +149,30 @@ export type ClusterEvent =
       readonly failure: string;
     }
   | {
-      /** An actor of this node ended, and starts again as the options of its behavior say. */
+      /**
+       * An actor on this node ended and is restarted, according to its behavior's `restart` option.
+       */
       readonly type: 'actor.restarted';
       readonly behavior: string;
-      /** `Ref.number`. References to the actor keep working. */
+      /** The actor's `Ref.number`. References to the actor keep working. */
       readonly number: number;
-      /** The error at the end of the actor; undefined after a normal end. */
+      /** The error with which the actor ended. Undefined after a normal end. */
       readonly error: unknown;
     }
   | {
       /** An actor of this node ended with an error, and is not started again. */
       readonly type: 'actor.failed';
       readonly behavior: string;
-      /** `Ref.number`. */
+      /** The actor's `Ref.number`. */
       readonly number: number;
       readonly error: unknown;
-      /** Events for the same behavior left out since the last event. */
+      /** How many events for the same behavior were suppressed since the last one. */
       readonly suppressed: number;
     }
   | {
       /**
-       * An entity stands still until `retry`: its own work has thrown, or its record does not fit
-       * the machine. Comes once, from the node that marks the entity in the store.
+       * An entity is halted until `retry` is called: its code threw, or its record is incompatible
+       * with the machine. Emitted once, by the node that marks the entity in the store.
        */
       readonly type: 'entity.halted';
       /** Kind and key, like `orders/o-17`. */
@@ -173,39 +181,36 @@ export type ClusterEvent =
     }
   | {
       /**
-       * An entity goes on, but a part of its work has failed or has to wait, and no caller hears of
-       * that. `error` has the cause and the remedy.
+       * A warning: the entity keeps running, but some of its work has failed or is delayed, and no
+       * caller receives the error. `error` has the cause and the remedy.
        */
       readonly type: 'entity.troubled';
       /** Names the cause, like `NO_PLACE`, and stays the same in later releases. */
       readonly code: string;
-      /** Kind and key, like `orders/o-17`; the kind alone when all its entities are meant. */
+      /** Kind and key, like `orders/o-17`, or just the kind if all its entities are affected. */
       readonly entity: string;
       readonly error: unknown;
     }
   /** Each failed attempt of a step. `entity` is kind and key, like `orders/o-17`. */
   | ({ readonly type: 'step.failed'; readonly entity: string } & FailedAttempt)
-  /**
-   * Entities wait for their store, or cannot use it before something is changed. Comes once, until
-   * the store answers again.
-   */
+  /** The store is unavailable, or unusable until its setup is fixed. Emitted once per outage. */
   | {
       readonly type: 'store.failed';
-      /** `postgres`, `sqlite` or `memory`. */
+      /** The type of store: `postgres`, `sqlite` or `memory`. */
       readonly store: string;
       readonly error: unknown;
     }
-  /** The store answers again after `store.failed`: its entities go on. */
+  /** The store is available again after `store.failed`, and its entities resume. */
   | { readonly type: 'store.recovered'; readonly store: string }
   /**
-   * The tables have gone back in time, as after a restore or an asynchronous fail-over. Entities go
-   * on from what the store has, which may lack answered events.
+   * The store has lost commits, as after a restore or an asynchronous fail-over. Entities continue
+   * from the stored state, which may lack acknowledged events.
    */
   | { readonly type: 'store.rewound'; readonly store: string }
   /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
   | DeadLetterEvent
-  /** This process was paused or busy. The lost time counts against no peer. */
+  /** This process was paused or busy. The lost time does not count towards any peer's timeout. */
   | { readonly type: 'timer.late'; readonly lagMs: number }
-  /** A callback or observer of the user threw. */
+  /** One of the application's callbacks or observers threw. */
   | { readonly type: 'observer.failed'; readonly observer: string; readonly error: unknown }
   | { readonly type: 'warning'; readonly code: string; readonly message: string };

@@ -10,7 +10,7 @@ export type NodeId = string & { readonly [brand]: 'NodeId' };
 
 export interface NodeIdComponents {
   readonly name: string;
-  /** In lower case, without brackets. */
+  /** The host in lower case, without IPv6 brackets. */
   readonly host: string;
   readonly port: number;
 }
@@ -55,7 +55,7 @@ function components(id: string): NodeIdComponents {
   return parts;
 }
 
-/** Accepts only canonical texts. `App@HOST:1` can be parsed, but is not a `NodeId` yet. */
+/** Accepts only the canonical form. `App@HOST:1` can be parsed, but is not yet a `NodeId`. */
 export function isNodeId(value: unknown): value is NodeId {
   if (typeof value !== 'string') return false;
   return readCommon(value) !== null || NodeId.tryParse(value) === value;
@@ -69,13 +69,13 @@ export const NodeId = {
     return format(parts);
   },
 
-  /** Like `parse`, but returns undefined for a value that is no node id. */
+  /** Like `parse`, but returns undefined if the value is not a node id. */
   tryParse(value: unknown): NodeId | undefined {
     const parts = read(value);
     return typeof parts === 'string' ? undefined : format(parts);
   },
 
-  /** Takes an IPv6 host with or without brackets. */
+  /** Builds a node id from its parts. An IPv6 host may be given with or without brackets. */
   create(name: string, host: string, port: number): NodeId {
     return NodeId.parse(`${name}@${bracketed(bareHost(host))}:${port}`);
   },
@@ -85,7 +85,7 @@ export const NodeId = {
     return typeof read(value) !== 'string';
   },
 
-  /** These four accept every valid node id, and throw an InvalidNodeIdError for other texts. */
+  /** These four accessors accept any valid node id, and throw an InvalidNodeIdError otherwise. */
   components,
   getName: (id: string): string => components(id).name,
   getHost: (id: string): string => components(id).host,

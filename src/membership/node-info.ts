@@ -16,19 +16,19 @@ export interface NodeInfo {
   readonly host: string;
   readonly port: number;
   readonly status: NodeStatus;
-  /** The number of running actors on the node, by its last heartbeat. */
+  /** The number of running actors on the node, as of its last heartbeat. */
   readonly processCount: number;
-  /** The time of the last heartbeat: milliseconds since 1970 by the clock of this node. */
+  /** The time of the last heartbeat, in milliseconds since 1970 on this node's clock. */
   readonly lastHeartbeatAt: number;
-  /** The uptime of the node, by its last heartbeat. */
+  /** The node's uptime, as of its last heartbeat. */
   readonly uptimeMs: number;
 }
 
-/** A program in contact with the cluster, but no node. */
+/** A guest: a client process that is connected to the cluster but is not a node. */
 export interface GuestInfo {
   readonly id: NodeId;
-  /** The address of the program. */
+  /** The guest's network address. */
   readonly address: string;
-  /** The age of its present connection. */
+  /** How long its current connection has been open. */
   readonly connectedMs: number;
 }

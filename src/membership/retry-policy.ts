@@ -1,8 +1,8 @@
 /** When and how often a caller retries, as immutable values. */
 
 /**
- * `none`: the exact delay d. `full`: 0 to d. `equal`: d/2 to d. `decorrelated`: base to 3d, which
- * may exceed the maximum.
+ * How a backoff delay d is randomized. `none`: exactly d. `full`: 0 to d. `equal`: d/2 to d.
+ * `decorrelated`: from the base delay to 3d, which may exceed the maximum.
  */
 export type RetryJitter = 'none' | 'full' | 'equal' | 'decorrelated';
 
@@ -11,7 +11,7 @@ export interface RetryPolicy {
   readonly maxAttempts: number;
   /** The delay after the first attempt, before jitter. Default 100. */
   readonly baseDelayMs: number;
-  /** The length at which the delay stops growing. Default 5,000. */
+  /** The cap on the delay. Default 5,000. */
   readonly maxDelayMs: number;
   /** The factor by which each delay is longer than the one before. Default 2. */
   readonly multiplier: number;

@@ -10,9 +10,9 @@ export type { MeasuredCluster } from './metrics.ts';
 const NAME = 'chartmesh';
 
 /**
- * Gives the metrics and traces of a node to the SDKs that the program has registered with
- * `@opentelemetry/api`. Without any SDK the call has no effect, so call it after them. The returned
- * function ends it.
+ * Exports a node's metrics and traces to the SDKs that the application has registered with
+ * `@opentelemetry/api`. Call it after registering them: without an SDK it has no effect. Returns a
+ * function that stops the export.
  *
  * @throws InvalidArgumentError
  */

@@ -19,7 +19,7 @@ export abstract class ActorRefBase {
     return this.id;
   }
 
-  /** XState wants a system. This system belongs to no actor. */
+  /** A placeholder, because XState requires every actor reference to have a system. */
   get system(): AnyActorRef['system'] {
     system ??= createEmptyActor().system;
     return system;

@@ -29,7 +29,7 @@ export interface AssociationHost extends AnswerHost {
 }
 
 export interface AskOptions {
-  /** Time limit for the answer in milliseconds. Default 5,000. Cut to 24 days if longer. */
+  /** Timeout for the reply in milliseconds. Default 5,000. Capped at 24 days. */
   readonly timeoutMs?: number | undefined;
   /** Cancels the ask when the signal is aborted. */
   readonly signal?: AbortSignal | undefined;

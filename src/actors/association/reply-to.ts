@@ -19,19 +19,19 @@ export interface Asker extends Sender {
 }
 
 /**
- * Answers an ask: `event.replyTo`. The first answer counts, later answers are dropped. Any machine
- * can use a `ReplyTo` as the target of `sendTo`.
+ * The return address of an ask, found in `event.replyTo`. Only the first reply counts; later ones
+ * are dropped. Any machine can use a `ReplyTo` as the target of `sendTo`.
  */
 export class ReplyTo<TReply = unknown> extends ActorRefBase {
-  /** When the time limit of the asker passes. Set while the ask is open. */
+  /** When the caller's timeout expires. Set while the ask is pending. */
   heldUntil = 0;
-  /** Of an ask that belongs to a trace. */
+  /** The tracing state of the ask, or null if it is not traced. */
   work: Work | null = null;
   readonly #association: Asker;
   /** The number of the asked actor. */
   readonly by: number;
   readonly #ask: number;
-  /** The asker's time limit in milliseconds. The time on the way is not subtracted. */
+  /** The caller's timeout in milliseconds. Time in transit is not subtracted. */
   readonly timeoutMs: number;
   #isDone = false;
   /** The ask ended without an answer. */
@@ -53,7 +53,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     return `${this.#association.nodeId}/ask/${this.#ask}`;
   }
 
-  /** The node of the asker. */
+  /** The caller's node. */
   get from(): NodeId {
     return this.#association.nodeId;
   }
@@ -62,7 +62,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     return this.#isDone;
   }
 
-  /** Aborted when the asker has given up or the actor has ended. Created on the first access. */
+  /** Aborted when the caller gives up or the actor ends. Created on first access. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
@@ -71,7 +71,9 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     return this.#controller.signal;
   }
 
-  /** Answers the ask. Later answers are dropped. An unsendable answer fails the ask. */
+  /**
+   * Replies to the ask. Later replies are dropped. A reply that cannot be serialized fails the ask.
+   */
   send(value: TReply): void {
     if (this.#isDone) return;
     this.#finish();
@@ -94,7 +96,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.#giveUp();
   }
 
-  /** The actor did not answer during the delivery. From now on the ask counts as open. */
+  /** Marks the ask as pending, because the actor did not reply during delivery. */
   hold(onDone: (() => void) | null): void {
     if (this.#isDone) return;
     this.#isHeld = true;
@@ -102,7 +104,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.#association.hold(this.#ask, this);
   }
 
-  /** Calls back when the ask is settled. Returns false for a settled ask. */
+  /** Calls `onClosed` when the ask is settled. Returns false if it is already settled. */
   lend(onClosed: () => void): boolean {
     if (!this.#isDone) this.#onClosed = onClosed;
     return !this.#isDone;

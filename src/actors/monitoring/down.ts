@@ -19,7 +19,7 @@ export interface Down<TRef = Ref> {
   readonly output?: unknown;
 }
 
-/** An actor has ended, and its behavior starts it again. A final end is reported as `Down`. */
+/** An actor has ended and is being restarted by its behavior. A final end is reported as `Down`. */
 export interface Restarting {
   /** The reference that was passed to `monitor`. */
   readonly ref: Ref;

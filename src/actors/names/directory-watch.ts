@@ -4,7 +4,7 @@ import type { Ref } from '../refs/ref.ts';
 /** An actor on this node lost its name to an actor on another node. */
 export interface NameLost {
   readonly name: string;
-  /** The actor that has the name. */
+  /** The actor that keeps the name. */
   readonly winner: Ref;
   /** The actor on this node. It continues without the name. */
   readonly loser: Ref;

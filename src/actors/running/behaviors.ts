@@ -62,22 +62,22 @@ export type RestartOptions = { readonly [K in keyof RestartPolicy]?: RestartPoli
 
 export interface BehaviorOptions {
   /**
-   * Checks each message on the actor's node, and gives the actor the result of the schema. The
-   * schema must be synchronous, and need not know `replyTo`.
+   * Validates each message on the actor's node, and passes the schema's output to the actor. The
+   * schema must be synchronous, and need not include `replyTo`.
    *
-   * A refused ask fails with the reason `invalid`. Any other refused message is a dead letter.
-   * Events of monitors for a server with `handleInfo` are not checked.
+   * An invalid ask fails with the reason `invalid`. Any other invalid message becomes a dead
+   * letter. Monitor events for a server with `handleInfo` are not validated.
    */
   readonly schema?: StandardSchema | undefined;
   /**
-   * Whether an actor is started again after its end. The restarted actor has the same number, the
-   * same input and its initial state. Until the restart, asks fail with the reason `busy`, and
-   * messages are dead letters. Default: never.
+   * Whether an actor is restarted when it ends. The restarted actor has the same number, the same
+   * input and its initial state. Until the restart, asks fail with the reason `busy`, and messages
+   * are dead letters. Default: never.
    */
   readonly restart?: RestartOptions | undefined;
 }
 
-/** The checked options, with all defaults. */
+/** The validated options, with defaults applied. */
 export interface KnownOptions {
   readonly schema: StandardSchema | null;
   readonly restart: RestartPolicy;

@@ -126,7 +126,7 @@ function withReplyTo<T extends object>(event: T & { replyTo?: unknown }, replyTo
   }
 }
 
-/** The part of an XState snapshot for other nodes, without child actors. */
+/** The part of an XState snapshot that is sent to other nodes. It excludes child actors. */
 export interface LogicSnapshot<TContext = unknown> {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   /** The current states of a machine. */

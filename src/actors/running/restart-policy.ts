@@ -2,15 +2,19 @@
 import type { EndReason } from '../association/actor-table.ts';
 
 export interface RestartPolicy {
-  /** `always` includes a normal end. A stopped actor is never started again. */
+  /**
+   * When to restart. `always` includes a normal end. An actor that was stopped is never restarted.
+   */
   readonly when: 'never' | 'onError' | 'always';
-  /** The most restarts within `withinMs`; one more end is final. 1 to 1,000, default 5. */
+  /**
+   * Maximum restarts within `withinMs`; after that, the next end is final. 1 to 1,000, default 5.
+   */
   readonly maxRestarts: number;
   /** The period for `maxRestarts`, up to a day. Default 30,000. */
   readonly withinMs: number;
   /**
-   * The shortest delay before a restart. The longest delay is twice as long for the first restart,
-   * and doubles with each further restart. Default 100.
+   * The minimum backoff before a restart. The maximum is twice this for the first restart, and
+   * doubles with each further restart. Default 100.
    */
   readonly minDelayMs: number;
   /** The upper limit of all delays, up to an hour. Default 5,000. */

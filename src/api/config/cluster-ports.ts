@@ -26,13 +26,13 @@ import { type SecureNetwork, tlsNetwork } from '../../transport/tls.ts';
 import type { TlsSettings } from '../../transport/tls-settings.ts';
 import type { EncryptionPorts } from './encryption.ts';
 
-/** The outside world of a Cluster object: the machine, or a simulated world in a test. */
+/** The injected dependencies of a Cluster object: the real host, or a simulation in tests. */
 export interface ClusterPorts extends Ports, EncryptionPorts {
-  /** Belongs to one Cluster object. */
+  /** The actor runtime. It must not be shared between Cluster objects. */
   readonly actors: Actors;
   /** Chooses the host for the id of a node that listens on every interface. */
   readonly advertise: Advertise;
-  /** Prints a warning of the process. The same warnings are also in `events$`. */
+  /** Emits a process warning. The same warnings also appear in `events$`. */
   readonly warn: (message: string, code: string) => void;
   /** Prints a line of the log of a node without a `logger`. Undefined: nothing is printed. */
   readonly print?: ((line: string) => void) | undefined;
@@ -40,9 +40,11 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly allowPortZero: boolean;
   /** Whether the object is a guest, which does not listen. Default false. */
   readonly isGuest?: boolean | undefined;
-  /** The address to bind to without the option `host`. Undefined: the default of the option. */
+  /**
+   * Returns the bind address to use if `host` is not set. If undefined, the usual default applies.
+   */
   readonly defaultHost?: (() => string) | undefined;
-  /** The store of entities without the option `store`. No node is looked for in it. */
+  /** The store for entities if the option `store` is not set. It is not used for node discovery. */
   readonly storeOfKinds?: ClusterStore | undefined;
 }
 

@@ -21,32 +21,37 @@ export interface ClusterConfig {
   /** The name in the node id, `name@host:port`. */
   readonly nodeName: string;
   /**
-   * The address to bind to. Default '0.0.0.0', every IPv4 interface. On a machine without an IPv4
-   * address for others the default is '::', every interface.
+   * The address to bind to. Default '0.0.0.0' (every IPv4 interface), or '::' (every interface) on
+   * a host that has no external IPv4 address.
    */
   readonly host?: string | undefined;
   /** The port to bind to. Default 4369. */
   readonly port?: number | undefined;
   /**
    * Addresses of nodes to join, as `name@host:port` or `host:port`. A string may hold several
-   * addresses, between commas, semicolons or white space. Blank entries are skipped.
+   * addresses, separated by commas, semicolons or white space. Blank entries are skipped.
    */
   readonly seeds?: string | readonly string[] | undefined;
   /**
-   * The secret of the cluster, the same on all nodes. In a list, the first secret signs and all are
-   * accepted, so that a secret can be replaced without a stop.
+   * The cluster's shared secret, the same on all nodes. In a list, the first secret signs and all
+   * are accepted, so that a secret can be rotated without downtime.
    */
   readonly clusterSecret?: Secret | readonly Secret[] | undefined;
   /**
-   * Time between two heartbeats. Default 5,000. A node is down after a silence of this time
-   * multiplied by `heartbeatMissThreshold`.
+   * The interval between heartbeats. Default 5,000. A node counts as down after it has been silent
+   * for this interval times `heartbeatMissThreshold` (the heartbeat timeout).
    */
   readonly heartbeatIntervalMs?: number | undefined;
-  /** Heartbeats that may be missing. Default 3. With 1, one late heartbeat takes a node down. */
+  /**
+   * Missed heartbeats after which a node counts as down. Default 3. With 1, a single late heartbeat
+   * is enough.
+   */
   readonly heartbeatMissThreshold?: number | undefined;
-  /** The longest pause before the second dial, doubled for each further dial. Default 1,000. */
+  /**
+   * The maximum backoff before the first reconnect. It doubles with each attempt. Default 1,000.
+   */
   readonly reconnectBaseDelayMs?: number | undefined;
-  /** The longest pause between two dials. Default 30,000. */
+  /** The cap on the reconnect backoff. Default 30,000. */
   readonly reconnectMaxDelayMs?: number | undefined;
   /**
    * The host that other nodes dial, if it differs from the bound address, as behind NAT or in a
@@ -56,8 +61,9 @@ export interface ClusterConfig {
   /** The port that other nodes dial. Default: `port`. */
   readonly advertisePort?: number | undefined;
   /**
-   * True: encrypted, and as safe as `clusterSecret`. An object with key, cert and ca: mutual TLS.
-   * All nodes need the same kind: nodes with and without TLS refuse each other. Default: plain TCP.
+   * `true` encrypts connections, and is as secure as `clusterSecret`. An object with `key`, `cert`
+   * and `ca` enables mutual TLS. All nodes need the same mode: nodes with and without TLS refuse
+   * each other. Default: plain TCP.
    */
   readonly tls?: boolean | TlsOptions | undefined;
   /** Nodes with different cluster names refuse each other. Default 'default'. */
@@ -78,21 +84,21 @@ export interface ClusterConfig {
    */
   readonly entityCacheBytes?: number | undefined;
   /**
-   * Default true. A node that goes up or down more than five times in a minute is unsteady: its
-   * next nodeUp comes after a delay of 1, 2, 4 ... 60 s, if the node is still connected. Queries
-   * and `connectedNodes$` show the node without a delay.
+   * Delays nodeUp for flapping nodes. Default true. If a node goes up or down more than five times
+   * in a minute, its next nodeUp comes after 1, 2, 4 ... 60 s, provided that it is still connected.
+   * Queries and `connectedNodes$` show the node without delay.
    */
   readonly flapDamping?: boolean | undefined;
   /**
-   * Default false. Learns the limit of silence from the heartbeats of each node, instead of a fixed
-   * one. The limit is their mean interval, plus `acceptablePauseMs` (default 3,000), plus a few
-   * standard deviations of at least `minStdDevMs` (default 100): a node is down when phi reaches
-   * `threshold` (default 8, from 1 to 16).
+   * Enables the phi accrual failure detector, which derives each node's heartbeat timeout from its
+   * heartbeats. Default false. The timeout is their mean interval, plus `acceptablePauseMs`
+   * (default 3,000), plus a few standard deviations of at least `minStdDevMs` (default 100): a node
+   * is down when phi reaches `threshold` (default 8, from 1 to 16).
    */
   readonly phiAccrual?: boolean | Partial<PhiOptions> | undefined;
   /**
-   * Default false: guests read, send and ask. With true they may also start, stop, name and link
-   * actors of this node, and retry, repair or forget its entities.
+   * By default (false), guests can only read, send and ask. If true, they may also start, stop,
+   * name and link actors of this node, and retry, repair or forget its entities.
    */
   readonly guestsMayManage?: boolean | undefined;
   /**
@@ -102,8 +108,8 @@ export interface ClusterConfig {
    */
   readonly collectGarbage?: boolean | undefined;
   /**
-   * More names of fields with secret values, which `npx chartmesh show` must not print. Usual names
-   * such as `password`, `token` and `email` are included.
+   * Additional field names whose values `npx chartmesh show` redacts. Common names such as
+   * `password`, `token` and `email` are always redacted.
    */
   readonly secretNames?: readonly string[] | undefined;
   /**
@@ -117,19 +123,20 @@ export interface ClusterConfig {
    * of entities are redacted: see `secretNames`.
    */
   readonly inspect?: Inspector | undefined;
-  /** Changes single limits, as in `{ maxNodes: 4_096 }`. Default: the values of `LIMITS`. */
+  /** Overrides individual limits, as in `{ maxNodes: 4_096 }`. Default: the values of `LIMITS`. */
   readonly limits?: { readonly [K in keyof Limits]?: number | undefined } | undefined;
 }
 
-/** With a store, each other option has a default. */
+/** The options of `start` with a store, in which case all other options have defaults. */
 export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
   /**
-   * Keeps the entities of this cluster and the addresses of its nodes, but no secret. `port` is
-   * then the first free one from 4369. `host` is '127.0.0.1' unless the store is PostgreSQL and the
-   * node has a `clusterSecret` or certificates. Without these, `host` must be a loopback address.
+   * Stores the cluster's entities and the addresses of its nodes, but no secret. With a store,
+   * `port` defaults to the first free port from 4369. `host` defaults to '127.0.0.1' unless the
+   * store is PostgreSQL and the node has a `clusterSecret` or certificates. Without a secret or
+   * certificates, `host` must be a loopback address.
    *
-   * `start` rejects with the reason `store` if it cannot read the store. Once the node runs, its
-   * membership does not depend on the store.
+   * `start` rejects with the reason `store` if it cannot read the store. Once the node is running,
+   * its membership does not depend on the store.
    */
   readonly store: ClusterStore;
   /** The name in the node id, `name@host:port`. Default 'node'. */
@@ -147,7 +154,7 @@ export interface ResolvedConfig extends NodeConfig {
 
 export interface ParseOptions {
   readonly allowPortZero?: boolean;
-  /** The address to bind to without the option `host`. */
+  /** The bind address to use if `host` is not set. */
   readonly defaultHost?: string | undefined;
   readonly isGuest?: boolean | undefined;
 }

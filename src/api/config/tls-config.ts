@@ -16,11 +16,11 @@ export interface TlsOptions {
    * names the node's host, or has the URI `chartmesh://<clusterName>/<nodeName>`.
    */
   readonly cert: Pem;
-  /** The CA that signs the certificates of all nodes. While replacing a CA: the old and the new. */
+  /** The CA that signs the certificates of all nodes. To rotate the CA, list both old and new. */
   readonly ca: Pem | readonly Pem[];
   /** The passphrase of an encrypted key. */
   readonly passphrase?: string | undefined;
-  /** Lists of revoked certificates. */
+  /** Certificate revocation lists, as PEM. */
   readonly crl?: Pem | readonly Pem[] | undefined;
 }
 

@@ -1,9 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { Keys } from '../../ports.ts';
 
-/** The number of sessions proven by one secret. */
+/** The number of sessions authenticated with one secret. */
 export interface SecretUse {
-  /** The position in `clusterSecret` or `setSecrets`. Null for all secrets no longer accepted. */
+  /**
+   * The secret's index in `clusterSecret` or `setSecrets`. Null for all secrets that were removed.
+   */
   readonly index: number | null;
   readonly sessions: number;
 }

@@ -13,7 +13,7 @@ export interface DataPlane {
   opened(session: Session): void;
   /** The life of the peer is over for this node. */
   gone(session: Session): void;
-  /** The node stops. */
+  /** Called when the node stops. */
   stop(): void;
   /** On a guest. */
   readonly guest?: GuestPlane | null | undefined;

@@ -85,7 +85,7 @@ export class StoreSetupError extends ClusterError {
   }
 }
 
-/** The error for a tool that finds no tables in a store and does not create them itself. */
+/** The error for a process that only opens existing tables, such as a guest, and finds none. */
 export function unusedStore(store: string, table = 'chartmesh_node'): StoreSetupError {
   const hint = 'Name the store of the nodes, or start a node with Cluster.start({ store }).';
   return new StoreSetupError(store, 'tables', `it has no table ${table}`, hint);

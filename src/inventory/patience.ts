@@ -1,24 +1,31 @@
-/** When an instance counts as stuck in a state. */
+/** The rules for when an instance counts as stuck in a state. */
 import type { AnyStateNode } from 'xstate';
 import { fieldsOf } from '../fields.ts';
 
-/** Beyond this multiple of the usual stay, and some time for quick states, an instance is stuck. */
+/**
+ * An instance is stuck after this multiple of the usual time in its state, plus `STUCK_MS` of slack
+ * for states that are usually brief.
+ */
 const STUCK_FACTOR = 4;
 const STUCK_MS = 10_000;
 
-/** What a state declares counts before what was learned from other instances. */
+/** The time after which an instance is stuck. A declared limit overrides the learned one. */
 export function stuckAfterMs(usualMs: number | null, declaredMs: number | null = null): number {
   if (declaredMs !== null) return declaredMs;
   return usualMs === null ? Number.POSITIVE_INFINITY : STUCK_FACTOR * usualMs + STUCK_MS;
 }
 
-/** What the machine says about the time in a state. */
+/** What the machine's definition says about how long an instance may be in a state. */
 export interface Patience {
   /** `meta.stuckAfterMs` of the state, or null. */
   readonly declaredMs: number | null;
-  /** The state, or one inside it, invokes something. A delay is then a time limit, and no plan. */
+  /**
+   * The state or a descendant invokes an actor. An `after` is then a timeout, not a planned wait.
+   */
   readonly isWorking: boolean;
-  /** The state does no work, and an `after` in it or around it ends the stay. */
+  /**
+   * The state invokes nothing, and an `after` on it, a descendant or an ancestor ends the visit.
+   */
   readonly isTimed: boolean;
 }
 
@@ -34,7 +41,7 @@ export function patienceOf(node: AnyStateNode): Patience {
   };
 }
 
-/** `Infinity` declares that no stay is too long. */
+/** Validates `meta.stuckAfterMs`. `Infinity` declares that an instance is never stuck. */
 export function isStuckAfterMs(value: unknown): value is number {
   return typeof value === 'number' && value >= 0;
 }

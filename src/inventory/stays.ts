@@ -1,17 +1,17 @@
-/** Who is in a state, and since when. */
+/** Tracks which instances are in a state, and since when. */
 import type { Patience } from './patience.ts';
 import { UsualStay } from './usual-stay.ts';
 
 /**
- * One stay of an instance in a state. The stays of a state are a linked list in the order in which
- * they began, so that no question about the oldest ones has to look at all.
+ * One visit of an instance to a state. A state's visits form a linked list ordered by start time,
+ * so that finding the oldest ones needs no full scan.
  */
 export abstract class Stay {
   /** Null while the object is not in use. */
   state: StateRecord | null = null;
-  /** Whole milliseconds of the clock that does not jump. */
+  /** When the visit started, in whole milliseconds of the monotonic clock. */
   since = 0;
-  /** Counts the stays of this process. */
+  /** A sequence number across all visits in this process, used as the pagination cursor. */
   number = 0;
   older: Stay | null = null;
   newer: Stay | null = null;
@@ -22,16 +22,16 @@ let last = 0;
 /** A state of a machine on this node. */
 export class StateRecord {
   readonly id: string;
-  /** It has no states inside. */
+  /** Whether this is a leaf state. */
   readonly isInnermost: boolean;
   readonly patience: Patience;
   count = 0;
   #oldest: Stay | null = null;
   #newest: Stay | null = null;
-  /** A restored stay began before those that are older in the list. */
-  #isMixed = false;
-  /** All stays up to this one have numbers up to `passed`: the next page begins behind them. */
-  #mark: { stay: Stay | null; readonly passed: number } | null = null;
+  /** The list is out of order, because a restored visit started earlier than its predecessor. */
+  #isUnsorted = false;
+  /** The cached cursor position: this visit and all before it have numbers up to `passed`. */
+  #cursor: { stay: Stay | null; readonly passed: number } | null = null;
   #usual: UsualStay | null = null;
 
   constructor(id: string, isInnermost: boolean, patience: Patience) {
@@ -45,21 +45,21 @@ export class StateRecord {
   }
 
   get oldest(): Stay | null {
-    if (this.#isMixed) this.#sort();
+    if (this.#isUnsorted) this.#sort();
     return this.#oldest;
   }
 
-  /** The oldest stay with a higher number. Pages that follow each other walk over no stay twice. */
+  /** Returns the oldest visit with a higher number. Consecutive pages traverse no visit twice. */
   after(number: number): Stay | null {
     const first = this.oldest;
-    const mark = this.#mark && this.#mark.passed <= number ? this.#mark.stay : null;
+    const mark = this.#cursor && this.#cursor.passed <= number ? this.#cursor.stay : null;
     let passed = mark;
     let next = mark ? mark.newer : first;
     while (next && next.number <= number) {
       passed = next;
       next = next.newer;
     }
-    this.#mark = { stay: passed, passed: number };
+    this.#cursor = { stay: passed, passed: number };
     return next;
   }
 
@@ -72,20 +72,20 @@ export class StateRecord {
     stay.newer = null;
     if (this.#newest) {
       this.#newest.newer = stay;
-      if (since < this.#newest.since) this.#isMixed = true;
+      if (since < this.#newest.since) this.#isUnsorted = true;
     } else this.#oldest = stay;
     this.#newest = stay;
     this.count += 1;
   }
 
-  /** `now`: null for an end that says nothing about usual stays. */
+  /** Ends a visit. Pass null for `now` if its duration should not count towards the usual time. */
   leave(stay: Stay, now: number | null): void {
     const { older, newer } = stay;
     if (older) older.newer = newer;
     else this.#oldest = newer;
     if (newer) newer.older = older;
     else this.#newest = older;
-    if (this.#mark?.stay === stay) this.#mark.stay = older;
+    if (this.#cursor?.stay === stay) this.#cursor.stay = older;
     stay.state = null;
     this.count -= 1;
     if (now === null) return;
@@ -93,11 +93,11 @@ export class StateRecord {
     this.#usual.add(now - stay.since);
   }
 
-  /** Left to the next reader, so that thousands of entities can wake quickly. */
+  /** Sorts the list lazily, on the next read, so that thousands of entities can load quickly. */
   #sort(): void {
     const stays: Stay[] = [];
     for (let stay = this.#oldest; stay; stay = stay.newer) stays.push(stay);
-    // Pages follow the numbers, so these need the same order.
+    // Pagination uses the numbers as cursors, so reassign them in the new order.
     const numbers = stays.map(({ number }) => number).sort((a, b) => a - b);
     stays.sort((a, b) => a.since - b.since);
     for (const [at, stay] of stays.entries()) {
@@ -107,7 +107,7 @@ export class StateRecord {
     }
     this.#oldest = stays[0] ?? null;
     this.#newest = stays.at(-1) ?? null;
-    this.#mark = null;
-    this.#isMixed = false;
+    this.#cursor = null;
+    this.#isUnsorted = false;
   }
 }

@@ -1,13 +1,14 @@
 /**
- * Whether a node belongs to the cluster of its store.
+ * Split-brain resolution: decides whether a node belongs to the cluster of its store.
  *
- * Two living nodes without a link see the same fault, and only one of them may stop serving. So the
- * nodes have ranks, and a node is apart when it lacks the link to a living node of a higher rank.
+ * Two live nodes without a link see the same fault, and only one of them may stop serving. Nodes
+ * are therefore ranked, and a node is isolated (`apart`) when it has no link to a live node of
+ * higher rank.
  */
 import { LISTING } from '../limits.ts';
 import type { ListedNode } from '../ports.ts';
 
-/** `joining`: a node of a higher rank has no link yet, and may be dead. */
+/** `joining` means that there is no link yet to a higher-ranked node, which may be dead. */
 export type Standing = 'joining' | 'member' | 'apart';
 
 type Rank = Pick<ListedNode, 'founded' | 'links' | 'since' | 'uid'>;
@@ -23,42 +24,47 @@ function outranks(a: Rank, b: Rank): boolean {
 
 export interface Situation {
   readonly self: Rank;
-  /** The other entries at the last reading, without those of the nodes that have a link. */
+  /** The store's entries, as last read, of the other nodes to which this node has no link. */
   readonly unlinked: readonly ListedNode[];
-  /** Whether the last dial of the node has failed in a way that waiting does not mend. */
+  /** Whether the last dial of the node failed in a way that retrying will not fix. */
   readonly refuses: (node: ListedNode) => boolean;
 }
 
 interface Watched {
   readonly seen: number;
-  /** The node has renewed its entry while it had no link, so it has not died with the link. */
+  /**
+   * The node has renewed its entry since the link was lost, which proves that it is still running.
+   */
   isAlive: boolean;
-  /** Null while the node is no rival. */
+  /** When the node was first seen to outrank this one. Null while it does not. */
   rivalSinceMs: number | null;
 }
 
 export class StandingJudge {
   standing: Standing = 'joining';
-  /** The nodes of a higher rank that have no link and may be alive. */
+  /** The higher-ranked nodes that have no link to this node and may be alive. */
   rivals: readonly ListedNode[] = [];
   readonly #graceMs: number;
   #watched: ReadonlyMap<string, Watched> = new Map();
   #readAtMs: number | null = null;
-  /** The first reading after the last gap between two readings. */
+  /** When reading the store resumed after the last outage. */
   #resumedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `graceMs`: how long a link may be missing without consequences. */
+  /** `graceMs` is how long a link may be missing before this node is isolated. */
   constructor(graceMs: number) {
     this.#graceMs = graceMs;
   }
 
-  /** A member does not give way to a node that may just have died: a third one could move up. */
+  /**
+   * Whether this node defers to a higher-ranked one. A member does not defer to a node that may
+   * just have died, because a third node could then move up.
+   */
   get yields(): boolean {
     const isAlive = ({ uid }: ListedNode) => this.#watched.get(uid)?.isAlive === true;
     return this.standing === 'member' ? this.rivals.some(isAlive) : this.rivals.length > 0;
   }
 
-  /** The store has answered. */
+  /** Records a successful read of the store. */
   read(nowMs: number): void {
     if (this.#readAtMs !== null && !this.#isCurrent(nowMs)) this.#resumedAtMs = nowMs;
     this.#readAtMs = nowMs;
@@ -66,8 +72,8 @@ export class StandingJudge {
 
   judge({ self, unlinked, refuses }: Situation, nowMs: number): void {
     const isCurrent = this.#isCurrent(nowMs);
-    // After an outage of the store all entries are old, until their nodes have renewed them.
-    const isAgeTelling = this.standing !== 'apart' || nowMs - this.#resumedAtMs >= LISTING.deadMs;
+    // After a store outage, all entries look stale until their nodes have renewed them.
+    const isAgeReliable = this.standing !== 'apart' || nowMs - this.#resumedAtMs >= LISTING.deadMs;
     const watched = new Map<string, Watched>();
     const rivals: ListedNode[] = [];
     let isOverdue = false;
@@ -78,7 +84,7 @@ export class StandingJudge {
       watched.set(uid, watch);
       watch.isAlive ||= seen !== watch.seen;
       const mayLive = watch.isAlive
-        ? ageMs < LISTING.deadMs || !isAgeTelling
+        ? ageMs < LISTING.deadMs || !isAgeReliable
         : ageMs < LISTING.freshMs;
       if (!mayLive || node.yields || !outranks(node, self)) {
         watch.rivalSinceMs = null;

@@ -38,7 +38,7 @@ export type {
 
 /**
  * Like `createCluster()`, for tests: the node may listen on port 0, and `ports` replaces the clock,
- * the network or any further dependency.
+ * the network or any other dependency.
  */
 export function createTestCluster(ports: Partial<ClusterPorts> = {}): LocalCluster {
   return new LocalCluster({ ...systemPorts(), allowPortZero: true, ...ports });

@@ -10,8 +10,8 @@ import type {
 import type { ServerHandler, ServerTransport } from '../sharding/transport/transport.ts';
 
 /**
- * A memory transport that closes as soon as its test ends. `cleanUp` registers the closing
- * function: `onTestFinished` in Vitest, `(end) => t.after(end)` in `node:test`.
+ * A memory transport that closes when its test ends. `cleanUp` registers the teardown: pass
+ * `onTestFinished` in Vitest, or `(end) => t.after(end)` in `node:test`.
  */
 export function createMemoryTransport(
   cleanUp: (end: () => Promise<void>) => void,

@@ -82,7 +82,7 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
   }
 }
 
-interface Untold {
+interface Unsent {
   readonly entry: Entry;
   /** Whether the peer may already hold an entry with this key, so that a removal must be sent. */
   readonly isKnown: boolean;
@@ -96,10 +96,10 @@ export class DirectorySync {
    * Unsent additions and removals. An entry that was added and removed before being sent is in
    * neither map, so the maps never hold more entries than the two nodes do.
    */
-  readonly #present = new Map<string, Untold>();
+  readonly #present = new Map<string, Unsent>();
   readonly #removed = new Map<string, Entry>();
   /** Progress of a full resync. At its end, the peer removes the entries that were not resent. */
-  #repetition: 'no' | 'to begin' | 'begun' = 'no';
+  #resync: 'no' | 'to begin' | 'begun' = 'no';
   /** Messages sent in the current resync. */
   #pieces = 0;
 
@@ -121,15 +121,15 @@ export class DirectorySync {
 
   /** Starts a full resync, after which the peer holds exactly these entries. */
   repeatAll(own: ReadonlyMap<string, Entry>): void {
-    this.#repetition = 'to begin';
+    this.#resync = 'to begin';
     for (const [key, entry] of own) this.put(key, entry);
   }
 
   /** Sends the pending changes. Returns false if the peer's send queue is full. */
   flush(): boolean {
-    if (this.#repetition === 'to begin') {
+    if (this.#resync === 'to begin') {
       if (!this.#send(['entries.anew'])) return false;
-      this.#repetition = 'begun';
+      this.#resync = 'begun';
       this.#pieces = 0;
     }
     for (const chunk of chunksOf(this.#changes(), this.#chunkBytes)) {
@@ -140,9 +140,9 @@ export class DirectorySync {
         this.#present.delete(keyOf(entry));
       }
     }
-    if (this.#repetition === 'begun') {
+    if (this.#resync === 'begun') {
       if (!this.#send(['entries.end', this.#pieces])) return false;
-      this.#repetition = 'no';
+      this.#resync = 'no';
     }
     return true;
   }

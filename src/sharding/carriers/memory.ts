@@ -25,7 +25,7 @@ interface QueuedFrame extends RequestFrame {
 }
 
 /**
- * A transport for the nodes and clients of one process. Behaves like a transport between machines:
+ * A transport for the nodes and clients of one process. Behaves like a transport between hosts:
  * data is copied, messages arrive after the call, and errors have the same classes.
  *
  * @throws InvalidShardingOptionError

@@ -47,8 +47,9 @@ export interface MeshTransportOptions extends TransportOptions {
 }
 
 /**
- * A transport for nodes and clients on the nodes of a cluster. Requests need a running cluster.
- * When the cluster stops, all subscriptions end. After a new start, shards can be subscribed again.
+ * A transport for nodes and clients that uses the cluster's own connections. Requests need a
+ * running cluster. When the cluster stops, all subscriptions end. After a restart, shards can be
+ * subscribed again.
  *
  * @throws InvalidShardingOptionError
  */
@@ -66,7 +67,7 @@ export function meshTransport(
   return new MeshTransport(inside, name, { clock: inside.clock, ...others });
 }
 
-/** A transport that knows the connected nodes, as a `Node` with the option `numShards` needs. */
+/** A transport that tracks the connected nodes, which a `Node` needs to compute its own shards. */
 export class MeshTransport extends CarriedTransport implements LiveTransport {
   readonly #carrier: MeshCarrier;
   readonly #actors: Actors;
@@ -103,7 +104,9 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
     return () => void serving.delete(served);
   }
 
-  /** Leaves all services first, so other nodes take the shards while the handlers finish. */
+  /**
+   * Leaves all services first, so that other nodes take over the shards while the handlers finish.
+   */
   override close(options: CloseOptions = {}): Promise<void> {
     this.#actors.beforeDraining.delete(this.#handOver);
     this.#carrier.leaveServices();

@@ -18,7 +18,7 @@ export interface NatsTransportOptions extends TransportOptions, NatsServerOption
    * server need different prefixes, unless they share their shards. Default: `chartmesh`.
    */
   readonly prefix?: string | undefined;
-  /** Prefix of the subjects for answers. Default: `_INBOX`. */
+  /** Prefix of the subjects for replies. Default: `_INBOX`. */
   readonly inboxPrefix?: string | undefined;
   /**
    * An existing connection of `@nats-io/transport-node`, instead of `servers`. Use this for all

@@ -18,23 +18,23 @@ const REQUEST_OPTIONS = ['timeoutMs', 'signal', 'within'];
 const OPTIONS = ['transport', 'numShards', 'seed', 'envelopeOptions', 'timeoutMs', 'clock'];
 
 export interface ClientOptions {
-  /** Carries the requests to the nodes. */
+  /** The transport that delivers requests to the nodes. */
   readonly transport: ClientTransport;
   /**
    * The number of shards. All nodes and clients must use the same number and the same seed.
    * Otherwise a client sends a key to the wrong shard.
    */
   readonly numShards: number;
-  /** Default: no seed. */
+  /** The seed for hashing keys to shards. Default: none. */
   readonly seed?: string | undefined;
-  /** Options of all messages. Options of a scope or a call override these options. */
+  /** Default options for all messages. A scoped client or a single call can override them. */
   readonly envelopeOptions?: readonly EnvelopeOption[] | undefined;
   /**
-   * Time limit of all requests, in milliseconds. Default: the remaining time of the handler given
-   * as `within`, else the message's TTL, else 5,000.
+   * Default timeout for requests, in milliseconds. If not set: the remaining time of the handler
+   * passed as `within`, else the message's TTL, else 5,000.
    */
   readonly timeoutMs?: number | undefined;
-  /** The clock for the times of messages. Pass `node.clock` in a simulation. */
+  /** The clock for message timestamps. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
 }
 
@@ -42,7 +42,7 @@ export interface ClientOptions {
 export class Client {
   readonly numShards: number;
   readonly seed: string;
-  /** Emits each notify of the whole transport that fails late, from the subscription on. */
+  /** Emits each notify on this transport, by any client, that fails after the call has returned. */
   readonly failures$: Observable<NotifyFailure>;
   readonly #transport: ClientTransport;
   readonly #options: readonly ClientOption[];
@@ -82,7 +82,9 @@ export class Client {
     return this.#keyShards.shardOf(key);
   }
 
-  /** Asks a shard. Always settles: with the bytes of the answer, or with a `ShardingError`. */
+  /**
+   * Sends a request to a shard. Resolves to the reply's bytes, or rejects with a `ShardingError`.
+   */
   requestShard(
     shard: number,
     type: string,
@@ -95,8 +97,8 @@ export class Client {
   }
 
   /**
-   * Sends a message to a shard without waiting for an answer. Throws the errors that are known at
-   * once; `failures$` reports later errors.
+   * Sends a message to a shard without waiting for a reply. Errors that are known immediately are
+   * thrown; `failures$` reports later ones.
    *
    * @throws ShardingError
    */
@@ -111,7 +113,10 @@ export class Client {
     );
   }
 
-  /** Asks a key's shard. Always settles: with the bytes of the answer, or a `ShardingError`. */
+  /**
+   * Sends a request to a key's shard. Resolves to the reply's bytes, or rejects with a
+   * `ShardingError`.
+   */
   requestKey(
     key: string,
     type: string,
@@ -152,7 +157,7 @@ export class Client {
     });
   }
 
-  /** For `ScopedClient`, which has checked the shard. */
+  /** Sends a request on behalf of `ScopedClient`, which has already validated the shard. */
   send(
     message: EnvelopeInit,
     key: string | undefined,
@@ -162,7 +167,7 @@ export class Client {
     return this.#transport.request(this.#envelope(message, key, all), requestOptions(all));
   }
 
-  /** For `ScopedClient`, which has checked the shard. */
+  /** Sends a notify on behalf of `ScopedClient`, which has already validated the shard. */
   tell(message: EnvelopeInit, key: string | undefined, options: readonly ClientOption[]): void {
     this.#transport.notify(this.#envelope(message, key, this.#withDefaults(options)));
   }

@@ -27,7 +27,7 @@ interface Schemas {
 
 /**
  * A message type. `Sent` and `Answer` are the types at the client, `Received` and `Given` at the
- * handler. The types on both sides differ when a schema transforms a value.
+ * handler. The two sides differ when a schema transforms a value.
  */
 export class Message<Sent = unknown, Received = Sent, Given = unknown, Answer = Given> {
   readonly type: string;
@@ -162,9 +162,9 @@ export function messageHandler(...routes: readonly MessageRoute[]): ServerHandle
 const GENERIC_CLASSES = new Set<unknown>([Object, Array, Map, Set, Date, Uint8Array, Buffer]);
 
 /**
- * Finds the message type of a payload. The order: its method or property `messageType`, its method
- * `MessageType`, the static `messageType` of its class, the name of its class. Bundlers may rename
- * classes, so set the type explicitly in bundled code.
+ * Finds the message type of a payload. Tries, in order: its method or property `messageType`, its
+ * method `MessageType`, the static `messageType` of its class, the name of its class. Bundlers may
+ * rename classes, so set the type explicitly in bundled code.
  *
  * @throws MessageTypeError
  */

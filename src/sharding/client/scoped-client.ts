@@ -8,7 +8,7 @@ import { markSendErrors } from '../transport/send-errors.ts';
 import type { RequestOptions } from '../transport/transport.ts';
 import { checkMessage, isMessage, type Message, messageTypeOf } from './message.ts';
 
-/** `withHeader`, `withTtl`, or an object of `RequestOptions`. The later option wins. */
+/** `withHeader`, `withTtl`, or a `RequestOptions` object. Later options override earlier ones. */
 export type ClientOption = EnvelopeOption | RequestOptions;
 
 /** The target of a `ScopedClient`, and the options of all its messages. */
@@ -46,7 +46,7 @@ export class ScopedClient {
     return this.#scope.shard;
   }
 
-  /** The key of this client; undefined for a client of a shard. */
+  /** The key of this client. Undefined if the client is scoped to a shard. */
   get key(): string | undefined {
     return this.#scope.key;
   }
@@ -54,10 +54,10 @@ export class ScopedClient {
   /**
    * Sends a request. Rejects with a `ShardingError`.
    *
-   * With a `Message`: sends the input, and resolves to the typed answer.
+   * With a `Message`: sends the input, and resolves to the typed reply.
    *
    * With a payload alone: calls the payload's method `validate`, if present, and sends the payload
-   * as JSON. `messageTypeOf` finds the message type. Resolves to the bytes of the answer.
+   * as JSON. `messageTypeOf` finds the message type. Resolves to the bytes of the reply.
    */
   request<Sent, Received, Given, Answer>(
     message: Message<Sent, Received, Given, Answer>,
@@ -76,7 +76,7 @@ export class ScopedClient {
   }
 
   /**
-   * Like `request`, without waiting for an answer. Reports errors like `Client.notifyShard`.
+   * Like `request`, without waiting for a reply. Reports errors like `Client.notifyShard`.
    *
    * @throws ShardingError
    */

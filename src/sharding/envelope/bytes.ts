@@ -2,7 +2,7 @@ import { PayloadTooLargeError } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits.ts';
 import { isBytes } from '../../wire/payload/realm.ts';
 
-/** Data of a message. A string is sent as UTF-8. */
+/** The payload of a message. A string is sent as UTF-8. */
 export type Bytes = Uint8Array | string;
 
 const NOTHING = new Uint8Array(0);

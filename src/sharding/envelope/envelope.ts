@@ -20,13 +20,13 @@ export interface EnvelopeInit {
   /** Time to live in milliseconds. Default 0, which means no limit. */
   readonly ttlMs?: number | undefined;
   /**
-   * Milliseconds since 1970. Default 0: the sender sets the time if the envelope has a TTL. A
-   * handler sees the time by the clock of the sender.
+   * The creation time in milliseconds since 1970, on the sender's clock. Default 0, in which case
+   * the sender sets it if the envelope has a TTL.
    */
   readonly createdAtMs?: number | undefined;
 }
 
-/** Changes the parts of an envelope before its creation. See `withHeader` and `withTtl`. */
+/** Modifies the fields of an envelope before it is created. See `withHeader` and `withTtl`. */
 export type EnvelopeOption = (init: EnvelopeInit) => EnvelopeInit;
 
 /** Sets a header. A later value replaces an earlier value of the same name. */
@@ -51,8 +51,8 @@ export function withTtl(ttlMs: number): EnvelopeOption {
 type EnvelopeClock = Pick<Clock, 'now' | 'wallNow'>;
 
 /**
- * A message to a shard. The monotonic clock of the present process measures its age, and only the
- * rest of its TTL travels. So a wall clock that jumps or is wrong cannot expire a message.
+ * A message to a shard. Its age is measured on the local monotonic clock, and only the remaining
+ * TTL is transmitted, so a wrong or jumping wall clock cannot expire a message.
  */
 export class Envelope {
   readonly shard: number;
@@ -65,7 +65,7 @@ export class Envelope {
   /** A time of the monotonic clock. */
   readonly #expiresAt: number;
 
-  /** `leftMs`: the rest of the TTL of a received envelope, whose creation time is foreign. */
+  /** `leftMs` is the remaining TTL of a received envelope, which was created on another clock. */
   constructor(init: EnvelopeInit, dates: EnvelopeClock = systemClock, leftMs?: number) {
     const { ttlMs = 0, createdAtMs = 0 } = init;
     this.shard = init.shard;
@@ -82,7 +82,8 @@ export class Envelope {
   }
 
   /**
-   * Takes an envelope, also of a second copy of this package, or its fields.
+   * Creates an envelope from its fields or from another envelope, even one from a second copy of
+   * this package.
    *
    * @throws InvalidEnvelopeError
    */
@@ -99,18 +100,22 @@ export class Envelope {
     return Object.hasOwn(this.headers, name) ? this.headers[name] : undefined;
   }
 
-  /** True after the end of the TTL. False without a TTL or without a creation time. */
+  /** Whether the TTL has expired. False if there is no TTL or no creation time. */
   expired(): boolean {
     return this.#expiresAt !== Number.POSITIVE_INFINITY && this.#clock.now() > this.#expiresAt;
   }
 
-  /** The rest of the TTL in milliseconds. 0 after its end, or without a TTL or a creation time. */
+  /**
+   * The remaining TTL in milliseconds. 0 if it has expired, or without a TTL or a creation time.
+   */
   ttl(): number {
     if (this.#expiresAt === Number.POSITIVE_INFINITY) return 0;
     return Math.max(0, this.#expiresAt - this.#clock.now());
   }
 
-  /** Starts the TTL now. Returns the same envelope if the TTL is running or missing. */
+  /**
+   * Starts the TTL now. Returns the same envelope if the TTL has already started or there is none.
+   */
   stamped(dates: EnvelopeClock): Envelope {
     if (this.ttlMs <= 0 || this.createdAtMs > 0) return this;
     return new Envelope({ ...this, createdAtMs: dates.wallNow() }, dates);

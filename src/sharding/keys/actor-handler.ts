@@ -26,18 +26,18 @@ import type { HandlerLease } from './key-slot.ts';
 export type KeyBehavior = AnyActorLogic | AnyActor | Server | Handler;
 
 export interface ActorHandlerOptions extends KeyHandlerOptions {
-  /** An actor ends after this many ms without a message. `Infinity`: never. Default 120,000. */
+  /** Idle timeout of an actor in milliseconds; `Infinity` disables it. Default 120,000. */
   readonly idleMs?: number | undefined;
   /** The input of a key's actor at its start. Default: `{ key }`. */
   readonly input?: ((key: string) => unknown) | undefined;
   /**
    * Turns an envelope into the message for the actor. An XState actor gets a shallow copy, with
-   * `replyTo` for a request. Default: the JSON data, with the envelope's
-   * type as `type`. Data that is no object becomes the property `data`. An actor that makes
-   * requests needs the context in its message, to pass it on as `within`.
+   * `replyTo` for a request. Default: the JSON data, with the envelope's type as `type`. Data that
+   * is not an object becomes the property `data`. An actor that makes requests needs the context in
+   * its message, to pass it on as `within`.
    */
   readonly toEvent?: ToEvent | undefined;
-  /** Checks each message. The actor receives the result of the schema. */
+  /** Validates each message. The actor receives the schema's output. */
   readonly schema?: StandardSchema | undefined;
   /** The clock for `idleMs` and the delays of machines. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
@@ -46,12 +46,12 @@ export interface ActorHandlerOptions extends KeyHandlerOptions {
 const OPTIONS = [...KEY_HANDLER_OPTIONS, 'input', 'toEvent', 'schema'];
 
 /**
- * A handler that starts an actor for each key, with the key's first message.
+ * A handler that starts one actor per key, when the key's first message arrives.
  *
- * An actor answers through `replyTo`. A function or a server answers with its return value. Bytes
+ * An actor replies through `replyTo`. A function or a server replies with its return value. Bytes
  * are sent unchanged, and other values as JSON.
  *
- * When an actor fails or ends, its waiting requests fail. The next message starts a new actor.
+ * When an actor fails or ends, its pending requests fail. The next message starts a new actor.
  *
  * @throws InvalidShardingOptionError
  */

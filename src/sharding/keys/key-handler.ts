@@ -6,9 +6,9 @@ import { KeyTable } from './key-table.ts';
 
 /** A `ServerHandler` with one handler for each key. */
 export interface KeyHandler extends ServerHandler {
-  /** Number of keys with a handler, without ending handlers. */
+  /** Number of keys that have a handler, not counting handlers that are closing. */
   readonly size: number;
-  /** Number of ending handlers. */
+  /** Number of handlers that are closing. */
   readonly ending: number;
   /** Refuses new messages. All calls share a promise, resolved once all handlers end. */
   close(): Promise<void>;

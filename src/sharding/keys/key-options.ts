@@ -15,13 +15,13 @@ export type CreateForKey = (
 
 export interface KeyHandlerOptions {
   /**
-   * The number of keys with a kept handler. Default 1,024; `Infinity` keeps all. The least recently
-   * used handler ends first; charts with a pending delay or promise end last, as `onError` hears.
+   * The size of the LRU cache of handlers. Default 1,024; `Infinity` keeps all. Statecharts with a
+   * pending delay or promise are evicted last, and their eviction is reported to `onError`.
    */
   readonly cacheSize?: number | undefined;
   /**
-   * A handler ends after this time without a message, in milliseconds. Charts with a pending delay
-   * or promise stay. Default: never.
+   * Idle timeout of a handler, in milliseconds. Statecharts with a pending delay or promise are
+   * exempt. Default: none.
    */
   readonly idleMs?: number | undefined;
   /**
@@ -32,8 +32,9 @@ export interface KeyHandlerOptions {
   /** Finds the key of a message. Default: the header `x-clstr-key`. */
   readonly extract?: ((envelope: Envelope) => string) | undefined;
   /**
-   * Gets each error of a handler's `close`, and an `ActorEndedError` when an actor fails by itself
-   * or `cacheSize` ends a chart with a pending delay or promise. Default: a process warning.
+   * Receives each error from a handler's `close`, and an `ActorEndedError` when an actor fails on
+   * its own or `cacheSize` evicts a statechart with a pending delay or promise. Default: a process
+   * warning.
    */
   readonly onError?: ((failure: KeyFailure) => void) | undefined;
   /** The clock for `idleMs`. Pass `node.clock` in a simulation. */

@@ -8,7 +8,9 @@ import type { ServerHandler } from '../transport/transport.ts';
 /** The handler of one key. */
 export interface KeyHandling {
   readonly handle: ServerHandler;
-  /** Called at the end of the handler. A new handler for the key waits for the returned promise. */
+  /**
+   * Called when the handler is removed. A new handler for the key waits for the returned promise.
+   */
   close?(): unknown;
 }
 
@@ -104,11 +106,11 @@ export class KeySlot {
   }
 }
 
-/** Lets the handler of a key give up its place. */
+/** Lets the handler of a key release its slot in the cache. */
 export interface KeyLease {
   /**
-   * Gives up the place of a handler that has ended by itself, without a call of `close`. The next
-   * message of the key creates a new handler, after `rest` has settled.
+   * Releases the slot of a handler that has ended on its own; `close` is not called. The key's next
+   * message creates a new handler, once `rest` has settled.
    */
   leave(rest?: PromiseLike<unknown>): void;
 }

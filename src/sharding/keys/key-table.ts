@@ -35,7 +35,7 @@ export class KeyTable {
   /** True without a function of the user. */
   readonly #warns: boolean;
   readonly #clock: Clock;
-  /** `Infinity`: never. */
+  /** The idle timeout. `Infinity` disables it. */
   readonly #idleMs: number;
   readonly #idleCheck: ReturnType<typeof pauseBefore>;
   readonly #slots: KeyCache;

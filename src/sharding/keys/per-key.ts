@@ -3,14 +3,14 @@ import { onAbort } from '../../actors/association/on-abort.ts';
 import { HandlerClosedError } from '../../errors/handlers.ts';
 
 export interface PerKeyOptions {
-  /** Number of waiting tasks for each key. Default: no limit. */
+  /** Maximum number of queued tasks per key. Default: no limit. */
   readonly maxWaiting?: number | undefined;
   /** Called when the last task of a key has ended. */
   readonly emptied?: ((key: string) => void) | undefined;
 }
 
 export interface TaskOptions {
-  /** An abort before the start of the task cancels the task and rejects its promise. */
+  /** Aborting it before the task starts cancels the task and rejects its promise. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -39,12 +39,12 @@ export class PerKey {
     return this.#queues.size;
   }
 
-  /** True when a task of the key waits or runs. */
+  /** Whether the key has a queued or running task. */
   has(key: string): boolean {
     return this.#queues.has(key);
   }
 
-  /** True when one more task of the key may wait. */
+  /** Whether the key's queue has room for another task. */
   hasRoom(key: string): boolean {
     return (this.#queues.get(key)?.size ?? 0) <= this.#maxWaiting;
   }

@@ -3,7 +3,7 @@ import type { ServerHandler, ServerTransport, Subscription } from '../transport/
 
 /** The shards of a running node. */
 export interface ShardAssignment {
-  /** The current shards, ascending. */
+  /** The current shards, in ascending order. */
   readonly shards: readonly number[];
   /** Resolves once requests for the shards arrive. */
   begin(): Promise<void>;

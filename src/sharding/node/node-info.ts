@@ -8,7 +8,7 @@ export const NODE_INFO_TYPE = 'clstr.node.info';
 
 export interface ShardNodeInfo {
   readonly nodeId: string;
-  /** Ascending. */
+  /** The node's shards, in ascending order. */
   readonly shards: readonly number[];
 }
 

@@ -24,22 +24,22 @@ const OPTIONS = [
 ];
 
 interface CommonOptions {
-  /** Gets each request for the node's shards, and returns the answer. */
+  /** Handles each request for the node's shards, and returns the reply. */
   readonly handler: ServerHandler;
-  /** Time in milliseconds for running handlers when the node stops. Default 5,000. */
+  /** Grace period for running handlers when the node stops, in milliseconds. Default 5,000. */
   readonly drainTimeoutMs?: number | undefined;
   /** Receives a warning for each failed handler, without the message's data. */
   readonly logger?: Logger | undefined;
-  /** The clock for time limits. Pass `node.clock` in a simulation. */
+  /** The clock for timeouts. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
   /** The source of a generated `nodeId`. Pass `node.random` in a simulation. */
   readonly random?: Random | undefined;
 }
 
 export interface GivenShardsOptions extends CommonOptions {
-  /** Default: `node-` and six random characters. */
+  /** The id of this node. Default: `node-` followed by six random characters. */
   readonly nodeId?: string | undefined;
-  /** Brings the requests for the node's shards. */
+  /** The transport that delivers the requests for the node's shards. */
   readonly transport: ServerTransport;
   /** The shards of this node. A node without shards receives no requests. */
   readonly shards: readonly number[];
@@ -48,24 +48,24 @@ export interface GivenShardsOptions extends CommonOptions {
    * were sent to the wrong shard with `ShardsDifferError`. Default: the node accepts every key.
    */
   readonly numShards?: number | undefined;
-  /** The seed of the clients; needs `numShards`. Default: no seed. */
+  /** The hash seed, the same as in the clients. Requires `numShards`. Default: none. */
   readonly seed?: string | undefined;
 }
 
 /**
- * Options of a node that divides all shards with the connected nodes. All must use the same number
- * of shards and seed. The node has the id of its cluster node, which must be running.
+ * Options of a node that shares the shards with the connected nodes automatically. All must use the
+ * same shard count and seed. The node has the id of its cluster node, which must be running.
  */
 export interface LiveShardsOptions extends CommonOptions {
-  /** Leave it out: the node has the id of its cluster node. */
+  /** Omit it: the node has the id of its cluster node. */
   readonly nodeId?: undefined;
-  /** A `meshTransport`, which also tells which nodes share the shards. */
+  /** A `meshTransport`, which also reports which nodes share the shards. */
   readonly transport: LiveTransport;
-  /** Leave it out: the node computes its share. `GivenShardsOptions` takes a list. */
+  /** Omit it: the node computes its own share. To list the shards, see `GivenShardsOptions`. */
   readonly shards?: undefined;
   /** The total number of shards, the same on all nodes and clients. */
   readonly numShards: number;
-  /** Default: no seed. */
+  /** The seed for hashing keys to shards. Default: none. */
   readonly seed?: string | undefined;
 }
 

@@ -21,7 +21,7 @@ import type { ShardAssignment } from './given-shards.ts';
 import { NODE_INFO_TYPE, type ShardNodeInfo, writeNodeInfo } from './node-info.ts';
 import { checkNodeOptions, type NodeOptions, roleOf } from './node-options.ts';
 
-/** A failed handler of this node. The requester receives the error with the answer. */
+/** A handler failure on this node. The caller receives the error as its reply. */
 export interface HandlerFailure {
   readonly nodeId: string;
   readonly shard: number;
@@ -37,9 +37,9 @@ export class Node {
   readonly nodeId: string;
   /** Emits the current shards on subscription, and all shards again after each change. */
   readonly shards$: Observable<readonly number[]>;
-  /** Resolves once all shards are subscribed. Rejects when the node stops earlier. */
+  /** Resolves once all shards are subscribed. Rejects if the node stops before that. */
   readonly started: Promise<void>;
-  /** Emits each failure of a handler, from the subscription on. */
+  /** Emits each handler failure. Earlier failures are not replayed. */
   readonly failures$: Observable<HandlerFailure>;
   readonly #transport: ServerTransport;
   readonly #assignment: ShardAssignment;

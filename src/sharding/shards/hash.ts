@@ -38,8 +38,9 @@ export function hash64(bytes: Uint8Array): Hash64 {
 }
 
 /**
- * The shard of a key, or 0 without shards. Every node, in any language, gets the same result. Texts
- * are not normalised: `é` as one code point and as two code points are different keys.
+ * The shard of a key, or 0 if there are no shards. Every node, in any language, gets the same
+ * result. Strings are not normalised: `é` as one code point and as two code points are different
+ * keys.
  *
  * @throws UnhashableTextError, InvalidShardCountError
  */

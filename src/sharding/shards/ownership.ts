@@ -87,7 +87,7 @@ export class OwnershipTable {
     });
   }
 
-  /** Removes a node. Returns all shards with a new owner or without owner, ascending. */
+  /** Removes a node. Returns the shards that changed or lost their owner, in ascending order. */
   leave(nodeId: string): readonly number[] {
     this.#members = this.#members.filter(({ id }) => id !== nodeId);
     return this.#reassign((owner, shard) =>

@@ -32,24 +32,26 @@ import type {
 
 /** Options of every transport. */
 export interface TransportOptions {
-  /** Handlers that work at the same time. Default 100; `Infinity` sets no limit. */
+  /** Maximum number of concurrent handlers. Default 100; `Infinity` means no limit. */
   readonly maxConcurrentHandlers?: number | undefined;
-  /** The same for each shard. A full shard delays no other shard. Default: no limit. */
+  /**
+   * Maximum concurrent handlers per shard. A full shard delays no other shard. Default: no limit.
+   */
   readonly maxConcurrentPerShard?: number | undefined;
   /**
-   * Requests that wait for a free handler, or for the turn of their serial key. More requests
+   * Maximum number of requests queued for a free handler or behind a serial key. Further requests
    * fail with `ShardOverloadedError`. Default 10,000.
    */
   readonly maxWaitingRequests?: number | undefined;
-  /** Total data of the waiting requests. Default 64 MiB. */
+  /** Maximum total payload of the queued requests. Default 64 MiB. */
   readonly maxWaitingBytes?: number | undefined;
-  /** Requests without an answer yet, at most 65,000. Default 10,000. */
+  /** Maximum number of requests awaiting a reply, up to 65,000. Default 10,000. */
   readonly maxPendingRequests?: number | undefined;
-  /** Time limit of a handler, in milliseconds. Default 30,000. */
+  /** Timeout of a handler, in milliseconds. Default 30,000. */
   readonly handlerTimeoutMs?: number | undefined;
   /** Gets the outcome of each request sent or handled by this transport, for logs and metrics. */
   readonly onOutcome?: ((outcome: RequestOutcome) => void) | undefined;
-  /** The clock for time limits. Pass `node.clock` in a simulation. */
+  /** The clock for timeouts. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
 }
 

@@ -1,7 +1,7 @@
 /** Decides which requests start now, wait, or are refused. */
 
 export interface SlotLimits {
-  /** `Infinity` sets no limit. */
+  /** Maximum number of concurrent handlers. `Infinity` means no limit. */
   readonly maxConcurrentHandlers: number;
   /** The same limit for each shard. */
   readonly maxConcurrentPerShard: number;

@@ -5,15 +5,15 @@ import type { Envelope } from '../envelope/envelope.ts';
 
 export interface RequestOptions {
   /**
-   * Time limit in milliseconds, more than 0. Default: the remaining time of the handler given as
-   * `within`, else the rest of the envelope's TTL, else 5,000.
+   * Timeout in milliseconds, greater than 0. Default: the remaining time of the handler passed as
+   * `within`, else the envelope's remaining TTL, else 5,000.
    */
   readonly timeoutMs?: number | undefined;
   /** Aborting it fails the request with `RequestCancelledError`. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The context of the handler that makes this request. The request ends with the handler, and gets
-   * no more time than the handler has left.
+   * The context of the handler that makes this request. The request is cancelled with that handler,
+   * and inherits its deadline.
    */
   readonly within?: HandlerContext | undefined;
 }
@@ -21,13 +21,13 @@ export interface RequestOptions {
 /** A notify that failed after `notify` had returned. */
 export interface NotifyFailure {
   readonly shard: number;
-  /** Empty when a server has dropped the notify without naming its type. */
+  /** The message type. Empty if a server dropped the notify without reporting its type. */
   readonly type: string;
   readonly error: ShardingError;
 }
 
 export interface CloseOptions {
-  /** Time in milliseconds for unfinished handlers and requests. Default 5,000. */
+  /** Grace period for unfinished handlers and requests, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -38,23 +38,23 @@ export interface ClientTransport {
    */
   request(envelope: Envelope, options?: RequestOptions): Promise<Uint8Array>;
   /**
-   * Sends an envelope without waiting for an answer. Throws the errors that are known at once.
-   * `onNotifyFailure` reports later errors, if the connection allows this.
+   * Sends an envelope without waiting for a reply. Errors that are known immediately are thrown.
+   * `onNotifyFailure` reports later ones, if the connection allows.
    *
    * @throws ShardingError
    */
   notify(envelope: Envelope): void;
   /** Calls `listener` for failed notifies, until the returned function is called. */
   onNotifyFailure(listener: (failure: NotifyFailure) => void): () => void;
-  /** See `Transport.close`. */
+  /** Closes the transport after a grace period for current work. See `Transport.close`. */
   close(options?: CloseOptions): Promise<void>;
 }
 
 /** The handler's view of a request: whether the requester still waits, and for how long. */
 export interface HandlerContext {
-  /** Aborted when the requester stops waiting, or the handler exceeds its time limit. */
+  /** Aborted when the caller stops waiting, or the handler times out. */
   readonly signal: AbortSignal;
-  /** True when the requester expects no answer. */
+  /** True if the caller expects no reply. */
   readonly isNotify: boolean;
   /** The remaining time of the handler, in milliseconds. */
   remainingMs(): number;
@@ -63,7 +63,10 @@ export interface HandlerContext {
 /** `void` allows functions that are declared without a return value. */
 type Nothing = undefined | ReturnType<() => void>;
 
-/** Returns the answer to a request; no value is an empty answer. An error fails the request. */
+/**
+ * Returns the reply to a request; returning nothing sends an empty reply. Throwing fails the
+ * request.
+ */
 export type ServerHandler = (
   envelope: Envelope,
   context: HandlerContext,
@@ -100,11 +103,11 @@ export interface ServerTransport {
     options?: SubscribeOptions,
   ): Promise<Subscription>;
   /**
-   * Makes `cluster.ready()` and metrics look at a server, until the returned function is called.
-   * Only transports of a cluster have the method.
+   * Includes a server in `cluster.ready()` and the metrics, until the returned function is called.
+   * Only the transports of a cluster have this method.
    */
   addServer?(server: ShardServer): () => void;
-  /** See `Transport.close`. */
+  /** Closes the transport after a grace period for current work. See `Transport.close`. */
   close(options?: CloseOptions): Promise<void>;
 }
 
@@ -118,20 +121,22 @@ export interface Transport extends ClientTransport, ServerTransport {
 
 /** The current load of a transport. */
 export interface TransportLoad {
-  /** Requests without an answer yet. */
+  /** Requests that are awaiting a reply. */
   readonly pending: number;
-  /** Running handlers, even if their requester has given up or they await their key's turn. */
+  /**
+   * Running handlers, including those whose caller has given up or that wait behind a serial key.
+   */
   readonly working: number;
   /** Requests waiting for a free handler. */
   readonly waiting: number;
-  /** Answers that came after their request had ended, since the start. */
+  /** Total number of replies that arrived after their request had ended. */
   readonly lateAnswers: number;
 }
 
 export interface PartWatcher {
-  /** The nodes of this or another service have changed. Called at the end of the turn. */
+  /** Called at the end of the tick when the nodes of this or another service have changed. */
   changed(): void;
-  /** This node has lost its part without a call of `leave`. */
+  /** Called when this node loses its membership without calling `leave`. */
   ended(): void;
 }
 
@@ -146,7 +151,7 @@ export interface Part {
   readonly nodeId: string;
   /** The ids of all connected nodes in the service, including this node, in no order. */
   nodeIds(): readonly string[];
-  /** A node in another service over the same transport, if any. */
+  /** Returns a node that is in a different service on the same transport, if there is one. */
   stranger(): Stranger | undefined;
   leave(): void;
 }
@@ -157,7 +162,7 @@ export interface LiveTransport extends ServerTransport {
   readonly nodeId: string;
   /**
    * Joins a service, whose nodes know each other. Resolves once this node knows the members. The
-   * members learn of this node together with all its shards subscribed in the same turn.
+   * members learn of this node together with all shards that it subscribes in the same tick.
    *
    * @throws TransportDownError, TransportClosedError
    */
@@ -171,8 +176,8 @@ export interface RequestOutcome {
   readonly shard: number;
   readonly type: string;
   readonly isNotify: boolean;
-  /** Milliseconds until the answer; 0 for a notify on the side of its sender. */
+  /** Milliseconds until the reply. 0 for a notify on the sender's side. */
   readonly tookMs: number;
-  /** Undefined after a success. */
+  /** The error with which the request failed. Undefined on success. */
   readonly error?: ShardingError | undefined;
 }

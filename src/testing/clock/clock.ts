@@ -83,18 +83,21 @@ export class TestClock implements Clock {
     return this.#pending;
   }
 
-  /** The clock of the node with the latest callback. Null if no node had the latest callback. */
+  /**
+   * The clock of the node that ran the latest callback. Null if that callback belonged to no node.
+   */
   get latest(): NodeClock | null {
     return this.#latest;
   }
 
-  /** A clock for one more node. `wallOffsetMs` shifts the node's date. */
+  /** Creates a clock for another node. `wallOffsetMs` shifts the node's wall-clock time. */
   node(wallOffsetMs = 0, name = ''): NodeClock {
     return new NodeClock(this, wallOffsetMs, name);
   }
 
   /**
-   * Calls `watch` after each event and its turn, until the returned function is called.
+   * Calls `watch` after each event and its end-of-tick callbacks, until the returned function is
+   * called.
    *
    * @throws SimulationError `invalid_argument` unless `watch` is a function
    */
@@ -119,12 +122,15 @@ export class TestClock implements Clock {
     this.queueTurn(run, null);
   }
 
-  /** Runs after all events due by now, as these were scheduled earlier. */
+  /** Calls `run` after all events that are due now, since those were scheduled earlier. */
   afterPoll(run: () => void): void {
     this.schedule(run, 0, 'timer', null);
   }
 
-  /** Ends the turn after a node was used outside of any event. Returns whether anything waited. */
+  /**
+   * Runs the end-of-tick callbacks after a node was used outside an event. Returns whether there
+   * were any.
+   */
   settle(): boolean {
     // Within an event, the turn continues.
     const isEnd = !this.#isFiring && this.#endOfTurnQueue.length > 0;
@@ -133,7 +139,8 @@ export class TestClock implements Clock {
   }
 
   /**
-   * Runs the next event until `untilMs`, at its time. Returns false without such an event.
+   * Advances to the next event that is due by `untilMs`, and runs it. Returns false if there is
+   * none.
    *
    * @throws SimulationError `invalid_argument` unless `untilMs` is a number of ms
    */
@@ -173,7 +180,7 @@ export class TestClock implements Clock {
     this.#nowMs = Math.max(this.#nowMs, endMs);
   }
 
-  /** For `NodeClock` and the memory network. */
+  /** Schedules an event. Used by `NodeClock` and the memory network. */
   schedule(fire: () => void, delayMs: number, kind: EventKind, node: NodeClock | null): ClockEvent {
     const atMs = this.#nowMs + Math.max(0, delayMs);
     const event: ClockEvent = { atMs, order: this.#order++, kind, node, fire, state: 'waiting' };
@@ -182,7 +189,7 @@ export class TestClock implements Clock {
     return event;
   }
 
-  /** For `NodeClock`: makes a held event due now. */
+  /** Makes a held event due now. Used by `NodeClock`. */
   release(event: ClockEvent): void {
     event.atMs = this.#nowMs;
     event.order = this.#order++;
@@ -201,7 +208,7 @@ export class TestClock implements Clock {
     }
   }
 
-  /** For `NodeClock`: a stopped node has `count` events, which will never run. */
+  /** Discounts `count` events of a stopped node, which will never run. Used by `NodeClock`. */
   disown(count: number): void {
     this.#pending -= count;
   }

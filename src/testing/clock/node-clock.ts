@@ -4,9 +4,9 @@ import { assertValid, SHIFT } from './simulation-schema.ts';
 
 /** A node's clock on a shared `TestClock`. It can be frozen, thawed and stopped like a process. */
 export class NodeClock implements Clock {
-  /** Appears in error messages. */
+  /** The node's name, as shown in error messages. */
   readonly name: string;
-  /** Each node runs on its own machine. */
+  /** When the node's host booted. Each simulated node runs on its own host. */
   readonly machineStartedAt: number;
   readonly #clock: TestClock;
   #wallOffsetMs: number;
@@ -26,7 +26,9 @@ export class NodeClock implements Clock {
     this.machineStartedAt = clock.now();
   }
 
-  /** Continues while the node is frozen, like a real clock during SIGSTOP. */
+  /**
+   * Monotonic time. It keeps advancing while the node is frozen, like a real clock during SIGSTOP.
+   */
   now(): number {
     return this.#clock.now();
   }
@@ -45,7 +47,7 @@ export class NodeClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** The difference between the dates of this node and of the shared clock, in ms. */
+  /** The offset of this node's wall-clock time from the shared clock's, in ms. */
   get wallOffsetMs(): number {
     return this.#wallOffsetMs;
   }
@@ -122,7 +124,7 @@ export class NodeClock implements Clock {
     this.#heldTurns = [];
   }
 
-  /** For `TestClock`: returns true when the event must wait for `thaw`. */
+  /** Returns true if the event must wait for `thaw`. Used by `TestClock`. */
   hold(event: ClockEvent): boolean {
     if (this.#state !== 'frozen') return false;
     event.state = 'held';
@@ -130,13 +132,13 @@ export class NodeClock implements Clock {
     return true;
   }
 
-  /** For `TestClock`: the event has run or was cancelled. */
+  /** Called by `TestClock` when the event has run or was cancelled. */
   forget(event: ClockEvent): void {
     if (event.kind === 'timer') this.#timers -= 1;
     else this.#deliveries -= 1;
   }
 
-  /** For `TestClock`. */
+  /** Runs an end-of-tick callback of this node. Used by `TestClock`. */
   runTurn(run: () => void): void {
     if (this.#state === 'running') run();
     else if (this.#state === 'frozen') this.#heldTurns.push(run);

@@ -20,9 +20,9 @@ export interface MemoryNetworkOptions extends PathConditions {
 /**
  * Simulated machines with TCP connections, on a virtual clock, with the faults of real networks.
  *
- * Lost packets are repeated like in Linux: data after 200 ms and a round trip, with a doubled delay
- * for each later attempt, and a SYN after 1 s, 2 s and 4 s. So traffic returns some time after
- * the end of a cut.
+ * Lost packets are retransmitted as in Linux: data after 200 ms and a round trip, with a doubled
+ * delay for each later attempt, and a SYN after 1 s, 2 s and 4 s. Traffic therefore resumes only
+ * some time after a cut is healed.
  */
 export interface MemoryNetwork extends Pick<SimulatedNetwork, keyof SimulatedNetwork> {}
 
@@ -47,8 +47,8 @@ class SimulatedNetwork {
   }
 
   /**
-   * Creates a process on the machine with this IP address. Call this again for a further process,
-   * or after a crash. `clock` delivers the received data, except while frozen.
+   * Creates a process on the machine with this IP address. Call this again for another process, or
+   * after a crash. `clock` delivers the received data, except while frozen.
    */
   host(address: string, clock: NodeClock = this.#clock.node()): Network {
     const machine = this.#machine(address);
@@ -86,7 +86,7 @@ class SimulatedNetwork {
     this.#path(b, a).setCut(false);
   }
 
-  /** Holds the packets on one path, in the order of their sending. */
+  /** Holds back the packets on one path, preserving their order. */
   stall(from: string, to: string): void {
     const path = this.#path(from, to);
     path.setStalled(true);

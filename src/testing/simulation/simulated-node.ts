@@ -16,7 +16,7 @@ export interface SimulatedNode {
   /** The status of the node. `off`: no process was started, or the last process was killed. */
   readonly status: ClusterStatus | 'off';
   readonly isFrozen: boolean;
-  /** Number of processes so far. Each process has its own `cluster`. */
+  /** Number of processes started on this machine so far. Each has its own `cluster`. */
   readonly lives: number;
   /**
    * The node of the current process.
@@ -25,12 +25,12 @@ export interface SimulatedNode {
    */
   readonly cluster: LocalCluster;
   /**
-   * The clock for the program under test. Its timers freeze and end with the current process.
+   * The clock for the application under test. Its timers freeze and end with the current process.
    *
    * @throws SimulationError `no_process` while the node is off
    */
   readonly clock: NodeClock;
-  /** A repeatable random source for the program under test, with a stream for each process. */
+  /** A repeatable random source for the application under test, with a stream for each process. */
   readonly random: SeededRandom;
   /** The error of the last start. Null after a successful start, and after `stop`. */
   readonly startError: unknown;

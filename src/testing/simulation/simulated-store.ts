@@ -16,9 +16,9 @@ import { RESTART, STORE_CONDITIONS } from '../clock/simulation-schema.ts';
 import type { NodeNames } from './simulated-node.ts';
 import type { SimulationRecord } from './simulation-record.ts';
 
-/** Between nodes and the store. */
+/** Network conditions between the nodes and the store. */
 export interface StoreConditions {
-  /** Of each request, and of each reply, drawn uniformly. Default: 0.5 to 1. */
+  /** Latency of each request and each reply in ms, drawn uniformly. Default: 0.5 to 1. */
   readonly latencyMs?: { readonly min: number; readonly max: number };
   /** Chance of a lost request, from 0 to 1. Default 0. */
   readonly lostRequests?: number;
@@ -29,7 +29,7 @@ export interface StoreConditions {
 }
 
 export interface RestartOptions {
-  /** Time without a server, which refuses all connections meanwhile. Default 0. */
+  /** How long the server is down and refuses all connections, in ms. Default 0. */
   readonly downMs?: number;
 }
 
@@ -46,12 +46,12 @@ export interface StoreEnvironment {
 }
 
 /**
- * The store of a simulation, for the option `store` of `entities`. Outlives all nodes, and works on
- * the virtual clock. All methods with names of nodes affect all nodes by default.
+ * The store of a simulation, for the option `store` of `entities`. It outlives all nodes and runs
+ * on the virtual clock. Methods that take node names affect all nodes by default.
  */
 export class SimulatedStore implements EntityStore {
   readonly name = 'memory';
-  /** Called by entities. */
+  /** Hooks through which entities interact with the simulation. */
   readonly simulation: SimulationHooks;
   /** The next delays of entities with running code. */
   readonly #planned = new Map<string, number>();
@@ -113,8 +113,8 @@ export class SimulatedStore implements EntityStore {
   }
 
   /**
-   * This store runs no SQL. The listener gets each statement that the handler of a feed has given
-   * to `tx`, once, at its commit. Returns a function that ends this.
+   * Observes the SQL of feed handlers, which this store does not execute. The listener receives
+   * each statement passed to `tx` once, on commit. Returns a function that removes the listener.
    */
   onCommit(listener: (statement: CommittedStatement) => void): () => void {
     return this.#store.onCommit(listener);
@@ -129,7 +129,7 @@ export class SimulatedStore implements EntityStore {
     for (const name of affected) this.#conditions.set(name, conditions);
   }
 
-  /** Parts nodes from the store: all requests and replies are lost until `heal`. */
+  /** Partitions nodes from the store: all requests and replies are lost until `heal`. */
   cut(names?: NodeNames): void {
     const affected = this.#environment.namesOf(names);
     this.#environment.record.note('store', `cut ${affected}`);
@@ -142,7 +142,7 @@ export class SimulatedStore implements EntityStore {
     for (const name of affected) this.#cut.delete(name);
   }
 
-  /** The next write of an entity on each of these nodes is done, and its reply is lost. */
+  /** On each of these nodes, the next entity write is committed but its reply is lost. */
   loseReply(names?: NodeNames): void {
     const affected = this.#environment.namesOf(names);
     this.#environment.record.note('store', `loseReply ${affected}`);
@@ -167,14 +167,14 @@ export class SimulatedStore implements EntityStore {
     this.#downUntilMs = 0;
   }
 
-  /** For `Simulation.skip`: when the last write was sent. */
+  /** When the last write was sent. Used by `Simulation.skip`. */
   get lastWriteAtMs(): number {
     return this.#lastWriteAtMs;
   }
 
   /**
-   * For `Simulation.skip`: how long no entity has to run by any of these dates. Work that became
-   * due within the last `graceMs` counts, since it may not have begun.
+   * How long until an entity has work due, by any of these wall-clock times. Work that became due
+   * in the last `graceMs` counts, since it may not have started. Used by `Simulation.skip`.
    */
   idleMs(dates: readonly number[], graceMs = 0): number {
     const after = Math.min(...dates) - graceMs;

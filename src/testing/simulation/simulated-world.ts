@@ -40,7 +40,7 @@ export class SimulatedWorld {
   readonly seed: number;
   readonly clock: TestClock;
   readonly network: MemoryNetwork;
-  /** For the option `store` of `entities`, on all nodes. */
+  /** The simulated store. Pass it as the option `store` of `entities` on all nodes. */
   readonly store: SimulatedStore;
   readonly nodes: readonly SimulatedNode[];
   protected readonly machines: MachineSet;
@@ -103,7 +103,7 @@ export class SimulatedWorld {
 
   /**
    * Calls `watch` after every event of the clock, until the returned function is called. `node` is
-   * null for events of the network. An error in `watch` stops the time.
+   * null for events of the network. An error in `watch` stops the simulation.
    */
   onEvent(watch: (node: SimulatedNode | null) => void): () => void {
     this.record.check('the watcher', CALLBACK, watch);
@@ -163,7 +163,9 @@ export class SimulatedWorld {
     this.#do(names, 'thaw', (machine) => machine.thaw());
   }
 
-  /** Moves the date of machines by a finite number of ms. Their later processes keep the offset. */
+  /**
+   * Shifts the wall clock of machines by a finite number of ms. Later processes keep the offset.
+   */
   jumpWall(names: NodeNames, byMs: number): void {
     this.record.check('byMs', SHIFT, byMs);
     this.#do(names, `jumpWall ${byMs}`, (machine) => machine.jumpWall(byMs));
@@ -188,7 +190,7 @@ export class SimulatedWorld {
 
   /**
    * Gives the machine of a node another address while its processes run, like a new DHCP lease. The
-   * node keeps its id until its next start. Its name leads to the new address, open connections
+   * node keeps its id until its next start. Its name resolves to the new address, open connections
    * hang, and nothing answers at the former address.
    *
    * @throws SimulationError `invalid_argument` for the address of another machine with processes

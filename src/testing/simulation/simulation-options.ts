@@ -50,7 +50,9 @@ export interface SimulationOptions {
   readonly ports?: (node: SimulatedNode, defaults: ClusterPorts) => Partial<ClusterPorts>;
   /** Number of lines kept in the trace, at least 1. Default 100,000. */
   readonly maxTraceLines?: number;
-  /** See `TestClockOptions`. At least 1. Default 100,000. */
+  /**
+   * Limit on events at one virtual moment (see `TestClockOptions`). At least 1. Default 100,000.
+   */
   readonly maxEventsPerMoment?: number;
 }
 
@@ -60,6 +62,6 @@ export interface StartOptions {
   readonly address?: string;
   /** Overrides the node's configuration for this start only. */
   readonly config?: SimulatedConfig;
-  /** Difference of the machine's date from the simulation's date, in ms. Default: unchanged. */
+  /** Offset of the machine's wall clock from the simulation's, in ms. Default: unchanged. */
   readonly wallOffsetMs?: number;
 }

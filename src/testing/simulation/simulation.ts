@@ -22,8 +22,8 @@ const AWAKE_MS = 10_000;
 
 export interface WaitOptions {
   /**
-   * Time limit in virtual ms, a finite number from 0. Default: the longest reconnect delay, two
-   * silence limits and ten seconds.
+   * Timeout in virtual ms, finite and not negative. Default: the longest reconnect delay, plus two
+   * heartbeat timeouts, plus ten seconds.
    */
   readonly withinMs?: number;
 }
@@ -41,10 +41,10 @@ export class Simulation extends SimulatedWorld {
 
   /**
    * Lets virtual time pass, by a finite number of ms from 0. Promises settle between two events, so
-   * the program under test may use `await`.
+   * the application under test may use `await`.
    *
-   * @throws SimulationError `observer_failed` immediately after an error in the program under test;
-   * also `clock_stuck`, `invalid_argument` and `busy`
+   * @throws SimulationError `observer_failed` immediately after an error in the application under
+   * test; also `clock_stuck`, `invalid_argument` and `busy`
    */
   async advance(byMs: number): Promise<void> {
     await this.#pass(byMs, () => false);
@@ -66,8 +66,8 @@ export class Simulation extends SimulatedWorld {
   }
 
   /**
-   * Lets much time pass quickly, such as thirty days. All nodes stand still while no entity has
-   * anything to do, and each delay of an entity ends at its time.
+   * Fast-forwards through a long time, such as thirty days. All nodes are frozen while no entity
+   * has work to do, and each entity's delays still fire on time.
    *
    * @throws SimulationError like `advance`
    */
@@ -104,7 +104,7 @@ export class Simulation extends SimulatedWorld {
   }
 
   /**
-   * Lets time pass until a promise of the program under test settles, and settles the same way.
+   * Lets time pass until a promise of the application under test settles, and settles the same way.
    * Prevents a warning about an unhandled rejection meanwhile. Also accepts a plain value.
    *
    * @throws the reason of a rejected promise
@@ -146,7 +146,7 @@ export class Simulation extends SimulatedWorld {
     if (who !== null) throw this.record.error('not_in_time', `after ${withinMs} ms ${who}`);
   }
 
-  /** Describes missing and unexpected connections of the running nodes; null without any. */
+  /** Describes missing and unexpected connections of the running nodes. Null if there are none. */
   disagreement(among?: readonly string[]): string | null {
     return this.machines.disagreement(among);
   }

@@ -22,7 +22,7 @@ export class IncomingRequests {
     this.#maxBytes = maxBytes;
   }
 
-  /** Ascending. */
+  /** The shards, in ascending order. */
   get shards(): readonly number[] {
     return [...this.#subscribers.keys()].sort((a, b) => a - b);
   }

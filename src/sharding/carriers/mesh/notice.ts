@@ -9,7 +9,7 @@ import { MAX_SHARDS } from '../../shards/hash.ts';
 import { isCount } from './frames.ts';
 
 export interface Notice {
-  /** Ascending. */
+  /** The shards, in ascending order. */
   readonly shards: readonly number[];
   readonly services: readonly string[];
   /** The endpoint reads the extras of requests. Missing in older releases. */

@@ -3,9 +3,12 @@ import { MissingPackageError, TransportDownError } from '../../../errors/shardin
 import { systemClock } from '../../../system/clock.ts';
 import { systemRandom } from '../../../system/random.ts';
 
-/** The used parts of `@nats-io/transport-node`, declared here to keep the package optional. */
+/**
+ * The parts of `@nats-io/transport-node` that chartmesh uses, declared here so that the package
+ * stays optional.
+ */
 export interface NatsConnection {
-  /** Undefined without a connection to a server. */
+  /** The server's info. Undefined while disconnected. */
   readonly info?: { readonly max_payload: number; readonly headers?: boolean };
   publish(subject: string, payload?: Uint8Array, options?: { reply?: string }): void;
   subscribe(
@@ -39,13 +42,13 @@ export interface NatsSubscription {
 }
 
 export interface NatsServerOptions {
-  /** Default: `127.0.0.1:4222`. */
+  /** The addresses of the NATS servers. Default: `127.0.0.1:4222`. */
   readonly servers?: string | readonly string[] | undefined;
-  /** The user name for the login at the server. Default: none. */
+  /** The user name for authenticating with the server. Default: none. */
   readonly user?: string | undefined;
   /** The password of `user`. */
   readonly pass?: string | undefined;
-  /** A token for the login, in place of `user` and `pass`. Default: none. */
+  /** An authentication token, instead of `user` and `pass`. Default: none. */
   readonly token?: string | undefined;
 }
 

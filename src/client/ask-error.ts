@@ -1,15 +1,18 @@
 import type { Failure, Issue, Reason } from './protocol.ts';
 
-/** An event or a creation has failed. It is no `ClusterError`, which pages would have to load. */
+/**
+ * An event or a `create` call failed. It does not extend `ClusterError`, so that pages need not
+ * load that class.
+ */
 export class AskError extends Error {
   override readonly name = 'AskError';
   readonly code = 'WEB_ASK_FAILED';
   declare readonly reason: Reason;
-  /** Whether the entity has got the event. After `maybe`, repeat it only with the same `once`. */
+  /** Whether the entity received the event. After `maybe`, retry only with the same `once`. */
   declare readonly delivered: Failure['delivered'];
-  /** For `invalid`: what the schema of the event has found. */
+  /** With reason `invalid`: the issues that the event's schema found. */
   declare readonly issues?: readonly Issue[];
-  /** For `failed`: the log of the server has the error under this id. */
+  /** With reason `failed`: the id under which the server logged the error. */
   declare readonly id?: string;
 
   constructor(failure: Failure, options?: { readonly cause?: unknown }) {

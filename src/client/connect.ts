@@ -6,33 +6,36 @@ import { type ConnectOptions, serverAt } from './server.ts';
 import type { Exposed } from './shape.ts';
 
 interface EntityOptions {
-  /** From `read` of the handler: the state until the connection has one. */
+  /** The result of the handler's `read`, used as the state until the connection delivers one. */
   readonly initial?: FirstState | undefined;
 }
 
 export interface Client<TKinds> {
-  /** Starts nothing, so a component may call it while it renders. A subscriber starts to watch. */
+  /**
+   * Returns the actor for an entity. It has no side effects, so a component may call it while
+   * rendering. The first subscriber starts watching the entity.
+   */
   entity<TName extends keyof TKinds>(
     kind: TName,
     key: string,
     options?: EntityOptions,
   ): EntityActor<TKinds[TName] extends Exposed<infer TShape> ? TShape : never>;
   readonly connection: Readable<ConnectionState>;
-  /** The time of the server, for countdowns. */
+  /** The server's current time, for countdowns. */
   now(): number;
-  /** After a login or a logout: drops all states, and reads them again. */
+  /** Drops all states and reads them again. Call it after a login or a logout. */
   reconnect(): void;
 }
 
-/** A client of the handler at this URL. `TApi` is the type of that handler. */
+/** Creates a client for the handler at this URL. `TApi` is the type of that handler. */
 export function connect<TApi extends { readonly '~kinds'?: unknown }>(
   url: string,
   options?: ConnectOptions,
 ): Client<NonNullable<TApi['~kinds']>>;
 export function connect(url: string, options: ConnectOptions = {}): object {
-  /** `entity` gives the same actor for as long as somebody has it. */
+  /** `entity` returns the same actor for as long as anything references it. */
   const known = new Map<string, WeakRef<Entity>>();
-  /** A page that still has a first state keeps its actor. A new one would go back to that state. */
+  /** An initial state keeps its actor alive, since a new actor would revert to that state. */
   const kept = new WeakMap<FirstState, Entity>();
   const collected = new FinalizationRegistry<string>((id) => {
     if (!known.get(id)?.deref()) known.delete(id);
@@ -41,16 +44,17 @@ export function connect(url: string, options: ConnectOptions = {}): object {
     for (const each of [...known.values()]) each.deref()?.drop();
   });
   const connection = connectionTo(server);
-  /** The page was rendered for this login. */
+  /** The login for which the page was rendered. */
   const firstLogin = server.login;
 
   function entity(kind: string, named: unknown, { initial }: EntityOptions = {}): object {
-    // The handler would refuse the stream of the whole page. No entity has the empty key.
+    // An invalid key would make the handler refuse the whole page's stream, so the empty key, which
+    // no entity has, is used instead.
     const key = typeof named === 'string' ? named : '';
     const given = initial?.kind === kind && initial.key === key ? initial : undefined;
     const create = (state: object) =>
       entityOf(server, connection, { kind, key, state: state as State });
-    // On a server one client renders for all users, so it must remember nothing of them.
+    // During server-side rendering one client serves all users, so it must not cache their states.
     if (given && !server.page) return create(given.state).actor;
     const id = JSON.stringify([kind, key]);
     let found = known.get(id)?.deref();

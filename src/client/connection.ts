@@ -9,9 +9,11 @@ import type { Server } from './server.ts';
 
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
-  /** Why the handler refuses. Missing if the network has failed. */
+  /** Why the handler refused the request. Absent after a network failure. */
   readonly reason?: Reason;
-  /** Without a `reason`: the first error of `headers` or `fetch`, or that the stream has ended. */
+  /**
+   * If there is no `reason`: the first error from `headers` or `fetch`, or the end of the stream.
+   */
   readonly cause?: unknown;
 }
 
@@ -30,7 +32,7 @@ export interface Watcher {
 
 export interface Connection {
   readonly state: Readable<ConnectionState>;
-  /** The time of the server. */
+  /** The server's current time. */
   now(): number;
   want(watcher: Watcher, isWanted: boolean): void;
   watches(watcher: Watcher): boolean;

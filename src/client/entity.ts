@@ -1,4 +1,4 @@
-/** An entity of the server as an actor. It orders the states of the stream and of answers. */
+/** Presents a server entity as an actor, and orders the states from the stream and from replies. */
 import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
@@ -14,7 +14,7 @@ import type { AnswerTo, Shape } from './shape.ts';
 import { type EntitySnapshot, type Parts, reusing, snapshotOf } from './snapshot.ts';
 
 export interface AskOptions {
-  /** An event with the same id of this caller runs only once. Default: a random id. */
+  /** An idempotency key: this caller's events with the same key run only once. Default: random. */
   readonly once?: string;
   readonly timeoutMs?: number;
 }
@@ -23,7 +23,7 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
   readonly id: string;
   readonly kind: string;
   readonly key: string;
-  /** Never throws; see `failure` of the snapshot. */
+  /** Sends an event. Never throws: an error appears as `failure` in the snapshot. */
   send(event: TShape['event'], options?: AskOptions): void;
   /** Resolves when the event is stored and the snapshot shows it. @throws AskError */
   ask<TType extends TShape['event']['type']>(
@@ -36,7 +36,7 @@ export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapsh
 
 export interface Entity {
   readonly actor: object;
-  /** Shows nothing of the last login any longer. */
+  /** Discards everything that belongs to the previous login. */
   drop(): void;
 }
 
@@ -51,12 +51,12 @@ export function entityOf(
   /** Resolves when all requests so far have ended. */
   let turn: Promise<unknown> = Promise.resolve();
   let frames = 0;
-  /** An answer has brought a state that the present request has not told yet. */
+  /** True while a reply has brought a state that the current stream has not delivered yet. */
   let isAhead = false;
   /** The last state of the stream. */
   let streamed = LOADING;
   let confirming: unknown;
-  /** Resolves a call that waits for a state from a request that began after the call's answer. */
+  /** Resolves a call that is waiting for a state from a request started after the call's reply. */
   let heard: (() => void) | undefined;
   let hasBegun = false;
   /** Resolves in the task after the last refusal of the client itself. */
@@ -73,7 +73,7 @@ export function entityOf(
     if (Object.entries(parts).some(differs)) publish(snapshotOf(parts));
   }
 
-  /** By how many revisions the state is later than the shown one. NaN: the two have no order. */
+  /** How many revisions the state is ahead of the one shown. NaN if they cannot be compared. */
   function lead(state: State): number {
     const shown = parts.state;
     const isComparable = state.life !== undefined && shown.life !== undefined;
@@ -88,15 +88,15 @@ export function entityOf(
       isAhead = false;
       update({ state, stale: false });
     } else if (lead(state) < 0) update({ stale: false });
-    // The frame may be older or newer than the answer. A new request tells the present state.
+    // The frame may be older or newer than the reply. A new request fetches the current state.
     else return connection.restart();
     awaitStream();
     if (hasBegun) heard?.();
   }
 
   /**
-   * A stream skips states, and tells none that looks like its last one. So it says nothing if a
-   * later step undoes what an answer has shown. A new request then tells the present state.
+   * A stream skips states, and omits one that equals the last it sent. It therefore stays silent if
+   * a later transition undoes what a reply showed. A new request then fetches the current state.
    */
   function awaitStream(): void {
     server.clock.clearTimeout(confirming);
@@ -110,7 +110,7 @@ export function entityOf(
     heard?.();
   }
 
-  /** Shows the state of an answer, or waits for a state that is no older. */
+  /** Shows the state from a reply, or waits for a state that is at least as recent. */
   async function showAnswered(state: State, framesBefore: number, signal: AbortSignal) {
     const isStillMissing = state.status === 'missing' && parts.state.status === 'missing';
     if (state.status === 'unavailable' || isStillMissing || lead(state) <= 0) return;
@@ -131,7 +131,7 @@ export function entityOf(
     }
   }
 
-  /** One request at a time, so that events keep their order across repetitions and processes. */
+  /** Sends one request at a time, so that events keep their order across retries and processes. */
   async function request(
     action: 'ask' | 'create',
     given: object,
@@ -155,7 +155,8 @@ export function entityOf(
       update({ pending: event ? [...parts.pending, event] : parts.pending, failure: undefined });
       const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal).signal;
       await Promise.race([before, aborted(late)]);
-      // The events of a burst end together. Each would leave in its last moment, and be `maybe`.
+      // The events of a burst time out together. Sent at the last moment, each would end as
+      // `maybe`.
       if (late.aborted) await aborted(signal);
       const framesBefore = frames;
       const outcome = await deliver(server, login, [action, body], signal, endsAt);
@@ -163,7 +164,7 @@ export function entityOf(
       // A server may call for many users with one client.
       if (server.page && login === server.login) {
         server.calledAs(caller);
-        // The stream has named another caller. Only a new request tells who is logged in now.
+        // The stream reported a different caller. Only a new request shows who is logged in now.
         if (login !== server.login) connection.restart();
       }
       if (login === server.login) await showAnswered(state, framesBefore, signal);
@@ -191,7 +192,7 @@ export function entityOf(
 
   const ask = (event: object, options?: AskOptions) => request('ask', { event }, options);
 
-  // The actor's functions refer to this object, which so lives as long as somebody has the actor.
+  // The actor's functions reference this object, which keeps it alive as long as the actor.
   const entity: Entity & Watcher = {
     kind,
     key,
@@ -224,15 +225,18 @@ export function entityOf(
   return entity;
 }
 
-/** For the next login. Issues may quote the event; the reason stays, or a click is lost unseen. */
+/**
+ * Strips a failure for the next login. Its issues may quote the event, so they are dropped; the
+ * reason is kept, so that a failed click does not go unnoticed.
+ */
 function unquoted(failure: AskError | undefined): AskError | undefined {
   if (!failure?.issues) return failure;
   return new AskError({ reason: failure.reason, delivered: failure.delivered });
 }
 
 /**
- * Each repetition must send the same, whatever the page does with its object. The copy is frozen,
- * since the page gets it in `pending`.
+ * Copies the body, so that each retry sends the same data even if the page mutates its object. The
+ * copy is frozen, since the page sees it in `pending`.
  *
  * @throws AskError
  */

@@ -1,42 +1,51 @@
 /**
- * The limits of `chartmesh/client`. They stand apart from the limits of servers, since bundlers
- * would put several tables of those into each page.
+ * The limits of `chartmesh/client`. They are separate from the server's limits, because bundlers
+ * would otherwise include several server tables in every page.
  */
 export const CLIENT = {
-  /** Until an event gives up. Longer than the takeover of an entity after a crash. */
+  /** Default timeout of an event, including retries. Longer than a takeover after a crash. */
   timeoutMs: 30_000,
-  /** One request without an answer. Longer than `askMs` of the handler. */
+  /** Timeout of a single HTTP request. Longer than the handler's `askMs`. */
   attemptMs: 15_000,
-  /** The pause after a first failure. It doubles with each further one. */
+  /** Backoff after the first failure. It doubles with each further failure. */
   minPauseMs: 250,
-  /** A page finds a server that is back within this time. */
+  /** Backoff cap: a page reconnects within this time after the server is back. */
   maxPauseMs: 5_000,
-  /** The same for an event: somebody waits for it, and its repetitions end with `timeoutMs`. */
+  /** Lower backoff cap for events: a user is waiting, and the retries end at `timeoutMs`. */
   maxEventPauseMs: 1_000,
-  /** Events of one entity without an outcome. More are a loop in the page. */
+  /** Pending events per entity. More than this indicates a loop in the page. */
   maxPending: 1_000,
   /** An event is not sent after it has waited this share of `timeoutMs` for earlier events. */
   waitShare: 0.99,
-  /** Streams of all tabs. HTTP/1.1 gives them six connections; two stay free for other requests. */
+  /** Streams across all tabs. HTTP/1.1 allows six connections; two stay free for other requests. */
   slots: 4,
-  /** A stream that stops for so long before or inside its first frames is held back by a proxy. */
+  /**
+   * A stream that stalls this long before or during its first frames is assumed to be buffered by a
+   * proxy.
+   */
   helloMs: 4_000,
-  /** The client then polls for this time, before it tries a stream again. */
+  /** How long the client falls back to polling before it tries a stream again. */
   pollInsteadMs: 60_000,
-  /** Between two polls of a visible page. */
+  /** Polling interval of a visible page. */
   pollMs: 2_000,
-  /** Between two polls of a hidden page, which nobody looks at. */
+  /** Polling interval of a hidden page. */
   hiddenPollMs: 15_000,
-  /** The components of one render subscribe within this time, and share a request. */
+  /** Batching window: the components of one render subscribe within it and share a request. */
   gatherMs: 10,
   /**
-   * After so many requests in a row without first states, the next one waits for those of the last.
+   * After this many consecutive requests were restarted before their initial states arrived, the
+   * next one waits for them. Otherwise a busy page would never get a state.
    */
   maxUnfinished: 3,
   /** A component that subscribes again within this time needs no new request. */
   lingerMs: 1_000,
-  /** A stream that has not told the state of an answer after this time may have skipped it. */
+  /**
+   * If a stream has not delivered the state from a reply within this time, it may have skipped it,
+   * and the client refreshes.
+   */
   confirmMs: 2_000,
-  /** A smaller change of the server's time is the delay of the network: countdowns ignore it. */
+  /**
+   * Smaller changes of the server's clock offset are network jitter, and countdowns ignore them.
+   */
   clockSlackMs: 1_000,
 } as const;

@@ -1,7 +1,7 @@
 /** What a client and a handler of `chartmesh/web` tell each other, as JSON in three POSTs. */
 import type { StateValue } from 'xstate';
 
-/** Later releases may add reasons. */
+/** Why the handler refused or failed a request. Later releases may add reasons. */
 export type Reason =
   | 'bad_request'
   | 'unauthenticated'
@@ -60,7 +60,7 @@ export interface Absent {
 
 export type State = Visible | Absent;
 
-/** Plain JSON, from `read` of the handler. */
+/** An entity's initial state as plain JSON, returned by the handler's `read`. */
 export interface FirstState {
   readonly kind: string;
   readonly key: string;

@@ -1,4 +1,4 @@
-/** The handler, as a client reaches it: single requests, and the login that they are made for. */
+/** The client's access to the handler: single HTTP requests, and the login that they belong to. */
 import { fieldsOf } from '../fields.ts';
 import type { Random } from '../ports.ts';
 import { AskError } from './ask-error.ts';
@@ -7,20 +7,20 @@ import { aborted, type ClientClock, type Page, pageOf, realClock, realRandom } f
 import type { Failure } from './protocol.ts';
 
 export interface ConnectOptions {
-  /** Runs for each request, so a token can be fresh. */
+  /** Returns extra headers. Called for each request, so a token can be refreshed. */
   headers?(): Record<string, string> | Promise<Record<string, string>>;
   readonly credentials?: 'omit' | 'same-origin' | 'include';
-  /** Until an event gives up. Default: 30,000. */
+  /** Timeout of an event in milliseconds, including retries. Default: 30,000. */
   readonly timeoutMs?: number;
-  /** In place of the global `fetch`. */
+  /** Replaces the global `fetch`. */
   fetch?(url: string, init: RequestInit): Promise<Response>;
   /** For tests: the clock of a simulation. */
   readonly clock?: ClientClock;
-  /** For tests: seeded randomness. It also makes the ids of events. */
+  /** For tests: a seeded random source. It also generates the idempotency keys of events. */
   readonly random?: Random;
 }
 
-/** The time for which one caller uses the client. `id` is unknown until the handler tells it. */
+/** The period in which one caller uses the client. `id` is unknown until the handler reports it. */
 export interface Login {
   id?: string | undefined;
 }
@@ -31,9 +31,9 @@ export interface Server {
   readonly page: Page | undefined;
   readonly timeoutMs: number;
   login: Login;
-  /** Begins another login, and drops all states of the last one. */
+  /** Starts a new login, and drops all states of the previous one. */
   logOut(): void;
-  /** The handler has said who calls. */
+  /** Records the caller id that the handler has reported. */
   calledAs(id: string): void;
   /**
    * Resolves only with a success. `body` runs after `headers`, which may outlast a login.
@@ -86,7 +86,7 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
   return server;
 }
 
-/** A proxy or a framework has answered in place of the handler. */
+/** The failure for a response that came from a proxy or a framework instead of the handler. */
 function foreign(status: number): Failure {
   if (status >= 500 || status === 408 || status === 429) {
     return { reason: 'unavailable', delivered: 'maybe' };

@@ -1,14 +1,14 @@
 /** The types that a client gets from the type of a handler. Nothing here exists at run time. */
 import type { AnyStateMachine } from 'xstate';
 
-/** What a client knows of a kind. */
+/** The types that a client knows about a kind. */
 export interface Shape {
   machine: AnyStateMachine;
   event: { type: PropertyKey };
   view: unknown;
   answers: unknown;
   delay: string;
-  /** The rules by the name of each step. */
+  /** The `progress` rules, by step name. */
   progress?: unknown;
   /** The arguments of `create` before its options; `never` if the kind offers none. */
   creation: readonly unknown[];
@@ -19,7 +19,7 @@ export interface Exposed<TShape extends Shape = Shape> {
   readonly '~shape'?: TShape;
 }
 
-/** A value after JSON: a Date is a text, and a Map is of no use. */
+/** A type after a JSON round trip: a Date becomes a string, and a Map loses its contents. */
 export type AsJson<T> = T extends { toJSON(): infer TJson }
   ? TJson
   : T extends

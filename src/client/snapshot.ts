@@ -5,30 +5,35 @@ import type { AskError } from './ask-error.ts';
 import type { State, Visible } from './protocol.ts';
 import type { AsJson, ProgressOf, Shape } from './shape.ts';
 
-/** Its status is never `error`, for which `useSelector` would throw. */
+/** The snapshot of an entity. Its status is never `error`, on which `useSelector` would throw. */
 export type EntitySnapshot<TShape extends Shape> = {
-  /** No connection vouches for this state at the moment. */
+  /** True while this state may be out of date, because no connection is confirming it. */
   readonly stale: boolean;
-  /** The events of this page without an outcome yet. */
+  /** Events sent by this page that have no outcome yet. */
   readonly pending: readonly TShape['event'][];
-  /** The error of the last event that has failed. A later click clears the error. */
+  /** The error of the last failed event. A later event clears it. */
   readonly failure: AskError | undefined;
-  /** When they end, by `client.now()`. */
+  /** When each named delay is due, on the clock of `client.now()`. */
   readonly delays: { readonly [TName in TShape['delay']]?: number };
-  /** By the name of each open step: its last report, as the rule `progress` shows it. */
+  /** The latest report of each unfinished step, by step name, as the `progress` rule exposes it. */
   readonly progress: ProgressOf<TShape>;
   matches(state: StateValueFrom<TShape['machine']>): boolean;
   hasTag(tag: TagsFrom<TShape['machine']>): boolean;
-  /** By the type alone. True as well if the outcome depends on the data of the event. */
+  /**
+   * Whether the entity accepts an event, judged by its type alone. Also true if that depends on the
+   * event's data.
+   */
   can(event: { type: TShape['event']['type'] }): boolean;
 } & (
   | {
       readonly status: 'active' | 'done';
       readonly value: SnapshotFrom<TShape['machine']>['value'];
       readonly context: AsJson<TShape['view']>;
-      /** Tells the entity from earlier ones with its key. */
+      /**
+       * The entity's generation, which distinguishes it from earlier entities with the same key.
+       */
       readonly life: string;
-      /** Grows within one life. */
+      /** Increases within one generation. */
       readonly revision: number;
     }
   | {
@@ -72,7 +77,7 @@ export function snapshotOf({ state, ...own }: Parts): object {
   };
 }
 
-/** As `matchesState` of XState, whose import would bring a large part of it into the page. */
+/** Reimplements XState's `matchesState`, since importing it would bundle much of XState. */
 function matches(wanted: StateValue | undefined, value: StateValue | undefined): boolean {
   if (wanted === undefined || value === undefined) return false;
   if (typeof wanted !== 'string') {
@@ -85,8 +90,8 @@ function matches(wanted: StateValue | undefined, value: StateValue | undefined):
 }
 
 /**
- * `next`, with the objects of `last` where they are equal, so that selectors render nothing anew.
- * The result is frozen, since some bindings write into what they get.
+ * Structural sharing: returns `next`, reusing the equal objects of `last`, so that selectors do not
+ * re-render. The result is frozen, since some bindings mutate what they receive.
  */
 export function reusing<T>(last: unknown, next: T): T {
   if (typeof next !== 'object' || next === null) return next;
@@ -100,7 +105,7 @@ export function reusing<T>(last: unknown, next: T): T {
     before === last &&
     Array.isArray(last) === Array.isArray(next) &&
     names.length === entries.length &&
-    // A page that lists the keys of an object shows their order.
+    // Key order counts too, since a page that lists an object's keys shows it.
     entries.every(([name, part], at) => name === names[at] && part === before[name]);
   if (isEqual) return last as T;
   const copy = Array.isArray(next) ? entries.map(([, part]) => part) : Object.fromEntries(entries);

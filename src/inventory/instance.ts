@@ -18,7 +18,7 @@ export interface Restored {
 }
 
 /** In nested and parallel machines an instance is in several states. */
-class FurtherStay extends Stay {
+class FurtherVisit extends Stay {
   readonly instance: Instance;
 
   constructor(instance: Instance) {
@@ -27,7 +27,7 @@ class FurtherStay extends Stay {
   }
 }
 
-/** The instance itself is one of its stays, which saves an object for each simple machine. */
+/** The instance itself is one of its visits, which saves an object for each simple machine. */
 export class Instance extends Stay implements Recorder {
   tell: Recorder['tell'] = null;
   readonly actor: AnyActorRef;
@@ -37,7 +37,7 @@ export class Instance extends Stay implements Recorder {
   position: Position | null = null;
   /** Null until the first step. */
   steps: Steps | null = null;
-  #further: readonly FurtherStay[] = NONE;
+  #further: readonly FurtherVisit[] = NONE;
   /** In the present step. */
   #taken: Taken | null = null;
   readonly #restored: Restored | null;
@@ -129,7 +129,7 @@ export class Instance extends Stay implements Recorder {
 
   #leave(now: number | null): boolean {
     if (this.position === null) return false;
-    for (const stay of this.stays) stay.state?.leave(stay, now);
+    for (const visit of this.stays) visit.state?.leave(visit, now);
     this.#further = NONE;
     this.position = null;
     this.machine.running -= 1;
@@ -151,29 +151,29 @@ export class Instance extends Stay implements Recorder {
       this.state?.leave(this, now);
       return first.enter(this, now);
     }
-    for (const stay of this.stays) {
-      if (stay.state && !next.states.includes(stay.state)) stay.state.leave(stay, now);
+    for (const visit of this.stays) {
+      if (visit.state && !next.states.includes(visit.state)) visit.state.leave(visit, now);
     }
     const kept = this.stays.map(({ state }) => state);
     const free = [this, ...this.#further].filter(({ state }) => state === null);
     for (const state of next.states) {
-      if (!kept.includes(state)) state.enter(free.shift() ?? this.#furtherStay(), now);
+      if (!kept.includes(state)) state.enter(free.shift() ?? this.#furtherVisit(), now);
     }
     this.#further = this.#further.filter(({ state }) => state !== null);
   }
 
-  #furtherStay(): Stay {
-    const stay = new FurtherStay(this);
-    this.#further = [...this.#further, stay];
-    return stay;
+  #furtherVisit(): Stay {
+    const visit = new FurtherVisit(this);
+    this.#further = [...this.#further, visit];
+    return visit;
   }
 }
 
 const NONE: readonly never[] = [];
 
-export function instanceOf(stay: Stay): Instance | null {
-  if (stay instanceof Instance) return stay;
-  return stay instanceof FurtherStay ? stay.instance : null;
+export function instanceOf(visit: Stay): Instance | null {
+  if (visit instanceof Instance) return visit;
+  return visit instanceof FurtherVisit ? visit.instance : null;
 }
 
 /** Only the first question about a machine looks at all its instances. */
@@ -183,7 +183,7 @@ export function findInstance(machine: MachineRecord, key: string): Instance | nu
   return found ? instanceOf(found) : null;
 }
 
-/** Makes no index, which would stay in memory. */
+/** Makes no index, which would visit in memory. */
 export function searchInstance(machine: MachineRecord, key: string): Instance | null {
   if (machine.index) return findInstance(machine, key);
   for (const instance of instancesOf(machine)) if (String(instance.key) === key) return instance;
@@ -198,8 +198,8 @@ function indexOf(machine: MachineRecord): Map<string, Stay> {
 
 function* instancesOf({ states }: MachineRecord): Generator<Instance> {
   for (const { oldest } of states.values()) {
-    for (let stay = oldest; stay; stay = stay.newer) {
-      const instance = instanceOf(stay);
+    for (let visit = oldest; visit; visit = visit.newer) {
+      const instance = instanceOf(visit);
       if (instance) yield instance;
     }
   }

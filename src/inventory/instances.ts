@@ -62,16 +62,17 @@ export function listInstances(
   const before = olderThanMs > 0 ? record.now() - olderThanMs : Number.POSITIVE_INFINITY;
   let looks = 0;
   // Only entities halt, and their store knows which.
-  for (const stay of isHalted ? [] : byAge(wanted, from)) {
-    if (stay.since > before) break;
-    if (stay.number <= from) continue;
+  for (const visit of isHalted ? [] : byAge(wanted, from)) {
+    if (visit.since > before) break;
+    if (visit.number <= from) continue;
     looks += 1;
-    const instance = instanceOf(stay);
-    const isFirst = instance?.position?.states.find((each) => wanted.includes(each)) === stay.state;
+    const instance = instanceOf(visit);
+    const isFirst =
+      instance?.position?.states.find((each) => wanted.includes(each)) === visit.state;
     if (instance && isFirst && (text === null || String(instance.key).includes(text))) {
-      rows.push([rowOf(instance, node, stay.since + offset), String(stay.number)]);
+      rows.push([rowOf(instance, node, visit.since + offset), String(visit.number)]);
     }
-    if (rows.length >= limit || looks >= MAX_LOOKS) return { rows, next: String(stay.number) };
+    if (rows.length >= limit || looks >= MAX_LOOKS) return { rows, next: String(visit.number) };
   }
   return { rows, next: null };
 }
@@ -88,7 +89,7 @@ export function rowOf(instance: Instance, node: string, since: number): Instance
   };
 }
 
-/** The stays of all these states behind that number, in the order in which they began. */
+/** The visits to these states after the cursor `from`, oldest first. */
 function* byAge(states: readonly StateRecord[], from: number): Generator<Stay> {
   const next = states.flatMap((state) => state.after(from) ?? []);
   while (next.length > 0) {
@@ -96,10 +97,10 @@ function* byAge(states: readonly StateRecord[], from: number): Generator<Stay> {
     for (const [at, { number }] of next.entries()) {
       if (number < (next[first]?.number ?? 0)) first = at;
     }
-    const stay = next[first];
-    if (!stay) return;
-    if (stay.newer) next[first] = stay.newer;
+    const visit = next[first];
+    if (!visit) return;
+    if (visit.newer) next[first] = visit.newer;
     else next.splice(first, 1);
-    yield stay;
+    yield visit;
   }
 }

@@ -237,8 +237,8 @@ export class Inventory implements RecordHost {
 function stuckIn({ oldest, patience }: StateRecord, before: number): number {
   const mayWait = patience.declaredMs === null && !patience.isWorking;
   let stuck = 0;
-  for (let stay = oldest; stay && stay.since < before; stay = stay.newer) {
-    const actor = mayWait ? instanceOf(stay)?.actor : undefined;
+  for (let visit = oldest; visit && visit.since < before; visit = visit.newer) {
+    const actor = mayWait ? instanceOf(visit)?.actor : undefined;
     if (!(actor && isPlanning(actor))) stuck += 1;
   }
   return stuck;

@@ -31,7 +31,7 @@ export class StateRecord {
   /** The list is out of order, because a restored visit started earlier than its predecessor. */
   #isUnsorted = false;
   /** The cached cursor position: this visit and all before it have numbers up to `passed`. */
-  #cursor: { stay: Stay | null; readonly passed: number } | null = null;
+  #cursor: { visit: Stay | null; readonly passed: number } | null = null;
   #usual: UsualStay | null = null;
 
   constructor(id: string, isInnermost: boolean, patience: Patience) {
@@ -52,61 +52,61 @@ export class StateRecord {
   /** Returns the oldest visit with a higher number. Consecutive pages traverse no visit twice. */
   after(number: number): Stay | null {
     const first = this.oldest;
-    const mark = this.#cursor && this.#cursor.passed <= number ? this.#cursor.stay : null;
+    const mark = this.#cursor && this.#cursor.passed <= number ? this.#cursor.visit : null;
     let passed = mark;
     let next = mark ? mark.newer : first;
     while (next && next.number <= number) {
       passed = next;
       next = next.newer;
     }
-    this.#cursor = { stay: passed, passed: number };
+    this.#cursor = { visit: passed, passed: number };
     return next;
   }
 
-  enter(stay: Stay, since: number): void {
-    stay.state = this;
-    stay.since = since;
+  enter(visit: Stay, since: number): void {
+    visit.state = this;
+    visit.since = since;
     last += 1;
-    stay.number = last;
-    stay.older = this.#newest;
-    stay.newer = null;
+    visit.number = last;
+    visit.older = this.#newest;
+    visit.newer = null;
     if (this.#newest) {
-      this.#newest.newer = stay;
+      this.#newest.newer = visit;
       if (since < this.#newest.since) this.#isUnsorted = true;
-    } else this.#oldest = stay;
-    this.#newest = stay;
+    } else this.#oldest = visit;
+    this.#newest = visit;
     this.count += 1;
   }
 
   /** Ends a visit. Pass null for `now` if its duration should not count towards the usual time. */
-  leave(stay: Stay, now: number | null): void {
-    const { older, newer } = stay;
+  leave(visit: Stay, now: number | null): void {
+    const { older, newer } = visit;
     if (older) older.newer = newer;
     else this.#oldest = newer;
     if (newer) newer.older = older;
     else this.#newest = older;
-    if (this.#cursor?.stay === stay) this.#cursor.stay = older;
-    stay.state = null;
+    if (this.#cursor?.visit === visit) this.#cursor.visit = older;
+    visit.state = null;
     this.count -= 1;
     if (now === null) return;
     this.#usual ??= new UsualStay();
-    this.#usual.add(now - stay.since);
+    this.#usual.add(now - visit.since);
   }
 
   /** Sorts the list lazily, on the next read, so that thousands of entities can load quickly. */
   #sort(): void {
-    const stays: Stay[] = [];
-    for (let stay = this.#oldest; stay; stay = stay.newer) stays.push(stay);
+    const visits: Stay[] = [];
+    for (let visit = this.#oldest; visit; visit = visit.newer) visits.push(visit);
     // Pagination uses the numbers as cursors, so reassign them in the new order.
-    const numbers = stays.map(({ number }) => number).sort((a, b) => a - b);
-    stays.sort((a, b) => a.since - b.since);
-    for (const [at, stay] of stays.entries()) {
-      stay.number = numbers[at] ?? stay.number;
-      stay.older = stays[at - 1] ?? null;
-      stay.newer = stays[at + 1] ?? null;
+    const numbers = visits.map(({ number }) => number).sort((a, b) => a - b);
+    visits.sort((a, b) => a.since - b.since);
+    for (const [at, visit] of visits.entries()) {
+      visit.number = numbers[at] ?? visit.number;
+      visit.older = visits[at - 1] ?? null;
+      visit.newer = visits[at + 1] ?? null;
     }
-    this.#oldest = stays[0] ?? null;
-    this.#newest = stays.at(-1) ?? null;
+    this.#oldest = visits[0] ?? null;
+    this.#newest = visits.at(-1) ?? null;
     this.#cursor = null;
     this.#isUnsorted = false;
   }

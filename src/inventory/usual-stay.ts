@@ -1,4 +1,4 @@
-/** How long stays in a state usually are: a few hundred bytes, whatever their number. */
+/** Estimates the usual duration of visits to a state, in a constant few hundred bytes. */
 
 /** Four steps double the length, so that the answer is at most a fifth too high. */
 const STEPS_PER_DOUBLE = 4;
@@ -6,7 +6,7 @@ const STEPS_PER_DOUBLE = 4;
 const STEPS = 40 * STEPS_PER_DOUBLE;
 const LEAST = 20;
 const SHARE = 0.9;
-/** Then each stay so far counts half: what was usual last week is no measure for today. */
+/** At this count all earlier visits are weighted by half, so that recent ones matter most. */
 const MOST = 4_096;
 
 export class UsualStay {
@@ -21,7 +21,7 @@ export class UsualStay {
     if (this.#total >= MOST) this.#fade();
   }
 
-  /** Nine of ten stays were shorter. Null after fewer than 20 stays. */
+  /** The 90th percentile of the durations. Null until 20 visits have ended. */
   get ms(): number | null {
     if (this.#total < LEAST) return null;
     let left = this.#total * SHARE;

@@ -3,10 +3,13 @@ import { InvalidWebOptionError } from '../errors/web.ts';
 import { WEB } from '../limits.ts';
 import type { Clock } from '../ports.ts';
 
-/** Who makes a request. Add roles and the like with `declare module 'chartmesh/web'`. */
+/**
+ * The authenticated user behind a request. Add fields such as roles with
+ * `declare module 'chartmesh/web'`.
+ */
 export interface Caller {
   readonly id: string;
-  /** When the login ends, in milliseconds since 1970. Streams end then. */
+  /** When the login expires, in milliseconds since 1970. Its streams close at that time. */
   readonly until?: number | undefined;
 }
 
@@ -16,11 +19,12 @@ export function checkCaller({ id, until = 0 }: Caller): void {
     const rule = `a text of 1 to ${WEB.maxCallerBytes} bytes`;
     throw new InvalidWebOptionError(`the id of a caller must be ${rule}`);
   }
-  // A login whose end cannot be compared would last for ever.
+  // A login with a non-numeric expiry would never expire.
   if (typeof until !== 'number' || Number.isNaN(until)) {
     throw new InvalidWebOptionError('`until` of a caller must be milliseconds since 1970');
   }
-  // As milliseconds, the seconds of the years 2001 to 2286 are dates of 1970: nobody could log in.
+  // Catch seconds passed by mistake (years 2001 to 2286): read as milliseconds they fall in 1970,
+  // and nobody could log in.
   if (until >= 1e9 && until < 1e10) {
     throw new InvalidWebOptionError('`until` of a caller is in seconds: multiply it by 1,000');
   }

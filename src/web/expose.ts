@@ -1,4 +1,4 @@
-/** A kind with the rules for its callers. Where no rule says yes, the answer is no. */
+/** Pairs a kind with its access rules. Whatever no rule allows is denied. */
 import type { AnyStateMachine } from 'xstate';
 import { isSchema, type StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Exposed } from '../client/shape.ts';
@@ -13,7 +13,7 @@ import type { CreationOf, MachineIn, Rules, Schema, Schemas, Sent } from './rule
 type Rule = (facts: object) => unknown;
 type Right = (facts: object) => boolean;
 
-/** The checked rules of a kind. */
+/** The validated rules of a kind. */
 export interface Exposure {
   readonly live: LiveKind;
   readonly machine: AnyStateMachine;
@@ -24,7 +24,7 @@ export interface Exposure {
   readonly view: Rule;
   readonly mayRead: Right;
   readonly maySend: Right;
-  /** With a first event. */
+  /** Whether the caller may create the entity by sending its first event. */
   readonly mayBegin: Right;
   readonly creation: {
     readonly schema: StandardSchema | null;
@@ -38,7 +38,7 @@ const RULES = ['read', 'view', 'events', 'send', 'create', 'answers', 'delays', 
 const exposures = new WeakMap<object, Exposure>();
 
 /**
- * Says what callers may do with the entities of a kind. `handle` is the result of `entities`.
+ * Defines what callers may do with the entities of a kind. `handle` is the result of `entities`.
  *
  * @throws InvalidWebOptionError
  */
@@ -79,7 +79,7 @@ export function expose(handle: unknown, rules: unknown): object {
     const remedy = 'give the kind an `input`, or write `create: { schema, allow, input }`';
     throw wrong(`no event creates an entity of ${preview(live.name)}: ${remedy}`);
   }
-  // Any text may be right, since a machine can make the id of a delayed event while it runs.
+  // Any string is accepted, since a machine can compute the id of a delayed event at run time.
   if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {
     throw wrong('`delays` must be an array of names, as texts');
   }
@@ -134,7 +134,7 @@ function progressRulesOf(rules: unknown = {}, machine: AnyStateMachine): Exposur
   );
 }
 
-/** With those of child machines, which may name each other. */
+/** Collects the actor names of a machine and its child machines, which may reference each other. */
 function actorNamesIn(root: AnyStateMachine): ReadonlySet<string> {
   const names = new Set<string>();
   const machines = new Set([root]);

@@ -9,23 +9,23 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
 export type Limits = { readonly [TName in keyof typeof WEB_LIMITS]: number };
 
 export interface WebOptions<TKinds, TExtra> {
-  /** Runs for each request. Without a caller nothing is read or sent. */
+  /** Authenticates each request. If it returns no caller, nothing can be read or sent. */
   caller(
     request: Request,
     extra: TExtra,
   ): Caller | null | undefined | Promise<Caller | null | undefined>;
-  /** By the names that clients use. */
+  /** The results of `expose`, under the names that clients use. */
   readonly kinds: TKinds;
-  /** Other origins whose pages may call, with cookies. */
+  /** Other origins whose pages may make requests with cookies (CORS). */
   readonly origins?: readonly string[] | undefined;
   readonly limits?: Partial<Limits> | undefined;
-  /** `id` is all that the client learns of the error. Default: a warning of the process. */
+  /** Receives server errors. The client sees only `id`. Default: a process warning. */
   onError?(error: unknown, id: string): void;
 }
 
 export interface Settings {
   readonly exposures: ReadonlyMap<string, Exposure>;
-  /** Of the first kind. The handler takes its clock and its randomness. */
+  /** The first kind's `live`, which provides the handler's clock and random source. */
   readonly live: Exposure['live'];
   readonly origins: ReadonlySet<string>;
   readonly limits: Limits;

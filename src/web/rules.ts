@@ -1,4 +1,4 @@
-/** The rules of `expose` as types. They tie schemas, views and answers to the machine. */
+/** The types of the rules of `expose`. They tie schemas, views and replies to the machine. */
 import type { AnyStateMachine, ContextFrom, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { Answer } from '../actors/refs/messages.ts';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
@@ -16,7 +16,7 @@ export type MachineIn<THandle> = Extract<
   AnyStateMachine
 >;
 
-/** The events that its entities take from outside. */
+/** The external events that a kind's entities accept. */
 type EventIn<THandle> = Extract<
   THandle extends EntitiesOf<infer TKind> ? EventOf<TKind> : EventFromLogic<MachineIn<THandle>>,
   { readonly type: string }
@@ -36,7 +36,10 @@ type TypeIn<TSchema, TSide extends 'input' | 'output', TElse> = TSchema extends 
 
 type DataOf<TEvent> = Omit<TEvent, 'type' | 'by' | 'replyTo'>;
 
-/** A schema must give what the machine takes. `null` stands for an event without data. */
+/**
+ * Each schema's output must be an event that the machine accepts. Use `null` for an event without
+ * data.
+ */
 export type Schemas<THandle> = {
   readonly [TEvent in EventIn<THandle> as TEvent['type']]?:
     | Schema<DataOf<TEvent>>
@@ -74,16 +77,16 @@ export interface Facts<TMachine extends AnyStateMachine> {
 interface CreationFacts<TData> {
   readonly caller: Caller;
   readonly key: string;
-  /** The result of the schema. */
+  /** The creation data, as output by the schema. */
   readonly data: TypeIn<TData, 'output', undefined>;
 }
 
 /** Offers `create(data)` to clients. */
 export interface Creation<TMachine extends AnyStateMachine, TData> {
-  /** `null` for a creation without data. */
+  /** Validates the data passed to `create`. Use `null` if there is none. */
   readonly schema: TData;
   readonly allow: (facts: CreationFacts<NoInfer<TData>>) => boolean;
-  /** The input of the machine. Equal facts must give an equal input, or a repetition fails. */
+  /** Builds the machine's input. It must be deterministic, or a retried `create` fails. */
   readonly input: (facts: CreationFacts<NoInfer<TData>>) => InputFrom<TMachine>;
 }
 
@@ -92,30 +95,38 @@ interface ProgressRule {
   show(facts: { caller: Caller; progress: unknown }): unknown;
 }
 
-/** Rules are synchronous, and only `true` allows. Look things up in `caller`. */
+/**
+ * The access rules of a kind. Rules are synchronous, and only `true` allows. Do asynchronous
+ * lookups in `caller`.
+ */
 export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress = NoData> {
   read(facts: Facts<MachineIn<THandle>>): boolean;
-  /** The context that this caller gets. */
+  /** Returns the context as this caller may see it. */
   view(facts: Facts<MachineIn<THandle>>): TView;
   readonly events?: TSchemas & Record<Exclude<keyof TSchemas, EventIn<THandle>['type']>, never>;
-  /** For an entity that exists, and that the caller may read. */
+  /**
+   * Whether the caller may send this event. Applies to an existing entity that the caller may read.
+   */
   send?(facts: Facts<MachineIn<THandle>> & { event: Checked<NoInfer<TSchemas>> }): boolean;
-  /** A function decides about a first event, for a kind whose entities begin with one. */
+  /**
+   * How callers may create entities. If the kind's entities start with their first event, pass a
+   * function that decides whether to allow that event.
+   */
   readonly create?:
     | Creation<MachineIn<THandle>, TData>
     | ((facts: { caller: Caller; key: string; event: Checked<NoInfer<TSchemas>> }) => boolean);
-  /** Replies of the machine stay on the server, unless a function here shows them. */
+  /** The machine's replies stay on the server, unless a function here exposes them. */
   readonly answers?: TAnswers & {
     readonly [TType in EventIn<THandle>['type']]?: (facts: {
       caller: Caller;
       answer: Answer<EventIn<THandle>, { readonly type: TType }>;
     }) => unknown;
   };
-  /** The named delays whose ends clients may know. */
+  /** The named delays whose due times clients may see. */
   readonly delays?: readonly TDelay[];
   /**
-   * Reports of steps stay on the server, unless a function here shows them. By the name of the step
-   * in `setup({ actors })`. Pages read the result as `state.progress[name]`.
+   * Progress reports stay on the server, unless a function here exposes them. The keys are the step
+   * names from `setup({ actors })`. Pages read the result as `state.progress[name]`.
    */
   readonly progress?: TProgress & Readonly<Record<string, ProgressRule['show']>>;
 }

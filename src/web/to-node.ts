@@ -1,4 +1,4 @@
-/** Runs a handler on `node:http`, and so on Express and Fastify. */
+/** Adapts a handler to `node:http`, and thus to Express and Fastify. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fieldsOf } from '../fields.ts';
 import { WEB } from '../limits.ts';
@@ -6,8 +6,9 @@ import type { Clock, Timer } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 
 /**
- * The handler gets the request of Node.js as its second argument, with all that middleware has put
- * there. The result rejects only if the handler does. `clock` is for tests.
+ * Adapts a handler to `node:http`. The handler receives the Node.js request as its second argument,
+ * with whatever middleware has added. The listener rejects only if the handler does. `clock` is for
+ * tests.
  */
 export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
   handler: (request: Request, req: TIncoming) => Promise<Response>,
@@ -23,14 +24,15 @@ export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
     try {
       if (request) response = await handler(request, req);
     } finally {
-      // Drops the rest of a refused body. To close the socket would hide the refusal.
+      // Drain the rest of a refused body. Closing the socket would hide the refusal from the
+      // client.
       req.removeAllListeners('data').resume();
       await send(response, res, closed.signal, clock).catch(() => res.destroy());
     }
   };
 }
 
-/** Undefined for what no `Request` can be, such as the method TRACE. */
+/** Returns undefined if a `Request` cannot represent the request, as with the method TRACE. */
 function requestOf(req: IncomingMessage, signal: AbortSignal): Request | undefined {
   const { method = 'GET' } = req;
   const { originalUrl = req.url } = fieldsOf(req);
@@ -42,8 +44,7 @@ function requestOf(req: IncomingMessage, signal: AbortSignal): Request | undefin
     }
     const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(req);
     const url = new URL(String(originalUrl), 'http://localhost');
-    // Not a literal argument: the types of the DOM, with which a page sees this file, lack
-    // `duplex`.
+    // Not passed as a literal: pages check this file against the DOM types, which lack `duplex`.
     const init = { method, headers, body, signal, duplex: 'half' } as const;
     return new Request(url, init);
   } catch {

@@ -13,18 +13,26 @@ import { Streams } from './streams.ts';
 import { jsonWith, MISSING, Views } from './views.ts';
 import { ask, create, isKey } from './writes.ts';
 
-/** `extra` goes to `caller`: what a framework knows of the request, such as its session. */
+/**
+ * A Fetch API request handler. `extra` is passed to `caller`, and carries what a framework knows
+ * about the request, such as its session.
+ */
 export interface Handler<TKinds = Record<string, Exposed>, TExtra = unknown> {
   /** Never rejects. */
   (request: Request, extra?: TExtra): Promise<Response>;
-  /** For rendering on the server: the `initial` of a client's entity, as this caller sees it. */
+  /**
+   * Reads an entity as this caller sees it, for server-side rendering. Pass the result to the
+   * client as `initial`.
+   */
   read(
     request: Request,
     kind: keyof TKinds & string,
     key: string,
     extra?: TExtra,
   ): Promise<FirstState>;
-  /** Ends all streams, which keep an HTTP server from closing. Clients go to other processes. */
+  /**
+   * Closes all streams, which would keep an HTTP server open. Clients reconnect to other processes.
+   */
   close(): void;
   /** Exists as a type only, for `connect`. */
   readonly '~kinds'?: TKinds;
@@ -35,14 +43,14 @@ const JSON_HEADERS = { ...HEADERS, 'content-type': 'application/json' };
 const STREAM_HEADERS = {
   ...HEADERS,
   'content-type': 'text/event-stream',
-  // Without these two, the compression of Express and the buffers of nginx hold frames back.
+  // Without these two headers, Express's compression and nginx's buffering delay frames.
   'cache-control': 'no-store, no-transform',
   'x-accel-buffering': 'no',
 };
 
 /**
- * Serves exposed kinds to `chartmesh/client`. It keeps nothing of a client between two requests, so
- * any node or guest can serve any request.
+ * Serves exposed kinds to `chartmesh/client`. The handler keeps no client state between requests,
+ * so any node or guest can serve any request.
  *
  * @throws InvalidWebOptionError
  */
@@ -105,7 +113,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     } catch (error) {
       response = refused(refusalOf(error, report));
     }
-    // A client that repeats its request would else keep its connection, and the server, open.
+    // A client that retries would otherwise keep its connection, and so the server, open.
     if (isClosed) response.headers.set('connection', 'close');
     if (isListed) {
       response.headers.set('access-control-allow-origin', origin);
@@ -140,9 +148,9 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
 }
 
 /**
- * Against requests that a foreign page makes with the cookies of its visitor. Browsers say where a
- * request comes from, and ask before they send JSON elsewhere. `Origin` is not compared with
- * `Host`, which proxies change.
+ * Protects against cross-site request forgery. Browsers report where a request comes from, and send
+ * a preflight before they post JSON to another origin. `Origin` is not compared with `Host`, which
+ * proxies change.
  *
  * @throws Refusal
  */
@@ -173,7 +181,7 @@ function refused({ failure, status }: Refusal): Response {
   return new Response(JSON.stringify({ error: failure }), { status, headers });
 }
 
-/** In one line, since the error may quote a key or an event of the caller. */
+/** Warns on a single line, since the error may quote a key or an event from the caller. */
 function warn(error: unknown, id: string): void {
   const text = JSON.stringify(shortened(inspect(error)));
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });

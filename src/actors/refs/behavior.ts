@@ -2,18 +2,18 @@ import type { AnyActorLogic } from 'xstate';
 import type { ReplyTo } from '../association/reply-to.ts';
 
 /**
- * A server in the style of noex and Erlang. The functions get one message at a time, with the state
- * from the last call. Every function may return a promise.
+ * A server in the style of noex and Erlang's `gen_server`. Its functions handle one message at a
+ * time, with the state that the previous call returned. Each may return a promise.
  */
 export interface Server<State = unknown, Call = unknown, Cast = unknown> {
-  /** Gets the `input` of `spawn`, and returns the first state. */
+  /** Receives the `input` of `spawn`, and returns the initial state. */
   init(input: unknown): State | PromiseLike<State>;
-  /** Answers an ask. Returns `[reply, state]`. */
+  /** Handles an ask. Returns `[reply, state]`. */
   handleCall(
     message: Call,
     state: State,
   ): readonly [unknown, State] | PromiseLike<readonly [unknown, State]>;
-  /** Handles a message without an answer. Returns the state. */
+  /** Handles a message that expects no reply. Returns the new state. */
   handleCast(message: Cast, state: State): State | PromiseLike<State>;
   /** Handles the events `down` and `restarting` of monitors. Default: `handleCast` gets them. */
   handleInfo?(message: unknown, state: State): State | PromiseLike<State>;
@@ -21,12 +21,12 @@ export interface Server<State = unknown, Call = unknown, Cast = unknown> {
 }
 
 /**
- * A function that is called with each message. Calls may overlap. The returned value, or the value
- * of a returned promise, answers an ask.
+ * A function that is called with each message. Calls may overlap. Its return value, awaited if it
+ * is a promise, is the reply to an ask.
  *
- * A function with the parameter `replyTo` may return nothing, and answer later with `replyTo.send`.
- * `replyTo` is undefined for a message without an answer. The `length` of the function shows
- * whether the parameter exists; a wrapper like `(...args) => ...` has the length 0.
+ * A function that declares the parameter `replyTo` may return nothing, and reply later with
+ * `replyTo.send`. `replyTo` is undefined if the message expects no reply. The parameter is detected
+ * by the function's `length`, which is 0 for a wrapper like `(...args) => ...`.
  */
 export type Handler = Handling['handle'];
 
@@ -40,7 +40,7 @@ export type SortedBehavior =
   | { readonly kind: 'server'; readonly server: Server }
   | { readonly kind: 'handler'; readonly handler: Handler };
 
-/** Null when the value is no behavior. */
+/** Classifies a behavior. Returns null if the value is not a behavior. */
 export function sortBehavior(behavior: unknown): SortedBehavior | null {
   if (typeof behavior === 'function') return { kind: 'handler', handler: behavior as Handler };
   if (hasMethods(behavior, 'transition', 'getInitialSnapshot'))
@@ -50,7 +50,7 @@ export function sortBehavior(behavior: unknown): SortedBehavior | null {
   return null;
 }
 
-/** Recognises objects of other packages, of which a process may have several copies. */
+/** Uses duck typing, because a process may have several copies of another package. */
 export function hasMethods(value: unknown, ...names: readonly string[]): boolean {
   if (typeof value !== 'object' || value === null) return false;
   return names.every((name) => typeof Reflect.get(value, name) === 'function');

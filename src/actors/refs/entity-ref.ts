@@ -7,27 +7,27 @@ import type { Answer, Question } from './messages.ts';
 
 export interface EntityAskOptions extends AskOptions {
   /**
-   * Names the event, for example by the id of a payment. An event of this name runs once, however
-   * often it is repeated; each repetition gets the first answer.
+   * An idempotency key, such as the id of a payment. The event runs once however often it is
+   * retried with this key, and each retry gets the first reply.
    */
   readonly once?: string | undefined;
-  /** Who has caused the event, for the history. The machine does not see it. */
+  /** Who caused the event, as recorded in the history. The machine does not see it. */
   readonly by?: string | undefined;
 }
 
 export interface HistoryPage {
-  /** The `seq` of the last entry of the page before. */
+  /** The pagination cursor: the `seq` of the last entry of the previous page. */
   readonly after?: number | undefined;
-  /** Default: 100. At most 1,000. A page of large entries has fewer. */
+  /** Entries per page. Default 100, at most 1,000. A page of large entries has fewer. */
   readonly limit?: number | undefined;
 }
 
 export interface EntityPostOptions extends EntityAskOptions {
-  /** An open transaction in the database of the store. `chartmesh/durable` has its types. */
+  /** An open transaction in the store's database. `chartmesh/durable` exports its types. */
   readonly tx?: object | undefined;
 }
 
-/** Called at most once. `detail`: the error, or after a normal end the output. */
+/** Called at most once. `detail` is the error or, after a normal end, the output. */
 export interface EntityEndHandler {
   down(reason: EndReason, detail?: unknown): void;
 }
@@ -47,24 +47,27 @@ export interface EntityRouter {
 }
 
 export interface EntityRefHost {
-  /** Null while the program does not use entities. */
+  /** Null until the application uses entities. */
   readonly entities: EntityRouter | null;
 }
 
 /**
- * A reference to an entity: a machine with a key, whose state outlives every process. The reference
- * leads to the present node of the entity. Machines may use the reference as the target of
- * `sendTo`. Messages and contexts may hold references.
+ * A reference to an entity: a machine with a key, whose state outlives any process. Messages are
+ * routed to whichever node currently runs the entity. A reference can be the target of `sendTo`,
+ * and can be put in messages and contexts.
  */
 export class EntityRef<
   TMessage = unknown,
   TState = unknown,
   TOutput = unknown,
 > extends ActorRefBase {
-  /** The name given to `entities`. */
+  /** The entity's type: the name of the kind that was passed to `entities`. */
   readonly kind: string;
   readonly key: string;
-  /** XState wants one of the targets of `sendTo`. An entity ends by itself, or by `forget(key)`. */
+  /**
+   * Declared only because XState requires it of `sendTo` targets. An entity ends by reaching a
+   * final state, or through `forget(key)`.
+   */
   declare readonly stop: never;
   readonly #host: EntityRefHost;
 
@@ -75,12 +78,12 @@ export class EntityRef<
     this.key = key;
   }
 
-  /** The same text on every node. */
+  /** A string that identifies the entity, the same on every node. */
   override get id(): string {
     return `${this.kind}/${this.key}`;
   }
 
-  /** Sends an event. Never throws: an event that does not run is a dead letter. */
+  /** Sends an event. Never throws: an event that cannot be processed becomes a dead letter. */
   send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
     this.#host.entities?.send(this.kind, this.key, event, options?.once);
   }
@@ -91,8 +94,8 @@ export class EntityRef<
   }
 
   /**
-   * Sends an event. Resolves once the new state is stored, to what the machine replied, else to
-   * undefined. If the machine keeps `replyTo`, the ask resolves when the machine answers.
+   * Sends an event, and resolves to the machine's reply (or undefined) once the new state is
+   * stored. If the machine keeps `replyTo` for later, the ask resolves when it replies.
    *
    * @throws EntityError, NotSerializableError
    */
@@ -105,7 +108,8 @@ export class EntityRef<
   }
 
   /**
-   * Resolves when the event is stored. It runs later, once; if it is refused, it is a dead letter.
+   * Enqueues an event, and resolves once it is stored. The event is processed later, exactly once.
+   * If the entity refuses it, it becomes a dead letter.
    *
    * @throws EntityError, NotSerializableError, TransactionError
    */
@@ -116,7 +120,8 @@ export class EntityRef<
   }
 
   /**
-   * The stored state, a `LogicSnapshot`; undefined before any event. Does not start the entity.
+   * Reads the stored state as a `LogicSnapshot`, or undefined before the first event. Does not
+   * start the entity.
    *
    * @throws EntityError
    */
@@ -126,27 +131,28 @@ export class EntityRef<
   }
 
   /**
-   * The stored state, then the latest state after each change, also while the entity sleeps and
-   * moves. Completes when the entity has reached a final state.
+   * Emits the stored state, then the latest state after each change. The subscription survives when
+   * the entity sleeps or moves to another node, and completes in a final state.
    */
   get snapshots$(): Observable<TState> {
     return this.#router.snapshots(this.kind, this.key) as Observable<TState>;
   }
 
   /**
-   * Resolves to the output when the entity has reached a final state, however long ago or from now.
-   * It has no time limit by default, and outlasts moves and crashes. It only reads: it does not
-   * start the entity, and a timeout or an abort leaves the entity running.
+   * Resolves to the entity's output once it is in a final state, whether it already is or gets
+   * there later. It has no timeout by default, and survives moves and crashes. It only reads: it
+   * does not start the entity, and a timeout or an abort leaves the entity running.
    *
    * @throws EntityError, with the reason `halted`, `unreadable`, `not_found`, `forgotten`,
-   *   `timeout`, `cancelled` or `stopped`; `not_served` if no node has answered for a minute
+   * `timeout`, `cancelled` or `stopped`; `not_served` if no node has replied for a minute
    */
   async result(options?: AskOptions): Promise<TOutput> {
     return this.#router.result(this.kind, this.key, options) as Promise<TOutput>;
   }
 
   /**
-   * A page of the steps, oldest first, for a kind with `history`. Does not start the entity.
+   * Reads a page of the entity's transitions, oldest first. The kind must have `history`. Does not
+   * start the entity.
    *
    * @throws EntityError, InvalidEntityOptionError
    */

@@ -1,4 +1,4 @@
-/** Types for the messages and answers of an actor, taken from its behavior. */
+/** Types for an actor's messages and replies, inferred from its behavior. */
 import type { AnyActorLogic, EventFromLogic } from 'xstate';
 import type { ReplyTo } from '../association/reply-to.ts';
 import type { Server } from './behavior.ts';
@@ -8,8 +8,8 @@ declare const ANSWER: unique symbol;
 declare const CALL: unique symbol;
 
 /**
- * A message type with the type of its answer. Every `TMessage` is assignable. Types like `unknown`
- * and `object` stay without the marker, which would make every value unassignable.
+ * A message type tagged with the type of its reply. Every `TMessage` is assignable to it. Types
+ * like `unknown` and `object` are not tagged, since that would make every value unassignable.
  */
 type Answered<TMessage, TReply> = unknown extends TMessage
   ? TMessage
@@ -27,12 +27,12 @@ interface Call<TMessage, TReply> {
 
 type Nothing = ReturnType<() => void>;
 
-/** A function without a result answers by `replyTo`, or not at all. */
+/** A function that returns nothing replies through `replyTo`, or not at all. */
 type Returning<TMessage, TResult> = [TResult] extends [Nothing]
   ? TMessage
   : Answered<TMessage, TResult>;
 
-/** The messages that a behavior takes. For functions and servers, the type includes the answers. */
+/** The messages that a behavior accepts. For functions and servers, it includes the reply types. */
 export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
   ? EventFromLogic<TBehavior>
   : TBehavior extends Server<infer _State, infer TCall, infer TCast>
@@ -43,7 +43,7 @@ export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
 
 type FirstOf<TList> = TList extends readonly [infer TFirst, unknown] ? TFirst : unknown;
 
-/** A message for `ask`, without `replyTo`, which is added on the way. For a server, a call. */
+/** A message for `ask`, without `replyTo`, which is added on delivery. For a server, a call. */
 export type Question<TMessage> = [Called<TMessage>] extends [never]
   ? WithoutReplyTo<TMessage>
   : Called<TMessage>;
@@ -55,7 +55,7 @@ type WithoutReplyTo<TMessage> = TMessage extends { readonly replyTo?: unknown }
   : TMessage;
 
 /**
- * The answer to a question: the result of the behavior, or the type that the message's `replyTo`
+ * The reply to an ask: the result of the behavior, or the type that the message's `replyTo`
  * declares. The first condition is true only for `any`. TypeScript compares references with `any`,
  * and this makes every reference assignable to `Ref<unknown>`.
  */

@@ -11,26 +11,26 @@ import type { Answer, Question } from './messages.ts';
 import { askAboutActor } from './state-subscriptions.ts';
 
 export interface RefHost extends EntityRefHost {
-  /** The association with a life of a node. Closed when that life is over or unknown. */
+  /** The association with one run of a node. It is closed if that run has ended or is unknown. */
   associationTo(nodeId: NodeId, uid: string): Association;
-  /** See `Ref.snapshots$`. */
+  /** Observes the state of an actor. Implements `Ref.snapshots$`. */
   snapshots(nodeId: NodeId, uid: string, number: number): Observable<unknown>;
 }
 
 const UID_BYTES = 16;
 
-/** This life of this node, with its XState actors. */
+/** The current run of this node, with its XState actors. */
 export interface LocalNode {
   readonly id: NodeId;
   readonly uid: string;
   numberOf(actor: object): number | undefined;
-  /** The number under which other nodes send the answer. */
+  /** The actor number to which other nodes send the reply. */
   numberOfReplyTo(replyTo: ReplyTo): number;
   /** The number under which nodes of older releases reach the entity. */
   numberOfEntity(ref: EntityRef): number;
 }
 
-/** Writes and reads references in messages, also for a local XState actor and a `replyTo`. */
+/** Encodes and decodes references in messages, including local XState actors and `replyTo`. */
 export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
   const localUid = Buffer.from(localNode.uid, 'hex');
   return {
@@ -61,7 +61,7 @@ export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
  */
 export class Ref<TMessage = unknown> extends ActorRefBase {
   readonly nodeId: NodeId;
-  /** The life of the node: each start of a node has a new uid. */
+  /** Identifies the run of the actor's node. Each start of a node has a new uid. */
   readonly uid: string;
   readonly number: number;
   readonly #host: RefHost;
@@ -75,7 +75,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
     this.number = number;
   }
 
-  /** A text that identifies the actor, the same on every node. */
+  /** A string that identifies the actor, the same on every node. */
   override get id(): string {
     return `${lifeText(this)}/${this.number}`;
   }
@@ -95,7 +95,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
   }
 
   /**
-   * Sends a message with `replyTo`, and resolves to the first answer. Always settles.
+   * Sends a message with `replyTo`, and resolves to the first reply. Always settles.
    *
    * @throws AskError, NotSerializableError, OverloadedError
    */
@@ -110,7 +110,8 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
   /**
    * The current state of the actor: a `LogicSnapshot` for XState logic, the state of a server, or
    * undefined for a function. Child actors in the state are references. Rejects with the reason
-   * `not_serializable` for unsendable values such as functions, and with `busy` during a restart.
+   * `not_serializable` for values that cannot be serialized, such as functions, and with `busy`
+   * during a restart.
    *
    * @throws AskError, OverloadedError
    */
@@ -121,14 +122,14 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
   }
 
   /**
-   * The current state of the actor, then the latest state after each change. The next state is sent
-   * when the last has arrived; the states in between are skipped. Completes after the last state
-   * when the actor finishes or is stopped, and when this node stops.
+   * Emits the actor's current state, then the latest state after each change. The next state is
+   * sent once the previous one has arrived; intermediate states are skipped. Completes after the
+   * last state when the actor finishes or is stopped, and when this node stops.
    *
    * Fails with an AskError in all other cases: `node_down`, `failed` (with the actor's error as
    * `cause`), `not_serializable`, `no_actor`, `timeout`, or `busy` when this node observes more
    * than `limits.maxObservers` actors there. Fails with an OverloadedError when too many messages
-   * wait for the node.
+   * are queued for the node.
    */
   get snapshots$(): Observable<unknown> {
     return this.#host.snapshots(this.nodeId, this.uid, this.number);
@@ -144,7 +145,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
     return (await this.#association().askService(['stop', this.number], options)) === true;
   }
 
-  /** The number of bytes that wait for the actor's node. */
+  /** The number of bytes queued for the actor's node. */
   get queuedBytes(): number {
     return this.#association().outbox?.queuedBytes ?? 0;
   }

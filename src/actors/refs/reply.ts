@@ -9,7 +9,7 @@ interface Args<TContext, TEvent> {
   readonly event: TEvent;
 }
 
-/** The type of the answer that the events declare; `unknown` if an event declares none. */
+/** The reply type that the events declare; `unknown` if an event declares none. */
 type ReplyFor<TEvent> = [Expected<TEvent>] extends [never] ? unknown : Expected<TEvent>;
 
 type Expected<TEvent> = TEvent extends { readonly replyTo?: infer TReplyTo }
@@ -19,9 +19,9 @@ type Expected<TEvent> = TEvent extends { readonly replyTo?: infer TReplyTo }
   : never;
 
 /**
- * Makes an action for `setup` that answers the ask behind an event. The event may have been passed
- * on by another actor. `replyTo` may also be a reference to an actor or an entity, which gets the
- * answer as a message. The action does nothing for an event without `replyTo`.
+ * Creates an action for `setup` that replies to the ask that carried the event, even if another
+ * actor forwarded it. `replyTo` may also be a reference to an actor or an entity, which receives
+ * the reply as a message. The action does nothing for an event without `replyTo`.
  *
  * @throws InvalidArgumentError
  */
@@ -35,7 +35,7 @@ export function reply<TContext, TEvent extends { readonly type: string }>(
   const action = ({ context, event }: Args<TContext, TEvent>): void => {
     if (!('replyTo' in event)) return;
     const { replyTo } = event;
-    // A sender may put any value into `replyTo`. An ask passed on by a peer has a reference.
+    // A sender may put any value in `replyTo`. In an ask forwarded by a peer, it is a reference.
     if (replyTo instanceof ActorRefBase && isTarget(replyTo)) {
       sendTo(replyTo, answer({ context, event }));
     }
@@ -48,7 +48,7 @@ type Answering = { answer(args: Args<unknown, unknown>): unknown }['answer'];
 
 const answers = new WeakMap<object, Answering>();
 
-/** The function behind an action of `reply`. Entities store its answer with their state. */
+/** Returns the function behind a `reply` action. Entities store its result with their state. */
 export function answerOf(action: object): Answering | undefined {
   return answers.get(action);
 }

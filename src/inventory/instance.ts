@@ -183,7 +183,7 @@ export function findInstance(machine: MachineRecord, key: string): Instance | nu
   return found ? instanceOf(found) : null;
 }
 
-/** Makes no index, which would visit in memory. */
+/** Searches without building an index, which would stay in memory. */
 export function searchInstance(machine: MachineRecord, key: string): Instance | null {
   if (machine.index) return findInstance(machine, key);
   for (const instance of instancesOf(machine)) if (String(instance.key) === key) return instance;

@@ -633,7 +633,7 @@ export const FEEDS = {
   firstRetryMs: 1_000,
   lastRetryMs: 60_000,
   /**
-   * Failed deliveries that a node reports per feed within `toldWithinMs`. The lag counts them all.
+   * Failed deliveries that a node reports per feed and window. The lag counts them all.
    */
   maxTold: 10,
   toldWithinMs: 60_000,

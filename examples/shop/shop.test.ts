@@ -17,7 +17,7 @@ async function openShop(t: TestContext) {
   const sim = createSimulation({
     seed: 1,
     nodes: 3,
-    onLife: ({ name, cluster }) => {
+    onStart: ({ name, cluster }) => {
       if (name === 'n1') return;
       entities(cluster, showKind);
       entities(cluster, orderKind);

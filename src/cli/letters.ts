@@ -1,4 +1,4 @@
-/** The dead letters that stores keep: `ls letters`, `resend` and `discard`. */
+/** The dead letters that stores keep: `ls dead-letters`, `resend` and `discard`. */
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { deadLetterCalls } from '../durable/dead-letters.ts';
 import type { EntityDeadLetter } from '../durable/mesh/letter-queries.ts';
@@ -94,14 +94,14 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
       if (ids.length === 0) {
         const message = `${target} has no dead letter${only && ` ${only}`}`;
         return call.warn(
-          new NoEffectError(message, 'Run `chartmesh ls letters` for what there is.'),
+          new NoEffectError(message, 'Run `chartmesh ls dead-letters` for what there is.'),
         );
       }
       const all = counted(ids.length, 'dead letter');
       const heard = `${counted(questions, 'letter')} had a replyTo: an entity that has asked has heard of the refusal, and may have asked again or undone its part`;
       const plan = [`${all} of ${target} will be ${participle}`];
       if (name === 'resend')
-        plan.push('A letter that is refused again comes back: see `ls letters`.');
+        plan.push('A letter that is refused again comes back: see `ls dead-letters`.');
       await confirm(call, name === 'resend' && questions > 0 ? [heard, ...plan] : plan);
       const line = new ProgressLine(call.around.stderr, flags.json);
       let done = 0;

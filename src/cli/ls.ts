@@ -12,7 +12,7 @@ import { isFault, TroubleError, troublesIn } from './troubles.ts';
 import { readerFor } from './where.ts';
 
 const LISTS: ReadonlyMap<string, (call: Call) => Promise<void>> = new Map(
-  Object.entries({ actors, entities, letters, shards, names }),
+  Object.entries({ actors, entities, 'dead-letters': letters, letters, shards, names }),
 );
 
 export const ls: Command = {

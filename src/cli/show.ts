@@ -76,7 +76,7 @@ function print({ target, printer }: BaseCall, view: FoundView, names: Names, dea
   const lines = linesOf(target, view, names);
   if (deadLetters === 0) return printer.say(lines, view);
   const count = `${deadLetters}${deadLetters === MAX_LETTERS ? ' or more' : ''}`;
-  const letters = `dead letters: ${count}; see them with: chartmesh ls letters ${quoted(target)}`;
+  const letters = `dead letters: ${count}; see them with: chartmesh ls dead-letters ${quoted(target)}`;
   printer.say([...lines, letters], { ...view, deadLetters });
 }
 

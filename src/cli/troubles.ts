@@ -115,7 +115,7 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
       'dead_letters',
       deadLetters,
       'in the dead letters',
-      `See them with: chartmesh ls letters ${name}`,
+      `See them with: chartmesh ls dead-letters ${name}`,
     ),
     ...failing,
     one(

@@ -111,10 +111,10 @@ export class StoresDifferError extends ClusterError {
 export class NoPlaceError extends ClusterError {
   readonly code = 'NO_PLACE';
   readonly hint =
-    'End the invocations that hang, add nodes, or raise maxAwake. The work and the delays of the waiting entities then go on.';
+    'Stop invocations that hang, add nodes, or raise maxAwake. Waiting entities then resume their work and timers.';
 
   constructor(maxAwake: number) {
-    super(`This entity has waited for a minute, as all ${maxAwake} places of maxAwake are taken`);
+    super(`Capacity reached (maxAwake is ${maxAwake}): this entity has waited a minute for a slot`);
   }
 }
 
@@ -125,11 +125,11 @@ export class NoPlaceError extends ClusterError {
 export class ProbationError extends ClusterError {
   readonly code = 'PROBATION';
   readonly hint =
-    'The entities go on by themselves, a group every 3 s. One that ends its process is then halted.';
+    'No action is needed: the entities resume automatically, one group every 3 s. An entity that keeps crashing its process is halted.';
 
   constructor() {
     super(
-      'Processes have died or lost their lease during its work, so this entity and others wait to run on probation',
+      'Crash-loop isolation: processes crashed or lost their lease while running this entity, so it waits to resume in a small group',
     );
   }
 }

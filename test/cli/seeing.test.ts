@@ -168,7 +168,7 @@ test('dead letters are listed, sent again and discarded', async () => {
   });
   await entities(node.cluster, defineKind({ name: 'clerks', machine })).create('c');
   await expect.poll(() => orders.deadLetters()).toHaveLength(2);
-  const [head, row] = cells((await cli('ls', 'letters', 'orders/o-3')).stdout);
+  const [head, row] = cells((await cli('ls', 'dead-letters', 'orders/o-3')).stdout);
   expect(head).toEqual(['entity', 'id', 'age', 'reason', 'event', 'error']);
   expect([row?.[0], row?.[3], row?.[4]]).toEqual([
     'orders/o-3',

@@ -67,7 +67,7 @@ it('survives the loss of its seed', async () => {
 it('counts who is there', async () => {
   const counts = new Map<string, number>();
   const sim = createSimulation({
-    onLife: ({ name, cluster, clock }) => {
+    onStart: ({ name, cluster, clock }) => {
       let timer: Timer;
       const count = () => {
         counts.set(name, cluster.getConnectedNodeCount());
@@ -98,7 +98,7 @@ const trialKind = defineKind({ name: 'trials', machine: trial });
 
 it('ends a trial after thirty days, although nodes die', async () => {
   const sim = createSimulation({
-    onLife: ({ cluster }) => {
+    onStart: ({ cluster }) => {
       entities(cluster, trialKind);
     },
   });

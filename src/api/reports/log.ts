@@ -84,7 +84,7 @@ const TEXTS: Texts = {
     `entities wait for the ${store} store: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
   'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
   'store.rewound': ({ store }) =>
-    `the ${store} store has lost commits, as after a restore or a fail-over: answered events may be missing, and work may run again. Compare recent entities with your other systems.`,
+    `the ${store} store has lost commits, as after a restore or a fail-over: acknowledged events may be missing, and steps may run again. Reconcile recently changed entities with your other systems.`,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
   'observer.failed': ({ observer, error }, redact) => `${observer} threw: ${redact(textOf(error))}`,

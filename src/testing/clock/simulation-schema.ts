@@ -134,18 +134,27 @@ const nodeList = v.pipe(
   v.maxLength(MAX_NODES, `must hold at most ${MAX_NODES} nodes`),
 );
 
-export const OPTIONS = options({
+const simulationOptions = options({
   seed: v.optional(finite),
   nodes: v.optional(v.lazy((value) => (Array.isArray(value) ? nodeList : nodeCount))),
   config,
   network: v.optional(CONDITIONS),
   store: v.optional(STORE_CONDITIONS),
   hosts: v.optional(v.record(v.string(), ADDRESSES, 'must be an object')),
+  onStart: callback,
   onLife: callback,
   ports: callback,
   maxTraceLines: v.optional(count(Number.MAX_SAFE_INTEGER)),
   maxEventsPerMoment: v.optional(count(Number.MAX_SAFE_INTEGER)),
 });
+
+export const OPTIONS = v.pipe(
+  simulationOptions,
+  v.check(
+    ({ onStart, onLife }) => onStart === undefined || onLife === undefined,
+    'must not have both onStart and onLife, which are two names for one callback',
+  ),
+);
 
 export const START = options({
   address: v.optional(OWN_ADDRESS),

@@ -75,7 +75,7 @@ export class SimulatedWorld {
       store: () => this.store,
       replacements: (machine, defaults) =>
         this.#guard(`ports of ${machine.name}`, () => options.ports?.(machine, defaults) ?? {}),
-      processCreated: (machine) => this.#onProcessCreated(machine, options.onLife),
+      processCreated: (machine) => this.#onProcessCreated(machine, options),
       connectivityChanged: () => {
         this.hasMoved = true;
       },
@@ -284,7 +284,7 @@ export class SimulatedWorld {
     return oneWay ? there : [...there, ...there.map(([from, to]) => [to, from] as const)];
   }
 
-  #onProcessCreated(machine: SimulatedMachine, onLife: SimulationOptions['onLife']): void {
+  #onProcessCreated(machine: SimulatedMachine, options: SimulationOptions): void {
     this.#machinesByClock.set(machine.clock, machine);
     if (!this.#hosts[machine.name]?.includes(machine.address)) {
       this.#hosts[machine.name] = [machine.address];
@@ -294,7 +294,9 @@ export class SimulatedWorld {
     machine.cluster.events$.subscribe(() => {
       this.hasMoved = true;
     });
-    this.#guard(`onLife of ${machine.name}`, () => onLife?.(machine));
+    const name = options.onLife ? 'onLife' : 'onStart';
+    const callback = options[name];
+    this.#guard(`${name} of ${machine.name}`, () => callback?.(machine));
   }
 
   #do(names: NodeNames, what: string, how: (machine: SimulatedMachine) => void): void {

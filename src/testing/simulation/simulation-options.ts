@@ -44,7 +44,9 @@ export interface SimulationOptions {
   readonly store?: StoreConditions;
   /** Addresses of other host names. `setAddresses` changes these addresses. */
   readonly hosts?: Readonly<Record<string, readonly string[]>>;
-  /** Called before each new process starts its node. Attach the program to `node.cluster` here. */
+  /** Called before each new process starts its node. Attach your code to `node.cluster` here. */
+  readonly onStart?: (node: SimulatedNode) => void;
+  /** Another name for `onStart`. Passing both is an error. */
   readonly onLife?: (node: SimulatedNode) => void;
   /** Replaces dependencies of a new process, such as its clock. `defaults` holds them all. */
   readonly ports?: (node: SimulatedNode, defaults: ClusterPorts) => Partial<ClusterPorts>;

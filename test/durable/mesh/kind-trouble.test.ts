@@ -148,7 +148,7 @@ test('unfinished work that waits for a place is told once', async () => {
   expect(site.told).toEqual([]);
   await site.sim.advance(150_000);
   expect(site.told).toEqual([
-    expect.stringMatching(/^entity.troubled orders\/[abc]: NoPlaceError: This entity has waited/),
+    expect.stringMatching(/^entity.troubled orders\/[abc]: NoPlaceError: Capacity reached/),
   ]);
 });
 

@@ -38,8 +38,8 @@ describe('a simulation that cannot be made', () => {
     [{ node: 5 }, 'node is unknown; did you mean "nodes"?'],
     [
       { weather: 'bad' },
-      'weather is unknown; known are seed, nodes, config, network, store, hosts, onLife, ports, ' +
-        'maxTraceLines, maxEventsPerMoment',
+      'weather is unknown; known are seed, nodes, config, network, store, hosts, onStart, onLife, ' +
+        'ports, maxTraceLines, maxEventsPerMoment',
     ],
     [5, 'the options must be an object, got 5'],
     [{ seed: Number.NaN }, 'seed must be a finite number, got NaN'],
@@ -99,6 +99,11 @@ describe('a simulation that cannot be made', () => {
     [
       { hosts: { 'seed.example': '10.0.0.1' } },
       'hosts.seed.example must be a list of IP addresses, got "10.0.0.1"',
+    ],
+    [{ onStart: 'later' }, 'onStart must be a function, got "later"'],
+    [
+      { onStart: () => {}, onLife: () => {} },
+      'the options must not have both onStart and onLife, which are two names for one callback',
     ],
     [{ onLife: 'later' }, 'onLife must be a function, got "later"'],
   ])('%j', (options, message) => {

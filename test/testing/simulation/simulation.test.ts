@@ -273,6 +273,16 @@ describe('the same seed', () => {
 });
 
 describe('a simulated process', () => {
+  it.each(['onStart', 'onLife'])('is passed to %s, which an error names', (option) => {
+    const sim = createSimulation({
+      nodes: 1,
+      [option]: ({ name }: { name: string }) => {
+        throw new Error(`got ${name}`);
+      },
+    });
+    expect(() => sim.start()).toThrow(`${option} of n1 threw: Error: got n1`);
+  });
+
   it('is a new one after a kill, with a cluster of its own', async () => {
     const lives: string[] = [];
     const sim = await converged({ onLife: ({ name, lives: n }) => lives.push(`${name} ${n}`) });

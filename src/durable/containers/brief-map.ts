@@ -1,10 +1,11 @@
-/** Removals, beyond the size of a map, until its copy takes its place. */
+/** The `Map` is replaced by a fresh copy once its removals exceed its size by this number. */
 const RENEW_AFTER = 64;
 
 /**
- * A map for entries that soon leave, in their order. V8 rebuilds the table of a `Map` as entries
- * come and go. The former tables of an old `Map` keep their entries alive until a full collection.
- * So a single entry has no `Map` here, and no `Map` grows old.
+ * An insertion-ordered map for short-lived entries. V8 rebuilds a `Map`'s hash table as entries
+ * come and go, and the discarded tables of an old-generation `Map` keep their entries alive until a
+ * full garbage collection. So this class stores a single entry without a `Map`, and replaces its
+ * `Map` before it gets old.
  */
 export class BriefMap<Key extends string | number | object, Value> {
   #firstKey: Key | undefined;
@@ -20,7 +21,7 @@ export class BriefMap<Key extends string | number | object, Value> {
     return key === this.#firstKey ? this.#first : this.#rest?.get(key);
   }
 
-  /** A copy. */
+  /** Returns a copy, so the caller may change the map while iterating. */
   values(): Value[] {
     const first = this.#first === undefined ? [] : [this.#first];
     return this.#rest === null ? first : [...first, ...this.#rest.values()];

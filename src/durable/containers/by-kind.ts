@@ -1,4 +1,4 @@
-/** Values by kind and key. Two maps find a value faster than one with a joined text as its key. */
+/** A map keyed by kind and key. Nested maps are faster than one map with a concatenated key. */
 export class ByKind<Key, Value> {
   readonly #kinds = new Map<string, Map<Key, Value>>();
 

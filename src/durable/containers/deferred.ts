@@ -1,4 +1,4 @@
-/** A promise with its two ends. `Promise.withResolvers` is missing in Node 20. */
+/** A promise with its `resolve` and `reject`. Node.js 20 lacks `Promise.withResolvers`. */
 export class Deferred<Value> {
   resolve: (value: Value) => void = ignore;
   reject: (reason: unknown) => void = ignore;

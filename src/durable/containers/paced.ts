@@ -1,39 +1,39 @@
 import type { Clock } from '../../ports.ts';
 
-/** A large store counts slowly, so its numbers may be older: counts take this share of the time. */
+/** The share of time that recomputing may take. Counts on a large store are cached for longer. */
 const SHARE = 1 / 20;
 /**
- * A count also takes long when it waits for a lock, or when its process stands still, and its
- * numbers must not pass for new ones for minutes. A million entities still get their share.
+ * The default cap on caching. A count is also slow when it waits for a lock or its process is
+ * paused, and must not then be served for minutes. With a million entities `SHARE` still holds.
  */
-const MOST_MS = 30_000;
+const MAX_CACHE_MS = 30_000;
 
-/** The result of slow work, which all callers share until the work may be done again. */
+/** Caches the result of slow work for all callers. The slower the work, the longer it is kept. */
 export class Paced<T> {
   readonly #clock: Clock;
   readonly #work: () => Promise<T>;
-  readonly #leastMs: number;
-  readonly #mostMs: number;
+  readonly #minMs: number;
+  readonly #maxMs: number;
   #last: { readonly result: Promise<T>; until: number } | null = null;
 
-  /** A result lasts from `leastMs` to `mostMs`, however quick or slow the work was. */
-  constructor(clock: Clock, work: () => Promise<T>, { leastMs = 0, mostMs = MOST_MS } = {}) {
+  /** A result is cached for between `leastMs` and `mostMs`, however long the work took. */
+  constructor(clock: Clock, work: () => Promise<T>, { leastMs = 0, mostMs = MAX_CACHE_MS } = {}) {
     this.#clock = clock;
     this.#work = work;
-    this.#leastMs = leastMs;
-    this.#mostMs = mostMs;
+    this.#minMs = leastMs;
+    this.#maxMs = mostMs;
   }
 
   get(): Promise<T> {
-    const began = this.#clock.now();
-    if (this.#last && began < this.#last.until) return this.#last.result;
+    const startedAt = this.#clock.now();
+    if (this.#last && startedAt < this.#last.until) return this.#last.result;
     const last = { result: this.#work(), until: Number.POSITIVE_INFINITY };
     this.#last = last;
     const keep = (leastMs: number) => () => {
       const now = this.#clock.now();
-      last.until = now + Math.max(leastMs, Math.min((now - began) / SHARE, this.#mostMs));
+      last.until = now + Math.max(leastMs, Math.min((now - startedAt) / SHARE, this.#maxMs));
     };
-    last.result.then(keep(this.#leastMs), keep(0));
+    last.result.then(keep(this.#minMs), keep(0));
     return last.result;
   }
 }

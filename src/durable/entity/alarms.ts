@@ -1,6 +1,6 @@
 /**
- * Wakes the entities of a kind that sleep, at the times that the store has for them: a delay is
- * due, or a crash has left work over.
+ * Wakes the sleeping entities of one kind at the due times in the store: when a delay fires, or
+ * when a crash has left work unfinished.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
@@ -8,13 +8,15 @@ import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.t
 import { ByShard, idOf } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 
-/** Between two looks at what is due. A look covers the time until the one after the next. */
-const LOOK_MS = 60_000;
-/** Entities in one statement of a look. */
+/** The interval between polls for due entities. Each poll looks two intervals ahead. */
+const POLL_MS = 60_000;
+/** The most entities that one statement of a poll returns. */
 const PAGE = 5_000;
-/** Timers, some 300 bytes each. With more, the next look comes when the last of them rings. */
+/**
+ * Limits the timers, about 300 bytes each. Beyond it, the next poll runs when the last one fires.
+ */
 const MAX_TIMERS = 10_000;
-/** After a failed look, and after one that has left entities out. */
+/** The delay before polling again after a failure, or when some entities had to be left out. */
 const RETRY_MS = 200;
 
 export class Alarms {
@@ -23,13 +25,14 @@ export class Alarms {
   readonly #waking: Pick<Waking, 'add' | 'room'>;
   readonly #timers = new ByShard<Timer>();
   readonly #shards = new Map<string, ShardName>();
-  /** Those whose due work has to be read. */
+  /** The shards whose due entities have yet to be read. */
   readonly #unread = new Map<string, ShardName>();
   /**
-   * Never read since this node got them. Its machine may read records that the last one could not.
+   * The shards not read since this node acquired them. Their unreadable entities are woken once,
+   * since this node's machine may read records that the previous owner's could not.
    */
   readonly #fresh = new Set<string>();
-  readonly #nextLook: Alarm;
+  readonly #nextPoll: Alarm;
   #isReading = false;
   #isStopped = false;
 
@@ -41,10 +44,10 @@ export class Alarms {
     this.#store = store;
     this.#clock = clock;
     this.#waking = waking;
-    this.#nextLook = new Alarm(clock, () => this.look());
+    this.#nextPoll = new Alarm(clock, () => this.look());
   }
 
-  /** This node serves the shard from here on, or goes on serving it. */
+  /** Starts watching a shard that this node has acquired, or keeps after all. */
   add(kind: string, shard: number): void {
     const id = idOf(kind, shard);
     this.#shards.set(id, { kind, shard });
@@ -61,17 +64,17 @@ export class Alarms {
     for (const timer of this.#timers.take(kind, shard)) this.#clock.clearTimeout(timer);
   }
 
-  /** `due`: in milliseconds since 1970. */
+  /** Sets a timer that wakes the entity at `due`, in milliseconds since 1970. */
   set(kind: string, shard: number, key: string, due: number): void {
     const waitMs = Math.max(0, due - this.#clock.wallNow());
-    // A later look finds what is further away.
-    if (waitMs > 2 * LOOK_MS || !this.#shards.has(idOf(kind, shard))) return;
+    // A later poll finds due times that are further away.
+    if (waitMs > 2 * POLL_MS || !this.#shards.has(idOf(kind, shard))) return;
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
-    const ring = () => {
+    const fire = () => {
       this.#timers.delete(kind, shard, key);
       this.#wake(key);
     };
-    this.#timers.set(kind, shard, key, this.#clock.setTimeout(ring, Math.ceil(waitMs)));
+    this.#timers.set(kind, shard, key, this.#clock.setTimeout(fire, Math.ceil(waitMs)));
   }
 
   /** Reads what is due in all shards. */
@@ -82,17 +85,17 @@ export class Alarms {
 
   stop(): void {
     this.#isStopped = true;
-    this.#nextLook.stop();
+    this.#nextPoll.stop();
     this.#shards.clear();
     for (const timer of this.#timers.all()) this.#clock.clearTimeout(timer);
     this.#timers.clear();
   }
 
   #wake(key: string): void {
-    if (!this.#waking.add(key, false)) this.#nextLook.setWithin(RETRY_MS);
+    if (!this.#waking.add(key, false)) this.#nextPoll.setWithin(RETRY_MS);
   }
 
-  /** Several shards come in a turn, and share a statement. */
+  /** Reads at the end of the tick, so that shards acquired together share one statement. */
   #readSoon(): void {
     if (this.#isReading || this.#isStopped) return;
     this.#isReading = true;
@@ -104,17 +107,17 @@ export class Alarms {
       const shards = new Map(this.#unread);
       this.#unread.clear();
       const nextMs = await this.#read(shards).catch(() => RETRY_MS);
-      if (!this.#isStopped) this.#nextLook.setWithin(nextMs);
+      if (!this.#isStopped) this.#nextPoll.setWithin(nextMs);
     }
     this.#isReading = false;
   }
 
-  /** Returns the time until the next look. */
+  /** Wakes due entities and sets timers for the others. Returns the time until the next poll. */
   async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
-    const before = this.#clock.wallNow() + 2 * LOOK_MS;
+    const before = this.#clock.wallNow() + 2 * POLL_MS;
     let last: DueEntity | undefined;
     let timers = 0;
-    for (let isWhole = false; !isWhole && !this.#isStopped; ) {
+    for (let isComplete = false; !isComplete && !this.#isStopped; ) {
       await this.#waking.room();
       const found = await this.#store.due([...shards.values()], before, PAGE, last);
       const now = this.#clock.wallNow();
@@ -125,11 +128,11 @@ export class Alarms {
         if (due > now) timers += 1;
       }
       last = found.at(-1);
-      isWhole = found.length < PAGE;
-      if (!isWhole && last && timers >= MAX_TIMERS)
-        return Math.min(LOOK_MS, Math.max(RETRY_MS, last.due - now));
+      isComplete = found.length < PAGE;
+      if (!isComplete && last && timers >= MAX_TIMERS)
+        return Math.min(POLL_MS, Math.max(RETRY_MS, last.due - now));
     }
     for (const id of shards.keys()) if (!this.#unread.has(id)) this.#fresh.delete(id);
-    return LOOK_MS;
+    return POLL_MS;
   }
 }

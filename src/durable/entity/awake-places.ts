@@ -1,48 +1,52 @@
 /**
- * The option `maxAwake` of one kind: who has a place, who waits for one, and who could give way.
+ * Enforces `maxAwake` for one kind. It tracks which entities hold a slot, which wait for one, and
+ * which are idle and could be passivated to free theirs.
  */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
 import type { Entity } from './entity.ts';
 
-/** A longer wait for a place is reported. Short waits are the purpose of `maxAwake`. */
-const PATIENCE_MS = 60_000;
+/** A longer wait for a slot is reported. Short waits are the purpose of `maxAwake`. */
+const REPORT_AFTER_MS = 60_000;
 
 export class AwakePlaces {
   readonly #max: number;
   readonly #awake = new Set<Entity>();
-  /** Those that have come to rest, the longest first. Some may have work again. */
-  readonly #resting = new Set<Entity>();
-  /** In their order. */
+  /** The entities that have become idle, longest idle first. Some may have work again. */
+  readonly #idle = new Set<Entity>();
+  /** The entities that wait for a slot, in arrival order. */
   readonly #waiting = new Map<Entity, { readonly since: number; readonly admit: () => void }>();
   readonly #clock: Clock;
-  readonly #tell: (entity: Entity) => void;
+  readonly #report: (entity: Entity) => void;
   readonly #alarm: Alarm;
 
   /**
-   * `tell` gets the first entity that waits for long, and no other until none waits. In the store
-   * the unfinished work of a waiting entity looks like running work, and hides the entity's delays.
+   * `report` is called for the first entity that waits too long, and not again until the queue has
+   * emptied. Such a wait is otherwise invisible: in the store, a waiting entity's unfinished work
+   * looks like running work, and hides its delays.
    */
-  constructor(max: number, clock: Clock, tell: (entity: Entity) => void) {
+  constructor(max: number, clock: Clock, report: (entity: Entity) => void) {
     this.#max = max;
     this.#clock = clock;
-    this.#tell = tell;
-    this.#alarm = new Alarm(clock, () => this.#look());
+    this.#report = report;
+    this.#alarm = new Alarm(clock, () => this.#checkLongestWait());
   }
 
   get areWanted(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** Resolves when the entity has a place; null: it has one now. */
+  /**
+   * Returns null if the entity gets a slot at once, or else a promise that resolves when it does.
+   */
   enter(entity: Entity): Promise<void> | null {
-    for (const resting of this.#resting) {
+    for (const idle of this.#idle) {
       if (this.#awake.size < this.#max) break;
-      this.#resting.delete(resting);
-      resting.trySleep();
+      this.#idle.delete(idle);
+      idle.trySleep();
     }
     if (this.#awake.size >= this.#max) {
-      if (!this.areWanted) this.#alarm.set(PATIENCE_MS);
+      if (!this.areWanted) this.#alarm.set(REPORT_AFTER_MS);
       const since = this.#clock.now();
       return new Promise((admit) => void this.#waiting.set(entity, { since, admit }));
     }
@@ -51,14 +55,14 @@ export class AwakePlaces {
   }
 
   rested(entity: Entity): void {
-    this.#resting.delete(entity);
-    this.#resting.add(entity);
+    this.#idle.delete(entity);
+    this.#idle.add(entity);
   }
 
   leave(entity: Entity): void {
     this.#waiting.get(entity)?.admit();
     this.#waiting.delete(entity);
-    this.#resting.delete(entity);
+    this.#idle.delete(entity);
     if (this.#awake.delete(entity)) this.#admitNext();
     if (!this.areWanted) this.#alarm.stop();
   }
@@ -72,12 +76,12 @@ export class AwakePlaces {
     admit();
   }
 
-  #look(): void {
+  #checkLongestWait(): void {
     const [first] = this.#waiting;
     if (first === undefined) return;
     const [entity, { since }] = first;
-    const leftMs = since + PATIENCE_MS - this.#clock.now();
+    const leftMs = since + REPORT_AFTER_MS - this.#clock.now();
     if (leftMs > 0) this.#alarm.set(leftMs);
-    else this.#tell(entity);
+    else this.#report(entity);
   }
 }

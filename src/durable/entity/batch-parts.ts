@@ -18,14 +18,14 @@ export class BatchParts implements Parts {
   /** The idempotency keys whose dead letters the write deletes, since their events have run. */
   readonly ranOnce: string[] = [];
   readonly refusedCalls: RefusedCall[] = [];
-  /** Reported once the write has succeeded. */
+  /** The dead letters to report once the write has succeeded. */
   readonly deadLetters: { readonly event: unknown; readonly refusal: Refusal }[] = [];
-  /** See `Envelope`. */
+  /** The hash of the input, if this batch creates the entity. It is stored in the `Envelope`. */
   inputPrint: string | null = null;
-  /** The request ids of those of `refused` that have one, by row. */
+  /** Maps the row id of an entry in `refused` to its request id, if it has one. */
   #refusedIds: Map<number, string> | null = null;
 
-  /** A persistent receipt. Its expiry is set when it is stored. */
+  /** Adds a persistent receipt. Its expiry is set when it is stored. */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
   }
@@ -37,7 +37,7 @@ export class BatchParts implements Parts {
     this.#refusedIds.set(row, id);
   }
 
-  /** An event with an idempotency key has run, so its refused copies are no dead letters. */
+  /** Records that an event has run. Refused copies with its idempotency key are then discarded. */
   noteRun(id: string): void {
     if (!isOnce(id)) return;
     this.ranOnce.push(id);

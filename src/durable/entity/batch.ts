@@ -30,20 +30,20 @@ export class Batch implements Settlement {
   readonly host: EntityHost;
   /** The traces of messages, and whether each message was refused. They end with the write. */
   readonly #traces: (readonly [Work, boolean])[] = [];
-  /** So many refusals of calls wait in memory that they get a write of their own. */
+  /** True if so many refused calls have piled up in memory that they get a write of their own. */
   readonly #storesRefusals: boolean;
 
   constructor(
-    place: EntityPlace,
+    assignment: EntityPlace,
     host: EntityHost,
     record: StoredEntity,
     execution: Execution | null,
     start: Start,
   ) {
     this.entity = record.id;
-    this.kind = place.kind;
+    this.kind = assignment.kind;
     this.host = host;
-    this.dispatcher = new Dispatcher(place, host, record, this.parts, execution, start);
+    this.dispatcher = new Dispatcher(assignment, host, record, this.parts, execution, start);
     this.#storesRefusals = host.refusals.needWrite(record.id);
   }
 
@@ -68,7 +68,7 @@ export class Batch implements Settlement {
     this.verdicts.push(DONE);
   }
 
-  /** Takes an entry that does not run. */
+  /** Adds an entry that gets this outcome without running. */
   skip(outcome: Outcome): void {
     this.verdicts.push(outcome);
   }
@@ -98,7 +98,7 @@ export class Batch implements Settlement {
     settleRow(this, { row, event: incoming.event, back }, incoming, decision);
   }
 
-  /** All that the write of the record carries. */
+  /** Merges the batch's parts with the receipts and messages that the execution has produced. */
   partsWith({ receipts, messages }: Written): Parts {
     const { parts } = this;
     const { ran, refused, ranOnce, refusedCalls, inputPrint } = parts;
@@ -136,7 +136,7 @@ export class Batch implements Settlement {
     return waiting;
   }
 
-  /** `maybe`: the write is in doubt. If it was lost, the messages are delivered again. */
+  /** `delivered` is `maybe` if the write is in doubt. If it was lost, the messages run again. */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
     for (const { event, refusal } of this.parts.deadLetters) {
@@ -145,7 +145,7 @@ export class Batch implements Settlement {
     }
   }
 
-  /** Runs the effects of the record. `waiting`: what `commit` has returned. */
+  /** Runs the effects of the stored record. `waiting` is the result of `commit`. */
   act(queue: Queue, waiting: readonly Entry[]): void {
     sendReplies(queue, this.execution?.act() ?? []);
     this.#notify(waiting);

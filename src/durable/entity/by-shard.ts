@@ -1,6 +1,6 @@
 import { ByKind } from '../containers/by-kind.ts';
 
-/** Values by the shard and the key of an entity. A shard comes and goes as a whole. */
+/** A map keyed by an entity's kind, shard and key, so that a whole shard can be removed at once. */
 export class ByShard<T> {
   #shards = new ByKind<number, Map<string, T>>();
 
@@ -16,7 +16,7 @@ export class ByShard<T> {
     (this.#shards.get(kind, shard) ?? this.#shards.set(kind, shard, new Map())).set(key, value);
   }
 
-  /** Returns what was there. */
+  /** Returns the removed value, if there was one. */
   delete(kind: string, shard: number, key: string): T | undefined {
     const values = this.#shards.get(kind, shard);
     const value = values?.get(key);

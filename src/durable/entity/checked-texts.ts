@@ -1,4 +1,4 @@
-/** The texts that callers give beside an event. All follow the rule for keys. */
+/** Validates the strings that callers pass with an event. All follow the rules for keys. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { onceId } from '../record/request-id.ts';
 import { keyFault } from '../store/storable.ts';
@@ -8,7 +8,7 @@ export function checkKey(key: unknown): string {
   return checked('a key', key);
 }
 
-/** The id of the request that has this `once`. @throws InvalidEntityOptionError */
+/** Validates an idempotency key, and returns its request id. @throws InvalidEntityOptionError */
 export function idOfOnce(once: string): string {
   return onceId(checked('once', once));
 }

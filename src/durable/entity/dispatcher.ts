@@ -49,7 +49,7 @@ export type Applied =
 export class Dispatcher {
   /** The entries whose events the machine has taken. */
   readonly taken: Entry[] = [];
-  /** A new execution would repeat or lose work. See `Execution.take`. */
+  /** True if replacing the execution would repeat or lose work. `Execution.take` needs this. */
   readonly mustGoOn: boolean;
   /** Null while the entity does not exist. */
   execution: Execution | null;
@@ -57,21 +57,21 @@ export class Dispatcher {
   hasOwnWork: boolean;
   /** The reply to an `askEntity` has made the execution invalid. */
   hasFailedAnswer = false;
-  readonly #place: EntityPlace;
+  readonly #assignment: EntityPlace;
   readonly #host: EntityHost;
   readonly #record: StoredEntity;
   readonly #parts: BatchParts;
   readonly #start: Start;
 
   constructor(
-    place: EntityPlace,
+    assignment: EntityPlace,
     host: EntityHost,
     record: StoredEntity,
     parts: BatchParts,
     execution: Execution | null,
     start: Start,
   ) {
-    this.#place = place;
+    this.#assignment = assignment;
     this.#host = host;
     this.#record = record;
     this.#parts = parts;
@@ -106,7 +106,7 @@ export class Dispatcher {
     return refusal ? { type: 'refused', refusal, work } : { type: 'taken', work };
   }
 
-  /** A reply from another entity or an actor, to an `askEntity` or a request that was passed on. */
+  /** Handles a reply from another entity or an actor, to an `askEntity` or a delegated request. */
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
     if (ask) this.execution?.close(ask, reply);
@@ -145,7 +145,7 @@ export class Dispatcher {
 
   /** An entity that an event has created matches a missing input, and the `input` of its kind. */
   #wasCreatedWith(input: unknown): boolean {
-    const { kind, key } = this.#place;
+    const { kind, key } = this.#assignment;
     const hashOf = (value: unknown) => inputHashOf(value, this.#host);
     const hash = this.#parts.inputPrint ?? this.#record.envelope?.inputPrint;
     if (hash) return hash === hashOf(input);
@@ -160,7 +160,7 @@ export class Dispatcher {
   #unexpected({ expect }: Incoming): Refusal | null {
     if (expect === undefined) return null;
     const execution = this.#exists ? this.execution : null;
-    const isMet = holds(expect, execution, this.#place.kind.version, this.#host.form.outside);
+    const isMet = holds(expect, execution, this.#assignment.kind.version, this.#host.form.outside);
     return isMet ? null : { reason: 'unexpected', cause: undefined };
   }
 
@@ -168,8 +168,8 @@ export class Dispatcher {
   #run(incoming: Incoming, work: Work | undefined): Refusal | null {
     const { entry, askId, by } = incoming;
     if (entry.refusal) return entry.refusal;
-    const { input, policies, keepAwake } = this.#place.kind;
-    const isSingleton = keepAwake.has(this.#place.key);
+    const { input, policies, keepAwake } = this.#assignment.kind;
+    const isSingleton = keepAwake.has(this.#assignment.key);
     if (input === null && !isSingleton && !this.#exists) {
       return { reason: 'not_found', cause: undefined };
     }
@@ -210,7 +210,7 @@ export class Dispatcher {
     askId: string | null,
     refusal: Refusal,
   ): Refusal | null {
-    const { source } = this.#place.kind.machine;
+    const { source } = this.#assignment.kind.machine;
     const ask = askId === null ? undefined : execution.asks.get(askId);
     if (isMachine(source)) {
       if (source.events.includes(event.type) || isMeantToRun(event, ask)) return refusal;

@@ -8,15 +8,15 @@ import type { Clock } from '../../ports.ts';
 import type { EntityPlace } from './entity-host.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
-/** The memory of an entry beside its record. */
+/** The estimated memory of one entry, without its record. */
 const ENTRY_BYTES = 1_000;
 
 type Ending = Pick<StoredEntity, 'tag' | 'row'> & { readonly until: number };
 
 export class Endings {
   readonly #clock: Clock;
-  /** By `kind/key`. */
-  readonly #endings = new LRUCache<string, Ending>({
+  /** Keyed by `kind/key`. */
+  readonly #rows = new LRUCache<string, Ending>({
     maxSize: DURABLE.maxEndingBytes,
     sizeCalculation: ({ row }) => ENTRY_BYTES + (row?.body?.length ?? 0),
   });
@@ -27,17 +27,17 @@ export class Endings {
 
   changed({ kind: { forgetAfterMs } }: EntityPlace, { id, tag, row }: StoredEntity): void {
     if (forgetAfterMs === null || forgetAfterMs >= DURABLE.endingMs || !row?.body) return;
-    if (row.columns.status !== 'done') this.#endings.delete(id);
-    else this.#endings.set(id, { tag, row, until: this.#clock.now() + DURABLE.endingMs });
+    if (row.columns.status !== 'done') this.#rows.delete(id);
+    else this.#rows.set(id, { tag, row, until: this.#clock.now() + DURABLE.endingMs });
   }
 
   get(kind: string, key: string): Ending | undefined {
-    const ending = this.#endings.get(`${kind}/${key}`);
+    const ending = this.#rows.get(`${kind}/${key}`);
     return ending && this.#clock.now() < ending.until ? ending : undefined;
   }
 
   /** A call of `forget` erases the output, too. */
   erase(kind: string, key: string): void {
-    this.#endings.delete(`${kind}/${key}`);
+    this.#rows.delete(`${kind}/${key}`);
   }
 }

@@ -15,14 +15,14 @@ import type { EntityKind } from './kind.ts';
 import type { Probation } from './probation.ts';
 import type { Refusals } from './refusals.ts';
 
-/** An entity, and the tenure of its shard under which this node serves it. */
+/** An entity's identity, and the lease and epoch under which this node owns its shard. */
 export interface EntityPlace {
   readonly kind: EntityKind;
   readonly key: string;
   readonly shard: number;
   readonly life: Life;
   readonly epoch: number;
-  /** When this node got the shard, in milliseconds since 1970. */
+  /** When this node acquired the shard, in milliseconds since 1970. */
   readonly since: number;
 }
 
@@ -40,22 +40,24 @@ export interface EntityHost {
   readonly attempts: RunningAttempts;
   readonly idle: IdleCache;
   readonly refusals: Refusals;
-  /** What this node runs. */
+  /** The registry of the machines that this node runs. */
   readonly inventory: Inventory | null;
   /** Gets the inspection events of entities. Missing without the option `inspect`. */
   readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
-  /** The store has these messages, or may have them: their receivers should look. */
+  /** Notifies the receivers of messages that were written to the inbox, or may have been. */
   posted(rows: readonly SentRow[]): void;
-  /** The store says that the shard belongs to another life. */
-  refused(place: EntityPlace): void;
-  /** The store has lost commits. */
+  /** Called when the store says that the shard belongs to another lease. */
+  refused(assignment: EntityPlace): void;
+  /** Called when the store has lost commits. */
   rewound(): void;
-  /** The entity, as `kind/key`, stands still: its work has thrown, or its record does not fit. */
+  /**
+   * Reports that an entity (`kind/key`) has halted: its work threw, or its record is incompatible.
+   */
   halted(entity: string, error: unknown): void;
-  /** A part of its work has failed, and the entity goes on. */
+  /** Reports a failure that does not halt the entity. */
   troubled(entity: string, error: unknown): void;
   attemptFailed(entity: string, failure: FailedAttempt): void;
-  /** Nothing comes of the event, and no caller hears of that. */
+  /** Reports a dead letter: an event that had no effect, and has no caller to receive the error. */
   dead(entity: string, event: unknown, error: unknown): void;
 }

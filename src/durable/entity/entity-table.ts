@@ -1,4 +1,4 @@
-/** The entities of this node's shards: finds the one that a request is for, and lets shards go. */
+/** The entities of this node's shards. The table finds a request's entity, and releases shards. */
 import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -24,16 +24,16 @@ import { MovedError, type Row, StoredEntity } from './stored-entity.ts';
 import { Waking } from './waking.ts';
 import { Watchers } from './watchers.ts';
 
-/** Between two looks whether promises of a kind that stops still run. */
-const QUIET_MS = 50;
-/** Between two removals of rows that the store needs no longer. */
+/** How often a stopping kind is polled for promises that are still running. */
+const QUIET_POLL_MS = 50;
+/** The interval between deletions of expired rows from the store. */
 const CLEAN_MS = 60_000;
 
 export interface TableHost extends EntityHost {
-  /** Another node serves the shard from now on, or this one. */
+  /** Called when the shard has a new owner, which may be this node. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
-  /** See `PollHost.found`. */
+  /** Receives the result of each inbox poll, as described at `PollHost.found`. */
   waiting(kinds: readonly string[], packed: readonly string[]): void;
 }
 
@@ -43,18 +43,18 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #ownership: () => Ownership;
   readonly #kinds = new Map<string, EntityKind>();
   readonly #entities = new ByShard<Entity>();
-  /** Of the kinds with `maxAwake`. */
-  readonly #places = new Map<EntityKind, AwakePlaces>();
+  /** The slots of each kind that sets `maxAwake`. */
+  readonly #slots = new Map<EntityKind, AwakePlaces>();
   readonly watchers: Watchers;
   readonly #gates: ShardGates;
-  /** By the name of each kind that this node has served. */
-  readonly #sleepers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
-  /** `since`: see `EntityPlace`. */
+  /** Wakes sleeping entities. There is one entry for each kind that this node has ever served. */
+  readonly #wakers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
+  /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
   readonly #cleaning: Alarm;
   #isStopped = false;
 
-  /** `ownership` is made after the table, which is its host. */
+  /** `ownership` is a function because it is created after the table, which is its host. */
   constructor(host: TableHost, ownership: () => Ownership) {
     const { store, clock } = host;
     this.#host = host;
@@ -64,7 +64,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.poll = new InboxPoll({
       store,
       clock,
-      wakingOf: (kind) => (this.#kinds.has(kind) ? this.#sleepers.get(kind)?.waking : undefined),
+      wakingOf: (kind) => (this.#kinds.has(kind) ? this.#wakers.get(kind)?.waking : undefined),
       shardsOf: (kind) => this.shardsOf(kind),
       found: host.waiting,
     });
@@ -76,28 +76,28 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { name } = kind;
     this.#kinds.set(name, kind);
     this.#gates.start(name);
-    // The next cleaning tries again.
+    // A failure is harmless, since the next cleanup tries again.
     this.#keepHistory(kind).catch(() => {});
-    if (!this.#sleepers.has(name)) {
+    if (!this.#wakers.has(name)) {
       const { store, clock } = this.#host;
       const waking = new Waking(
         clock,
         (key, hasRows) => this.#wake(name, key, hasRows),
         (key) => this.#entities.get(name, shardOf(key), key),
       );
-      this.#sleepers.set(name, { waking, alarms: new Alarms(store, clock, waking) });
+      this.#wakers.set(name, { waking, alarms: new Alarms(store, clock, waking) });
     }
     if (Number.isFinite(kind.maxAwake)) {
-      const tell = ({ place }: Entity) =>
-        this.#host.troubled(`${name}/${place.key}`, new NoPlaceError(kind.maxAwake));
-      this.#places.set(kind, new AwakePlaces(kind.maxAwake, this.#host.clock, tell));
+      const report = (entity: Entity) =>
+        this.#host.troubled(`${name}/${entity.place.key}`, new NoPlaceError(kind.maxAwake));
+      this.#slots.set(kind, new AwakePlaces(kind.maxAwake, this.#host.clock, report));
     }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
-    // No other node has taken these since `withdraw`.
+    // Resume the shards that no other node has taken since an earlier `withdraw`.
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
-  /** The time that a stop of the kind may take; null: of all kinds together. */
+  /** How long stopping the kind may take. With null, the longest time of all kinds. */
   handOverMs(kind: string | null): number {
     const kinds = [...this.#kinds.values()].filter(({ name }) => kind === null || name === kind);
     return Math.max(0, ...kinds.map(({ handOverMs }) => handOverMs));
@@ -117,20 +117,20 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Ends the entities of a kind that no other node takes. `patienceMs`: for running promises. The
-   * shards stay with this node until another one serves the kind.
+   * Unloads the entities of a kind that no other node takes over, after waiting up to `graceMs` for
+   * running promises. The shards stay with this node until another one serves the kind.
    */
-  async withdraw(kind: string, patienceMs: number): Promise<void> {
+  async withdraw(kind: string, graceMs: number): Promise<void> {
     const { clock } = this.#host;
-    const until = clock.now() + patienceMs;
+    const until = clock.now() + graceMs;
     const isQuiet = () => this.shardsOf(kind).every((shard) => this.isQuiet(kind, shard));
-    while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_MS);
+    while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_POLL_MS);
     const shards = this.shardsOf(kind);
     this.#kinds.delete(kind);
     await atMost(clock, OWNERSHIP_TIMING.finishMs, this.finish(kind, shards));
     for (const shard of shards) this.#endLeaving(kind, shard);
-    for (const each of this.#places.keys()) {
-      if (this.#kinds.get(each.name) !== each) this.#places.delete(each);
+    for (const each of this.#slots.keys()) {
+      if (this.#kinds.get(each.name) !== each) this.#slots.delete(each);
     }
   }
 
@@ -146,16 +146,16 @@ export class EntityTable implements ShardHost, EntityOwner {
   // ---- requests ---------------------------------------------------------------------------------
 
   /**
-   * The entity, which is made if it sleeps; null unless this node serves it now. The caller has to
-   * use it in the same turn, after which it may be gone.
+   * Returns the entity, and creates its object if it is asleep. Null unless this node serves it
+   * now. The caller must use it in the same tick, since it may be unloaded afterwards.
    */
   entity(name: string, key: string): Entity | null {
     const shard = shardOf(key);
     const present = this.#entities.get(name, shard, key);
     if (present && this.#ownership().isMine(name, shard)) return present;
-    const place = this.#placeOf(name, key);
-    if (place === null) return null;
-    const entity = new Entity(place, this.#host, this);
+    const assignment = this.#assignmentOf(name, key);
+    if (assignment === null) return null;
+    const entity = new Entity(assignment, this.#host, this);
     this.#entities.set(name, shard, key, entity);
     return entity;
   }
@@ -165,24 +165,24 @@ export class EntityTable implements ShardHost, EntityOwner {
     if (this.#kinds.has(kind)) await this.#ownership().settled(kind, shardOf(key));
   }
 
-  /** The inbox has rows for the entity. */
+  /** Wakes an entity because the inbox has rows for it. */
   nudge(kind: string, key: string): void {
-    // A node that gets the shard later looks into the inbox by itself.
+    // A node that acquires the shard later polls the inbox anyway.
     if (!this.#ownership().isMine(kind, shardOf(key))) return;
-    if (!this.#sleepers.get(kind)?.waking.add(key, true)) this.poll.soon();
+    if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();
   }
 
-  /** See `Entity.sweep`. */
+  /** Expires the requests whose callers have given up, in all loaded entities. */
   sweep(): void {
     const now = this.#host.clock.now();
     for (const entity of this.#entities.all()) entity.sweep(now);
   }
 
-  /** The stored state, read after the call. */
+  /** Reads the stored state. The result is never older than this call. */
   async read(kind: string, key: string): Promise<ShownState | Outcome> {
     try {
       const found = await this.#load(kind, key);
-      return found ? shownState(found.record, found.place.kind, this.#host) : MOVED;
+      return found ? shownState(found.record, found.assignment.kind, this.#host) : MOVED;
     } catch (error) {
       if (!(error instanceof StoreError)) return failed('unreadable', 'no', error);
       if (error.reason === 'closed') return MOVED;
@@ -190,22 +190,22 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
   }
 
-  /** The state after the one with that tag; null when there is none within the limit. */
+  /** Waits for a state with another tag than `tag`. Null if none is stored within `timeoutMs`. */
   async next(
     kind: string,
     key: string,
     tag: number | null,
-    limitMs: number,
+    timeoutMs: number,
   ): Promise<ShownState | Outcome | null> {
-    const watch = this.watchers.watch(kind, shardOf(key), key, limitMs);
+    const watch = this.watchers.watch(kind, shardOf(key), key, timeoutMs);
     const present = await this.read(kind, key);
     if (present.type === 'state' && present.tag === tag) return watch.next;
     watch.cancel();
     return present;
   }
 
-  /** For people. Null when another node serves the entity, or when there is none. */
-  async look(kind: string, key: string): Promise<LookedAt | null> {
+  /** Reads the entity for an operator. Null if another node serves it or it does not exist. */
+  async look(kind: string, key: string): Promise<InspectedRow | null> {
     const { record } = (await this.#load(kind, key)) ?? {};
     const row = record?.row;
     if (!row?.body) return null;
@@ -213,15 +213,15 @@ export class EntityTable implements ShardHost, EntityOwner {
     return { ...row, body: row.body, root };
   }
 
-  /** Reads the row beside the entity, which may sleep or write meanwhile. */
+  /** Reads the row without involving the `Entity`, which may be asleep or writing meanwhile. */
   async #load(kind: string, key: string) {
-    if (!this.#placeOf(kind, key)) await this.settled(kind, key);
-    const place = this.#placeOf(kind, key);
-    if (place === null) return null;
-    const record = new StoredEntity(place, this.#host, () => {});
+    if (!this.#assignmentOf(kind, key)) await this.settled(kind, key);
+    const assignment = this.#assignmentOf(kind, key);
+    if (assignment === null) return null;
+    const record = new StoredEntity(assignment, this.#host, () => {});
     try {
       await record.read();
-      return { place, record };
+      return { assignment, record };
     } catch (error) {
       if (error instanceof MovedError) return null;
       throw error;
@@ -229,7 +229,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /** Null unless this node serves the entity now. */
-  #placeOf(name: string, key: string): EntityPlace | null {
+  #assignmentOf(name: string, key: string): EntityPlace | null {
     const kind = this.#kinds.get(name);
     const ownership = this.#ownership();
     const shard = shardOf(key);
@@ -246,23 +246,23 @@ export class EntityTable implements ShardHost, EntityOwner {
     return entity;
   }
 
-  // ---- what entities tell -----------------------------------------------------------------------
+  // ---- called by entities -----------------------------------------------------------------------
 
   gateOf({ kind, shard }: EntityPlace): AttemptGate {
     return this.#gates.of(kind.name, shard);
   }
 
   admit(entity: Entity): Promise<void> | null {
-    return this.#places.get(entity.place.kind)?.enter(entity) ?? null;
+    return this.#slots.get(entity.place.kind)?.enter(entity) ?? null;
   }
 
   rested(entity: Entity): boolean {
-    const places = this.#places.get(entity.place.kind);
-    const waking = this.#sleepers.get(entity.place.kind.name)?.waking;
-    const isCrowded = waking?.hasBacklog === true && !entity.wasAsked;
-    places?.rested(entity);
+    const slots = this.#slots.get(entity.place.kind);
+    const waking = this.#wakers.get(entity.place.kind.name)?.waking;
+    const mustMakeRoom = waking?.hasBacklog === true && !entity.wasAsked;
+    slots?.rested(entity);
     if (entity.isQuiet) waking?.done(entity);
-    return isCrowded || places?.areWanted === true;
+    return mustMakeRoom || slots?.areWanted === true;
   }
 
   gone(entity: Entity, due: number | null): void {
@@ -270,14 +270,16 @@ export class EntityTable implements ShardHost, EntityOwner {
     if (this.#entities.get(kind.name, shard, key) === entity) {
       this.#entities.delete(kind.name, shard, key);
     }
-    const { alarms, waking } = this.#sleepers.get(kind.name) ?? {};
+    const { alarms, waking } = this.#wakers.get(kind.name) ?? {};
     if (due !== null) alarms?.set(kind.name, shard, key, due);
-    this.#places.get(kind)?.leave(entity);
+    this.#slots.get(kind)?.leave(entity);
     waking?.done(entity);
   }
 
-  changed(place: EntityPlace, record: StoredEntity): void {
-    this.watchers.changed(place, record, () => shownState(record, place.kind, this.#host));
+  changed(assignment: EntityPlace, record: StoredEntity): void {
+    this.watchers.changed(assignment, record, () =>
+      shownState(record, assignment.kind, this.#host),
+    );
   }
 
   // ---- shards -----------------------------------------------------------------------------------
@@ -290,7 +292,7 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   lost(kind: string, shard: number): void {
     this.#owned.delete(idOf(kind, shard));
-    this.#sleepers.get(kind)?.alarms.remove(kind, shard);
+    this.#wakers.get(kind)?.alarms.remove(kind, shard);
     for (const entity of this.#entities.take(kind, shard)) entity.drop();
     this.#gates.remove(kind, shard);
     this.watchers.lost(kind, shard);
@@ -317,7 +319,7 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   async finish(kind: string, shards: readonly number[]): Promise<void> {
     for (const shard of shards) {
-      this.#sleepers.get(kind)?.alarms.remove(kind, shard);
+      this.#wakers.get(kind)?.alarms.remove(kind, shard);
       this.#gates.of(kind, shard).close();
     }
     const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
@@ -330,15 +332,15 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#resume(kind, shard);
   }
 
-  /** Drops the entities whose last write has outlasted the time for it. */
+  /** Drops the entities whose final write before a hand-over has timed out. */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
-    // The store may have such a write, of which nobody has told the watchers. They read anew.
+    // That write may have succeeded without the watchers being notified, so they must read again.
     this.watchers.lost(kind, shard);
   }
 
   #resume(kind: string, shard: number): void {
-    this.#sleepers.get(kind)?.alarms.add(kind, shard);
+    this.#wakers.get(kind)?.alarms.add(kind, shard);
     this.poll.gained();
     for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
       if (shardOf(key) === shard) this.#wake(kind, key, false);
@@ -347,19 +349,19 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   moved(kind: string, shard: number): void {
     this.#host.moved(kind, shard);
-    // The last owner may have died between a write and its nudges.
+    // The previous owner may have died between a write and its inbox notifications.
     this.poll.soon();
   }
 
   reached(reach: StoreReach): void {
     this.#host.reached(reach);
     if (reach.state === 'reachable') {
-      for (const { alarms } of this.#sleepers.values()) alarms.look();
+      for (const { alarms } of this.#wakers.values()) alarms.look();
       this.poll.soon();
     } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
 
-  /** What is in memory may be newer than the store, which decides. */
+  /** The store has lost commits. Memory may now be ahead of it, so all entities are reloaded. */
   rewound(): void {
     this.#host.rewound();
     for (const entity of this.#entities.all()) entity.drop();
@@ -373,7 +375,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#isStopped = true;
     this.#cleaning.stop();
     this.poll.stop();
-    for (const { alarms, waking } of this.#sleepers.values()) {
+    for (const { alarms, waking } of this.#wakers.values()) {
       alarms.stop();
       waking.stop();
     }
@@ -381,7 +383,9 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.watchers.stop();
   }
 
-  /** The store remembers the time, so old steps also leave once the history is turned off. */
+  /**
+   * Saves the retention in the store, so that old entries expire even after history is disabled.
+   */
   async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
     if (keepHistoryMs !== null) await this.#host.store.keepHistory(name, keepHistoryMs);
   }
@@ -397,14 +401,13 @@ export class EntityTable implements ShardHost, EntityOwner {
         isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;
       }
     } catch {
-      // What is left over goes with the next call. The watch of the store tells of lasting
-      // failures.
+      // The next cleanup deletes the rest. The store's health monitor reports lasting failures.
     }
     if (!this.#isStopped) this.#cleaning.set(CLEAN_MS);
   }
 }
 
-interface LookedAt extends Row {
+interface InspectedRow extends Row {
   readonly body: Uint8Array;
   /** Null while the entity sleeps. */
   readonly root: AnyActorRef | null;

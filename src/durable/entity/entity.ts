@@ -1,7 +1,7 @@
 /**
- * One entity at the node that owns its shard. It does one thing at a time: `life.ts` has the
- * states, and this class a step for each. The machine comes and goes; the queue stays until the
- * entity does.
+ * One entity on the node that owns its shard. It does one thing at a time: `lifecycle.ts` lists the
+ * states, and this class has a handler for each. The machine may be discarded and restored at any
+ * time, while the queue lives as long as this object.
  */
 import type { AnyActorRef } from 'xstate';
 import { PoisonError, ProbationError } from '../../errors/durable.ts';
@@ -39,83 +39,88 @@ import { answerTo } from './repair.ts';
 import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-entity.ts';
 
-/** How long the store may not know that effects have run, so that the next record can say it. */
-const SETTLE_MS = 50;
-/** After a longer write, another node may have run its effects. The entity asks the store first. */
-const SURE_FOR_MS = 1_500;
-/** So long after its removal, copies of the last requests to an entity may still arrive. */
-const COPIES_MS = 60_000;
-/** Between two looks whether an entity that waits for an answer may sleep. */
-const AWAITING_MS = 1_000;
+/** After effects have run, the entity waits this long for another write that can record that. */
+const RECORD_EFFECTS_MS = 50;
+/**
+ * After a slower write, another node may have taken over and run its effects. The entity then
+ * confirms its ownership with the store before it runs them.
+ */
+const CONFIRM_AFTER_MS = 1_500;
+/** How long after an entity's removal duplicates of its last requests may still arrive. */
+const DUPLICATE_WINDOW_MS = 60_000;
+/** How often an entity with pending requests checks whether it may sleep. */
+const PENDING_POLL_MS = 1_000;
 
-/** Events in a batch that have thrown. For each of them, all before it are computed again. */
-const MAX_SPOILERS = 8;
+/** Limits the events that throw in one batch, since each makes all earlier events run again. */
+const MAX_FAILED_EVENTS = 8;
 
 const NO_IDS: readonly string[] = [];
 
-/** The table of a node's entities. */
+/** What an entity needs of the `EntityTable` that holds it. */
 export interface EntityOwner {
-  gateOf(place: EntityPlace): AttemptGate;
-  /** Resolves when the entity may be awake; null: at once. */
+  gateOf(assignment: EntityPlace): AttemptGate;
+  /** Resolves when `maxAwake` has a slot for the entity. Null if it need not wait. */
   admit(entity: Entity): Promise<void> | null;
-  /** The entity has done what it can for now. True when it should sleep at once, if it may. */
+  /** Called when the entity becomes idle. Returns true if it should sleep at once, if it can. */
   rested(entity: Entity): boolean;
-  /** `due`: when a sleeping entity has work again, in milliseconds since 1970. */
+  /** Called when the entity is unloaded. `due` is when it next has work, in ms since 1970. */
   gone(entity: Entity, due: number | null): void;
-  changed(place: EntityPlace, record: StoredEntity): void;
+  changed(assignment: EntityPlace, record: StoredEntity): void;
 }
 
-/** Why an entity stands still. */
-interface Trouble {
+/** Why an entity cannot run. */
+interface HaltCause {
   readonly reason: 'halted' | 'unreadable';
   readonly cause: unknown;
 }
 
 export class Entity {
   readonly place: EntityPlace;
-  /** A program has asked the entity since it woke, and may do so again. */
+  /** True if the entity has had a call since it woke, so that more calls are likely. */
   wasAsked = false;
   readonly #host: EntityHost;
   readonly #owner: EntityOwner;
   readonly #gate: AttemptGate;
   readonly #queue = new Queue();
   readonly #record: StoredEntity;
-  readonly #lent = new LentQuestions();
-  readonly #suspect: Suspect;
-  /** For the record that says that effects have run, and for sleep. */
+  readonly #delegated = new LentQuestions();
+  readonly #crashes: Suspect;
+  /** Triggers the write that records finished effects, and the check whether to sleep. */
   readonly #alarm: Alarm;
   #state: State = 'asleep';
   /** Null until the entity needs its machine, and after each failure. */
   #execution: Execution | null = null;
-  /** From `running` to `storing`. */
+  /** The batch and record that the state `running` has computed for the state `storing`. */
   #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
-  /** From its discovery until the store has it, or the entity works again. */
-  #trouble: Trouble | null = null;
-  /** The entries up to this `order` were here before the last read began. */
+  /** Why the entity cannot run. A `retry`, a `forget` or a different stored record clears it. */
+  #haltCause: HaltCause | null = null;
+  /** Entries up to this `order` were queued before the last read started. -1 before any read. */
   #readUpTo = -1;
-  /** Entries in the next write. Fewer while the one that spoils it is looked for. */
+  /** The most entries in the next write. It is halved to find an event that cannot be stored. */
   #batchSize: number = DURABLE.maxEventsInWrite;
-  /** In a row. */
+  /** The number of consecutive failures, which determines the backoff. */
   #failures = 0;
   /** The store may have work that only a read can show. */
   #mustRead = false;
-  /** A singleton has thrown at its start, and waits for an event or a `retry`. */
-  #cannotBegin: { readonly cause: unknown } | null = null;
+  /** Set when a singleton has thrown on starting. It then waits for an event or a `retry`. */
+  #startFailure: { readonly cause: unknown } | null = null;
   #usedAt: number;
   #leaving: Deferred<void> | null = null;
 
-  constructor(place: EntityPlace, host: EntityHost, owner: EntityOwner) {
-    this.place = place;
+  constructor(assignment: EntityPlace, host: EntityHost, owner: EntityOwner) {
+    this.place = assignment;
     this.#host = host;
     this.#owner = owner;
-    this.#gate = owner.gateOf(place);
-    this.#record = new StoredEntity(place, host, (record) => owner.changed(place, record));
-    this.#alarm = new Alarm(host.clock, () => this.#rang());
-    this.#suspect = new Suspect(host.probation, host.clock, this.#wake);
+    this.#gate = owner.gateOf(assignment);
+    this.#record = new StoredEntity(assignment, host, (record) =>
+      owner.changed(assignment, record),
+    );
+    this.#alarm = new Alarm(host.clock, () => this.#onAlarm());
+    this.#crashes = new Suspect(host.probation, host.clock, this.#wake);
     this.#usedAt = host.clock.now();
   }
 
-  /** The entity waits for a place, or for a store that fails. */
+  /** True while the entity waits for a `maxAwake` slot, or for a failing store. */
   get isHeldUp(): boolean {
     const { isInDoubt, isRetrying } = this.#record;
     return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
@@ -130,7 +135,7 @@ export class Entity {
     return this.#execution?.root ?? null;
   }
 
-  /** No promise runs, and none is about to start. */
+  /** True if no promise is running, and none is about to start. */
   get isQuiet(): boolean {
     const isLoading = this.#state === 'reading' && this.#execution === null;
     return !isLoading && !this.#execution?.hasRunningPromise;
@@ -140,13 +145,16 @@ export class Entity {
     return this.place.kind.keepAwake.has(this.place.key);
   }
 
-  get #isAtRest(): boolean {
-    return this.#state === 'resting' || this.#state === 'standing';
+  get #isIdle(): boolean {
+    return this.#state === 'idle' || this.#state === 'haltedIdle';
   }
 
   // ---- called by the table ----------------------------------------------------------------------
 
-  /** The caller hears once the new state is stored, or when it is sure that nothing came of it. */
+  /**
+   * Queues a request. The caller gets its outcome once the new state is stored, or once it is
+   * certain that the request had no effect.
+   */
   add(request: Request, caller: Caller): void {
     this.wasAsked = true;
     this.#usedAt = this.#host.clock.now();
@@ -159,7 +167,7 @@ export class Entity {
     return shownState(this.#record, this.place.kind, this.#host);
   }
 
-  /** The store has work for the entity: rows in its inbox, or a record that is due. */
+  /** Wakes the entity because the store has work for it: inbox rows, or a record that is due. */
   look(hasRows: boolean): void {
     this.#mustRead = true;
     if (hasRows) {
@@ -169,25 +177,29 @@ export class Entity {
     this.#wake();
   }
 
-  /** Ends the requests whose callers have given up, and tells the others what they wait for. */
+  /**
+   * Expires the requests whose callers have given up, and notifies the others of the delay's cause.
+   */
   sweep(now: number): void {
-    if (this.#queue.hasCallers) this.#queue.expire(now, this.#obstacle());
+    if (this.#queue.hasCallers) this.#queue.expire(now, this.#delayCause());
   }
 
-  #obstacle(): unknown {
+  #delayCause(): unknown {
     if (this.#state === 'waiting') return 'all places of `maxAwake` are taken';
-    if (this.#state !== 'probation') return this.#record.failure;
+    if (this.#state !== 'isolating') return this.#record.failure;
     return 'processes have died or lost their lease during its work, so the entity waits to run on probation';
   }
 
-  /** Stops running code, which may run elsewhere by now. It runs again when the store is back. */
+  /** Aborts running code, which another node may run by now. It restarts when the store is back. */
   suspend(): void {
     if (!this.#execution?.hasRunningCode) return;
     this.#discard();
     this.#wake();
   }
 
-  /** Before another node takes over: stores what has happened. What waits is asked there. */
+  /**
+   * Stores the entity's progress before a hand-over. Queued requests are retried on the new owner.
+   */
   leave(): Promise<void> {
     this.#leaving ??= new Deferred();
     const isWriting = ['storing', 'halting', 'forgetting'].includes(this.#state);
@@ -196,28 +208,29 @@ export class Entity {
     return this.#leaving.promise;
   }
 
-  /** At once: the shard has another owner. */
+  /** Unloads the entity at once, without a write, as when its shard has another owner. */
   drop(): void {
     this.#end(null);
   }
 
-  // ---- from state to state ----------------------------------------------------------------------
+  // ---- state changes ----------------------------------------------------------------------------
 
   readonly #wake = (): void => {
-    if (!this.#isAtRest && this.#state !== 'asleep') return;
+    if (!this.#isIdle && this.#state !== 'asleep') return;
     this.#state = after(this.#state, 'woken');
-    // Further events of this turn share the write.
+    // Start at the end of the tick, so that further events of this tick share the write.
     this.#host.clock.endOfTurn(() => void this.#work());
   };
 
   async #work(): Promise<void> {
-    while (!this.#isAtRest && !this.#record.isClosed) {
+    while (!this.#isIdle && !this.#record.isClosed) {
       let result: string;
       this.#record.retriesFailures = this.#execution?.hasOpenAttempts === true;
       try {
-        const step = this.#step();
-        // A step that decides to rest is never awaited: a request could come in between.
-        result = typeof step === 'string' ? step : await step;
+        const pending = this.#runState();
+        // Never await a synchronous result: a request could arrive just before the entity goes
+        // idle.
+        result = typeof pending === 'string' ? pending : await pending;
       } catch (error) {
         result = this.#fail(error);
       }
@@ -226,17 +239,17 @@ export class Entity {
     }
     if (this.#record.isClosed) return;
     this.#failures = 0;
-    this.#rest();
+    this.#scheduleSleep();
   }
 
-  #step(): string | Promise<string> {
+  #runState(): string | Promise<string> {
     switch (this.#state) {
       case 'waiting':
         return this.#owner.admit(this)?.then(() => 'admitted') ?? 'admitted';
       case 'reading':
         return this.#read();
-      case 'probation':
-        return this.#beginTrial();
+      case 'isolating':
+        return this.#beginIsolation();
       case 'running':
         return this.#run();
       case 'storing':
@@ -248,11 +261,11 @@ export class Entity {
       case 'halted':
         return this.#refuse();
       default:
-        return this.#pause();
+        return this.#backOff();
     }
   }
 
-  /** The one way to fail. */
+  /** Handles every error that a state's handler throws. */
   #fail(error: unknown): 'failed' {
     const queue = this.#queue;
     const isClosed = error instanceof StoreError && error.reason === 'closed';
@@ -263,7 +276,7 @@ export class Entity {
     if (error instanceof StoreError) {
       this.#record.failure = error;
       const refused = error.retryable ? [] : queue.refuse(failed('store', 'no', error));
-      this.#remember(refused, { reason: 'store', cause: error });
+      this.#rememberRefusals(refused, { reason: 'store', cause: error });
     } else if (!(error instanceof OutdatedError) && this.#failures === 0) {
       this.#record.failure = error;
       this.#host.troubled(this.#record.id, error);
@@ -271,15 +284,15 @@ export class Entity {
     return 'failed';
   }
 
-  async #pause(): Promise<Result<'pausing'>> {
+  async #backOff(): Promise<Result<'backingOff'>> {
     const { clock } = this.#host;
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // The alarms know of the work of an entity that has never been read.
+    // An entity that was never read and has no callers can go: `Alarms` wakes it for stored work.
     const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
-    return 'paused';
+    return 'elapsed';
   }
 
   // ---- reading ----------------------------------------------------------------------------------
@@ -292,30 +305,32 @@ export class Entity {
     this.#readUpTo = upTo;
     if (record.tag !== was && !isFirst) {
       this.#discard();
-      this.#trouble = null;
+      this.#haltCause = null;
       queue.outdate();
     } else if (isInbox) queue.putRows(found.inbox, found.hasMore);
-    if (this.#trouble) return 'broken';
-    if (record.halted !== null && !queue.isRetrying) return 'stopped';
-    if (!this.#suspect.isUntried) return 'read';
-    this.#suspect.found(record.attempts);
-    if (this.#hasInherited()) return 'inherited';
-    this.#suspect.isUntried = false;
+    if (this.#haltCause) return 'mustHalt';
+    if (record.halted !== null && !queue.isRetrying) return 'alreadyHalted';
+    if (!this.#crashes.isUntried) return 'read';
+    this.#crashes.found(record.attempts);
+    if (this.#hasRecoveredWork()) return 'recovered';
+    this.#crashes.isUntried = false;
     return 'read';
   }
 
   #idsToRead(): readonly string[] {
     const ids: string[] = [];
-    for (let place = 0; place <= DURABLE.maxEventsInWrite; place += 1) {
-      const entry = this.#queue.at(place);
+    for (let index = 0; index <= DURABLE.maxEventsInWrite; index += 1) {
+      const entry = this.#queue.at(index);
       if (entry === undefined) break;
-      ids.push(...this.#doubtedIds(entry));
+      ids.push(...this.#receiptIds(entry));
     }
     return ids;
   }
 
-  /** The ids under which the table of answers may have a receipt of the request. */
-  #doubtedIds({ request, isRepeated, delivered }: Entry): readonly string[] {
+  /**
+   * The ids under which the store may have a receipt of the request, and that must be looked up.
+   */
+  #receiptIds({ request, isRepeated, delivered }: Entry): readonly string[] {
     const id = requestIdOf(request);
     if (id === null) return NO_IDS;
     if (request.type !== 'event') return [id];
@@ -323,25 +338,25 @@ export class Entity {
     if (isPersistent(id)) return [id];
     const { removedAt } = this.#record;
     const spilledUntil = this.#execution?.asks.spilledUntil ?? 0;
-    const until = Math.max(spilledUntil, removedAt === null ? 0 : removedAt + COPIES_MS);
+    const until = Math.max(spilledUntil, removedAt === null ? 0 : removedAt + DUPLICATE_WINDOW_MS);
     return until > 0 && this.#host.clock.wallNow() < until ? [id] : NO_IDS;
   }
 
   #needsRead(entry: Entry): boolean {
     if (entry.request.type === 'inbox') return true;
-    return this.#doubtedIds(entry).some((id) => this.#record.answerTo(id) === undefined);
+    return this.#receiptIds(entry).some((id) => this.#record.answerTo(id) === undefined);
   }
 
-  /** For requests that end without a look at the machine. */
-  #remember(entries: readonly Entry[], refusal: Refusal): void {
+  /** Remembers refusals that were decided without the machine, so that retries are refused too. */
+  #rememberRefusals(entries: readonly Entry[], refusal: Refusal): void {
     for (const call of refusedCalls(entries, refusal, false))
       this.#host.refusals.add(this.#record.id, call);
   }
 
-  // ---- probation --------------------------------------------------------------------------------
+  // ---- crash-loop isolation ---------------------------------------------------------------------
 
   /** Whether the entity had work before this node got its shard. */
-  #hasInherited(): boolean {
+  #hasRecoveredWork(): boolean {
     const { row, attempts, isStopped } = this.#record;
     const { since } = this.place;
     const first = this.#queue.at(0)?.request;
@@ -364,37 +379,43 @@ export class Entity {
     }
   }
 
-  async #beginTrial(): Promise<Result<'probation'>> {
+  async #beginIsolation(): Promise<Result<'isolating'>> {
     const record = this.#record;
-    const { deaths } = this.#suspect;
-    if (deaths >= MAX_ATTEMPTS) return this.#setAside(new PoisonError(deaths));
-    await this.#suspect.begin(
+    const { deaths } = this.#crashes;
+    if (deaths >= MAX_ATTEMPTS) return this.#quarantine(new PoisonError(deaths));
+    await this.#crashes.begin(
       (attempts) => record.mark({ attempts }),
       () => this.#host.troubled(record.id, new ProbationError()),
     );
     return 'admitted';
   }
 
-  /** The entity's own work halts it. Without such work, the first message is to blame. */
-  #setAside(cause: PoisonError): Result<'probation'> {
+  /**
+   * Quarantines work that keeps killing its process. If the entity's own work is due, the entity
+   * halts. Otherwise the first inbox message is the cause, and is refused.
+   */
+  #quarantine(cause: PoisonError): Result<'isolating'> {
     const first = this.#queue.at(0);
     const { due = null } = this.#record.row ?? {};
-    this.#suspect.isUntried = false;
-    this.#suspect.found(0);
-    if (due !== null && due <= this.#host.clock.wallNow()) return this.#break('halted', cause);
+    this.#crashes.isUntried = false;
+    this.#crashes.found(0);
+    if (due !== null && due <= this.#host.clock.wallNow())
+      return this.#requestHalt('halted', cause);
     if (first?.request.type === 'row') first.refusal = { reason: 'halted', cause };
     return 'admitted';
   }
 
-  /** For the next write: getting on with all inherited work clears the count. */
+  /**
+   * The attempt count for the next write. It returns to 0 once all recovered work has progressed.
+   */
   #attempts(): number {
-    if (this.#suspect.deaths === 0 || this.#leaving) return 0;
-    return this.#suspect.count(this.#execution, this.#queue.hasRows);
+    if (this.#crashes.deaths === 0 || this.#leaving) return 0;
+    return this.#crashes.count(this.#execution, this.#queue.hasRows);
   }
 
-  #retries(execution: Execution): boolean {
-    const suspect = this.#suspect;
-    if (suspect.deaths === 0 || !suspect.retries(execution, execution.startingCode)) return false;
+  #startsNewAttempt(execution: Execution): boolean {
+    const crashes = this.#crashes;
+    if (crashes.deaths === 0 || !crashes.retries(execution, execution.startingCode)) return false;
     execution.inheritStarts();
     return true;
   }
@@ -420,9 +441,9 @@ export class Entity {
       isLeaving: this.#leaving !== null,
       isHalted: this.#record.halted !== null && !this.#queue.isRetrying,
       record: this.#isExpired() ? 'expired' : stored,
-      startsByItself: this.#isKeptAwake && this.#cannotBegin === null,
+      startsByItself: this.#isKeptAwake && this.#startFailure === null,
       hasRunDelays,
-      isIsolated: this.#suspect.isAlone,
+      isIsolated: this.#crashes.isAlone,
       machine: execution && {
         isInvalid: execution.spoiled !== null,
         isRestarting: execution.isDeaf,
@@ -442,14 +463,14 @@ export class Entity {
     };
   }
 
-  /** Null after a preparation that has succeeded. */
+  /** Carries out the action. Returns null after a successful preparation of the machine. */
   #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
     const execution = this.#execution;
     switch (action) {
       case 'restore':
         return this.#restore();
       case 'start': {
-        const started = this.#begin();
+        const started = this.#start();
         return 'reason' in started ? this.#failOwnWork(started.cause) : null;
       }
       case 'runDelays':
@@ -458,9 +479,9 @@ export class Entity {
         return this.#runLast();
       case 'reload':
         this.#discard();
-        return 'unknown';
+        return 'mustRead';
       case 'read':
-        return 'unknown';
+        return 'mustRead';
       case 'forget':
         return 'forget';
       case 'halt':
@@ -482,11 +503,11 @@ export class Entity {
     }
   }
 
-  #restore(): 'broken' | null {
+  #restore(): 'mustHalt' | null {
     try {
       this.#execution = this.#launch();
     } catch (error) {
-      return this.#break('unreadable', error);
+      return this.#requestHalt('unreadable', error);
     }
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
@@ -495,19 +516,21 @@ export class Entity {
     return null;
   }
 
-  /** `inherited`: recovered code is about to start, and its attempt has to be counted first. */
-  #runDelays(execution: Execution, first: Entry | undefined): 'inherited' | null {
+  /**
+   * Returns `recovered` if recovered code is about to start, whose attempt must be counted first.
+   */
+  #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | null {
     execution.endDelays(DURABLE.maxEventsInWrite, storedAt(first));
     if (execution.spoiled) return null;
     if (first) resetAttempts(first, execution);
-    return this.#retries(execution) ? 'inherited' : null;
+    return this.#startsNewAttempt(execution) ? 'recovered' : null;
   }
 
-  /** A last record says that the effects have run. */
+  /** Computes the final record before a hand-over, which notes that the effects have run. */
   #runLast(): Result<'running'> {
     const execution = this.#execution;
     if (execution?.spoiled && this.#record.exists)
-      return this.#break('halted', execution.spoiled.cause);
+      return this.#requestHalt('halted', execution.spoiled.cause);
     execution?.deafen();
     execution?.handOverAttempts();
     if (execution?.isUnsettled) execution.touch();
@@ -517,51 +540,58 @@ export class Entity {
   }
 
   /**
-   * Before a restart, too, a record says that the actions have run: the next machine would repeat
-   * them. Actions may cause further ones without end, so new work is stored only while the caller
-   * waits.
+   * Before a restart, a write must record that the actions have run, or the next machine would
+   * repeat them. Actions may cause further ones without end, so new work is stored only while the
+   * caller of `retry` waits.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.isUnsettled;
-    // The record has the code as running, so the next machine starts it, after a write.
-    if (!mustStore) return this.#again();
+    // The record lists the code as running, so the next machine starts it again, after a write.
+    if (!mustStore) return this.#discardBatch();
     execution.touch();
     return this.#compute(0);
   }
 
-  /** The work of a finished entity is done by its due time: what is left is to forget it. */
+  /** Whether a finished entity has reached the end of its `forgetAfterMs`, and must be removed. */
   #isExpired(): boolean {
     const envelope = this.#record.readableEnvelope;
     if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
-    // A deploy may have lengthened the time since that write, or removed it.
+    // A deploy may have increased or removed `forgetAfterMs` since the due time was written.
     const keptUntil = envelope.since + (this.place.kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
     const now = this.#host.clock.wallNow();
     return envelope.due >= envelope.since && envelope.due <= now && keptUntil <= now;
   }
 
-  /** Computes at most so many entries, and the record that holds them and the own work. */
-  #compute(most: number): Result<'running'> {
+  /**
+   * Runs up to `limit` entries, and builds the record with their results and the machine's own
+   * work.
+   */
+  #compute(limit: number): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
-    const batch = new Batch(this.place, this.#host, record, this.#execution, this.#begin);
+    const batch = new Batch(this.place, this.#host, record, this.#execution, this.#start);
     const { dispatcher } = batch;
     const now = this.#host.clock.now();
-    for (let place = 0, spoilers = 0; place < most && spoilers < MAX_SPOILERS; place += 1) {
-      const entry = queue.at(place);
-      if (entry === undefined || (place > 0 && !this.#mayFollow(entry))) break;
-      if (entry.refusal !== null) spoilers += 1;
+    for (
+      let index = 0, failedEvents = 0;
+      index < limit && failedEvents < MAX_FAILED_EVENTS;
+      index += 1
+    ) {
+      const entry = queue.at(index);
+      if (entry === undefined || (index > 0 && !this.#mayFollow(entry))) break;
+      if (entry.refusal !== null) failedEvents += 1;
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
       const spoiled = this.#execution?.spoiled;
-      // An answer to an `askEntity` cannot be refused: what follows from it is own work.
+      // A reply to an `askEntity` cannot be refused, so its failure counts as the entity's own.
       if (spoiled)
-        return dispatcher.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#again();
+        return dispatcher.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#discardBatch();
     }
-    if (!dispatcher.mustGoOn && this.#execution && this.#retries(this.#execution)) {
+    if (!dispatcher.mustGoOn && this.#execution && this.#startsNewAttempt(this.#execution)) {
       // The events run again when the store has counted the attempt.
-      this.#again();
-      return 'inherited';
+      this.#discardBatch();
+      return 'recovered';
     }
-    // A new entity begins with an event that it takes.
+    // A new entity is created only if its machine takes an event.
     const isWanted = record.exists || dispatcher.taken.length > 0 || dispatcher.hasOwnWork;
     if (!isWanted) this.#discard();
     const execution = this.#execution;
@@ -572,7 +602,7 @@ export class Entity {
       this.#computed = { batch, written: execution?.isDirty ? execution.record() : null };
       return 'computed';
     } catch (error) {
-      return this.#blame(batch, error);
+      return this.#bisect(batch, error);
     }
   }
 
@@ -583,46 +613,48 @@ export class Entity {
     return !this.#execution?.isFull && !this.#needsRead(entry);
   }
 
-  /** No store can hold the record of the batch. Halves it until one event is to blame. */
-  #blame({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'broken' {
+  /** The batch's record cannot be stored. Halves the batch until a single event is the cause. */
+  #bisect({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'mustHalt' {
     const { taken, hasOwnWork } = dispatcher;
     const [only] = taken;
     if (only === undefined) return this.#failOwnWork(cause);
     if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
     else if (hasOwnWork && !only.isSuspect) only.isSuspect = true;
     else only.refusal = { reason: 'not_storable', cause };
-    return this.#again();
+    return this.#discardBatch();
   }
 
-  #again(): 'again' {
+  #discardBatch(): 'again' {
     this.#queue.abort(false);
     this.#discard();
     return 'again';
   }
 
-  /** What has failed would fail again. A singleton without a record has none to halt at. */
-  #failOwnWork(cause: unknown): 'again' | 'broken' {
-    if (this.#record.exists) return this.#break('halted', cause);
-    this.#cannotBegin = { cause };
+  /** Halts, since the work would fail again. A singleton without a record has no row to mark. */
+  #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
+    if (this.#record.exists) return this.#requestHalt('halted', cause);
+    this.#startFailure = { cause };
     if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
-    return this.#again();
+    return this.#discardBatch();
   }
 
-  #break(reason: Trouble['reason'], cause: unknown): 'broken' {
-    this.#trouble = { reason, cause };
-    this.#again();
-    return 'broken';
+  #requestHalt(reason: HaltCause['reason'], cause: unknown): 'mustHalt' {
+    this.#haltCause = { reason, cause };
+    this.#discardBatch();
+    return 'mustHalt';
   }
 
-  /** The entity is not halted, or no longer: its work has run since, and has not thrown again. */
+  /**
+   * Completes a `retry` when the entity is not halted, or its work has run again without throwing.
+   */
   #endRetry(entry: Entry): 'again' {
-    const failure = this.#cannotBegin;
+    const failure = this.#startFailure;
     const { request, hasBegun } = entry;
     const restarts =
       request.type === 'retry' && request.restarts && this.#execution?.hasRunningCode;
     if ((failure || restarts) && !hasBegun && !repairOf(entry)) {
       entry.hasBegun = true;
-      this.#cannotBegin = null;
+      this.#startFailure = null;
       if (restarts) this.#execution?.deafen();
       return 'again';
     }
@@ -632,8 +664,8 @@ export class Entity {
     return 'again';
   }
 
-  /** The machine of a new entity, or why it cannot begin. */
-  readonly #begin = (input?: () => unknown): Execution | Refusal => {
+  /** Starts the machine of a new entity, or returns why it cannot start. */
+  readonly #start = (input?: () => unknown): Execution | Refusal => {
     this.#discard();
     try {
       this.#execution = this.#launch(input);
@@ -651,7 +683,7 @@ export class Entity {
       repair: this.#queue.repair,
       gate: this.#gate,
       wake: this.#wake,
-      lent: (replyTo, until) => this.#lent.add(replyTo, until, this.#host.clock.wallNow()),
+      lent: (replyTo, until) => this.#delegated.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {
         this.#queue.add({ type: 'answer', id, reply }, null);
         this.#wake();
@@ -659,7 +691,7 @@ export class Entity {
     });
   }
 
-  /** What has happened since the last record is lost. */
+  /** Stops the machine, and so drops everything that has happened since the last write. */
   #discard(cause: AbortCause = 'interrupted'): void {
     const execution = this.#execution;
     this.#execution = null;
@@ -671,38 +703,38 @@ export class Entity {
   async #store(): Promise<Result<'storing'>> {
     const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
     const { batch, written } = this.#computed ?? unreachable();
-    const [sentAt, dateSent] = [clock.now(), clock.wallNow()];
+    const [sentAt, wallSentAt] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
     if (batch.parts.ran.length > 0 && !batch.execution?.hasInheritedEffects)
-      this.#suspect.progressed();
+      this.#crashes.progressed();
     const attempts = this.#attempts();
     this.#computed = null;
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // The entity has left after its write, so the next node never sees the refused messages.
+      // The write succeeded before the entity moved, so the next owner never sees these messages.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
-      // Nobody will find out whether the store has that write.
+      // The write may have succeeded, and no node will find out, so report its dead letters now.
       else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
       const isRefused =
         error instanceof UnstorableTextError ||
         (error instanceof StoreError && error.reason === 'refused');
       if (!isRefused || written === null) throw error;
-      return this.#blame(batch, error);
+      return this.#bisect(batch, error);
     }
     this.#failures = 0;
     this.#batchSize = Math.min(2 * this.#batchSize, DURABLE.maxEventsInWrite);
-    this.#suspect.stored(attempts);
+    this.#crashes.stored(attempts);
     const opened = batch.commit(queue, written);
     if (written === null) return 'stored';
-    this.#cannotBegin = null;
+    this.#startFailure = null;
     if (wasStopped) queue.dropRows(true);
-    // This process may have stood still, while another node took the entity over. `now` does not
-    // count the time of a suspended machine; the date does.
-    const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - dateSent);
-    if (tookMs > SURE_FOR_MS) await record.confirm();
+    // This process may have been paused while another node took the entity over. The monotonic
+    // clock stops while the host is suspended, so the wall clock is checked too.
+    const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - wallSentAt);
+    if (tookMs > CONFIRM_AFTER_MS) await record.confirm();
     if (batch.execution === this.#execution) batch.act(queue, opened);
-    if (this.#execution?.isUnsettled) this.#alarm.setWithin(SETTLE_MS);
+    if (this.#execution?.isUnsettled) this.#alarm.setWithin(RECORD_EFFECTS_MS);
     return 'stored';
   }
 
@@ -713,7 +745,7 @@ export class Entity {
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
-    // Another node may have taken over: the answers must come from the present state.
+    // Another node may have taken over, so confirm that the replies come from the current state.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#readUpTo ? record.confirm() : null;
   }
@@ -723,29 +755,29 @@ export class Entity {
   async #forget(): Promise<Result<'forgetting'>> {
     const [queue, record] = [this.#queue, this.#record];
     const first = queue.at(0);
-    const isAsked = first?.request.type === 'forget' && !this.#needsRead(first);
-    const id = isAsked ? requestIdOf(first.request) : null;
+    const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
+    const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
       // Steps get `cancelled` only once it is certain that they do not run again.
       this.#execution?.deafen();
       const { form, clock } = this.#host;
-      const parts = removalOf(this.place, record, this.#host, isAsked);
+      const parts = removalOf(this.place, record, this.#host, isRequested);
       const receipt = {
         print: null,
-        until: clock.wallNow() + COPIES_MS,
+        until: clock.wallNow() + DUPLICATE_WINDOW_MS,
         answer: form.nothing.bytes,
       };
       const receipts = id === null ? parts.receipts : [...parts.receipts, { id, ...receipt }];
-      queue.inFlight = isAsked ? 1 : 0;
+      queue.inFlight = isRequested ? 1 : 0;
       await record.remove({ ...parts, receipts });
       this.#discard('cancelled');
-      this.#trouble = null;
-      this.#cannotBegin = null;
-      this.#suspect.stored(0);
+      this.#haltCause = null;
+      this.#startFailure = null;
+      this.#crashes.stored(0);
       queue.settleOpen(failed('forgotten', 'yes', undefined));
     }
-    if (isAsked) queue.take(1)[0]?.settle(DONE);
-    // Messages that have waited begin the next life.
+    if (isRequested) queue.take(1)[0]?.settle(DONE);
+    // Messages that are still in the inbox start the entity's next generation.
     queue.dropRows(true);
     return 'forgotten';
   }
@@ -754,25 +786,25 @@ export class Entity {
 
   async #halt(): Promise<Result<'halting'>> {
     const record = this.#record;
-    const { reason: status, cause } = this.#trouble ?? unreachable();
+    const { reason: status, cause } = this.#haltCause ?? unreachable();
     // The error of an unreadable record explains itself.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
     const halted = text.replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
-    // An entity that has halted stays so, also when a new machine cannot read it.
+    // A halted entity stays `halted`, even if a new machine cannot read its record.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
       // An unreadable record stays due: the next release may be able to read it.
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
       if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     }
-    this.#suspect.stored(0);
+    this.#crashes.stored(0);
     return 'marked';
   }
 
   #refuse(): Result<'halted'> {
     const queue = this.#queue;
-    const { reason, cause } = this.#trouble ?? {
+    const { reason, cause } = this.#haltCause ?? {
       reason: 'halted',
       cause: new Error(this.#record.halted ?? ''),
     };
@@ -783,7 +815,7 @@ export class Entity {
     for (let first = queue.at(0); first && !this.#leaving; first = queue.at(0)) {
       const { type } = first.request;
       const isWanted = !isGivenUp(first, this.#host.clock.now());
-      if (isWanted && type === 'forget') return this.#needsRead(first) ? 'unknown' : 'forget';
+      if (isWanted && type === 'forget') return this.#needsRead(first) ? 'mustRead' : 'forget';
       if (isWanted && type === 'retry' && !first.hasBegun) {
         const repair = repairOf(first);
         const answer = repair && answerTo(repair, this.#record, this.place.kind, this.#host);
@@ -792,10 +824,10 @@ export class Entity {
           continue;
         }
         first.hasBegun = true;
-        this.#trouble = null;
+        this.#haltCause = null;
         return 'retry';
       }
-      this.#remember(queue.take(1), { reason, cause });
+      this.#rememberRefusals(queue.take(1), { reason, cause });
       first.settle(outcome);
     }
     return 'idle';
@@ -803,39 +835,41 @@ export class Entity {
 
   // ---- sleep ------------------------------------------------------------------------------------
 
-  /** Sleeps now or later. The end of running code leads here again. */
-  #rest(): void {
+  /**
+   * Passivates the idle entity now, or sets a timer for it. It runs again when running code ends.
+   */
+  #scheduleSleep(): void {
     const isWanted = this.#owner.rested(this);
     if (this.#isKeptAwake || this.#execution?.hasRunningCode) return this.#host.idle.delete(this);
     // A finished entity takes no more events, so keeping it loaded would save nothing.
-    const restMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
-    const waitMs = this.#usedAt + restMs - this.#host.clock.now();
+    const idleMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
+    const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
-    // Questions end by time, too, and then the entity may have to make room.
-    const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#lent.size > 0;
-    const limitMs = isAwaiting ? AWAITING_MS : FIXED.maxTimerMs;
+    // Pending requests also end by timeout, and the entity may then have to free its slot.
+    const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#delegated.size > 0;
+    const limitMs = isAwaiting ? PENDING_POLL_MS : FIXED.maxTimerMs;
     this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
     this.#host.idle.add(this, this.#record.row?.body?.length ?? 0);
   }
 
-  #rang(): void {
+  #onAlarm(): void {
     if (this.#execution?.isUnsettled) this.#execution.touch();
-    else if (this.#isAtRest) this.#rest();
+    else if (this.#isIdle) this.#scheduleSleep();
   }
 
-  /** Sleeps now, if it has nothing to do. False when it stays awake, or has to write first. */
+  /** Passivates the entity if it is idle. False if it must stay loaded, or has to write first. */
   trySleep(): boolean {
     const execution = this.#execution;
     const now = this.#host.clock.wallNow();
-    if (!this.#isAtRest || this.#isKeptAwake || this.#queue.hasCallers) return false;
-    if (this.#suspect.attempts > 0) return false;
-    if (execution?.hasRunningCode || this.#lent.areOpen(now)) return false;
-    // A sleep may last for years: the last record leaves old receipts out.
+    if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
+    if (this.#crashes.attempts > 0) return false;
+    if (execution?.hasRunningCode || this.#delegated.areOpen(now)) return false;
+    // An entity may sleep for years, so first write a record without the expired receipts.
     if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
       execution.touch();
       return false;
     }
-    this.#end(this.#state === 'standing' ? null : (this.#record.row?.due ?? null));
+    this.#end(this.#state === 'haltedIdle' ? null : (this.#record.row?.due ?? null));
     return true;
   }
 
@@ -844,17 +878,17 @@ export class Entity {
     this.#state = 'gone';
     this.#record.isClosed = true;
     this.#alarm.stop();
-    this.#suspect.clear();
+    this.#crashes.clear();
     this.#host.idle.delete(this);
     this.#discard(this.#gate.isClosed ? 'hand_over' : 'interrupted');
-    this.#lent.cancelAll();
+    this.#delegated.cancelAll();
     this.#queue.close(MOVED);
     this.#owner.gone(this, due);
     this.#leaving?.resolve();
   }
 }
 
-/** Before the first write of a `retry`, since the attempt that follows it may fail at once. */
+/** Resets the steps' attempts before a `retry`'s first write, as the next one may fail at once. */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;
   if (request.type !== 'retry' || !request.resetsAttempts || entry.resetIn === execution) return;

@@ -1,4 +1,4 @@
-/** The checks of events that come from outside an entity. */
+/** Validates events that come from outside an entity. */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { check, type StandardSchema } from '../../actors/running/standard-schema.ts';
@@ -21,15 +21,15 @@ export function checkEvent(event: unknown): asserts event is EventObject {
 }
 
 /**
- * The result of the schema. The `replyTo` of a question that was passed on goes around the schema,
- * as that of an ask does.
+ * Validates the event, and returns the schema's output. The `replyTo` of a delegated request
+ * bypasses the schema, like that of an `ask`.
  *
  * @throws InvalidEventError
  */
 export function passSchema(schema: StandardSchema, event: EventObject): EventObject {
   const { replyTo, ...others } = fieldsOf(event);
-  const isPassedOn = replyTo instanceof ActorRefBase;
-  const result = check(schema, isPassedOn ? others : event);
+  const isDelegated = replyTo instanceof ActorRefBase;
+  const result = check(schema, isDelegated ? others : event);
   if (!result.ok) throw new InvalidEventError(result.problem);
   const { value } = result;
   try {
@@ -37,15 +37,15 @@ export function passSchema(schema: StandardSchema, event: EventObject): EventObj
   } catch (error) {
     throw new InvalidEventError(`the result of the schema is no event: ${textOf(error)}`);
   }
-  return isPassedOn ? Object.assign({}, value, { replyTo }) : value;
+  return isDelegated ? Object.assign({}, value, { replyTo }) : value;
 }
 
 /**
- * For a first event whose type the machine lacks. Programs begin entities with such events on
- * purpose, so there is an error only when the type looks like one of the `known`.
+ * Checks a first event whose type the machine lacks. Applications create entities with such events
+ * on purpose, so it returns an error only if the type looks like a typo of a `known` one.
  */
 export function misspeltFirst(type: string, known: readonly string[]): NotDurableError | null {
-  // A comparison takes as long as the type is, which comes from outside.
+  // The type is untrusted input, and comparing takes longer with its length, so bound the length.
   const alike = known.filter((each) => type.length <= 2 * each.length);
   const letters = (word: string) => [...word].sort().join('');
   const meant = nearest(type, alike) ?? alike.find((each) => letters(each) === letters(type));

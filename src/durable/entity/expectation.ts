@@ -1,6 +1,7 @@
 /**
- * What a caller has seen of an entity when it decided to send its event. The entity checks that in
- * the same step as the event, so no other event can end a right between the check and its use.
+ * Optimistic concurrency: the state that a caller saw when it decided to send its event. The entity
+ * checks it atomically with the event, so no other event can revoke a permission between the check
+ * and its use.
  */
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
@@ -8,23 +9,23 @@ import type { Execution } from '../executor/execution.ts';
 import { eventPrint } from '../record/event-print.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
 
-/** All given parts have to be as they were. */
+/** Every field that is present must match the entity's current state. */
 export interface Expected {
-  /** Null: there is no entity. */
+  /** The entity's generation. Null expects that the entity does not exist. */
   readonly life?: string | null;
-  /** Of the kind, on the node that runs the event. */
+  /** The kind's version on the node that runs the event. */
   readonly version?: number;
   readonly status?: string;
   readonly value?: StateValue;
-  /** Only these fields of the context count. */
+  /** Only the listed fields of the context are compared. */
   readonly context?: Readonly<Record<string, unknown>>;
   readonly wholeContext?: unknown;
 }
 
-/** `false` never holds, so the caller gets only the stored answer to its `once`. */
+/** `false` never matches, so the caller can only get the stored reply for its idempotency key. */
 export type Expectation = Expected | false;
 
-/** `execution`: null for an entity that does not exist. */
+/** Whether the entity matches `expected`. `execution` is null if the entity does not exist. */
 export function holds(
   expected: Expectation,
   execution: Execution | null,
@@ -35,8 +36,8 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.life ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // Both sides get the form of a message, in which the caller has seen the state.
-  // The order of keys counts in a context, where it may say whose turn it is.
+  // Compare both sides encoded as messages, which is how the caller saw the state. Key order
+  // matters in a context, where it may carry meaning, such as the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;
@@ -50,7 +51,7 @@ export function holds(
       )
     );
   } catch {
-    // What fits into no message is not what the caller has seen.
+    // A value that cannot be encoded as a message cannot be what the caller saw.
     return false;
   }
 }

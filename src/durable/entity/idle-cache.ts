@@ -31,7 +31,7 @@ export class IdleCache {
 
   add(entity: Idle, recordBytes: number): void {
     const bytes = DURABLE.entityHeapBytes + DURABLE.heapBytesPerRecordByte * recordBytes;
-    // The cache takes a new size only with a new entry, and would ignore one beyond its budget.
+    // `LRUCache` updates a size only for a new entry, and ignores an entry larger than its budget.
     this.#entities.delete(entity);
     this.#entities.set(entity, true, { size: Math.min(bytes, this.#maxBytes) });
   }

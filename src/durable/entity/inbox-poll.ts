@@ -1,6 +1,7 @@
 /**
- * Finds the messages that no nudge has announced: their sender has died, a link was lost, or their
- * receiver had no node. Events that may lose a nudge ask for a look; the rest is a slow safety net.
+ * Polls the inbox for messages whose notification never arrived: the sender died, a link was lost,
+ * or the receiver had no node. Events that may lose a notification trigger a poll at once. The
+ * periodic poll is only a slow safety net.
  */
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -9,28 +10,28 @@ import type { InboxPlace, StoreSession, WaitingKind, WaitingPage } from '../stor
 import { shardOf } from './shard-of.ts';
 import type { Waking } from './waking.ts';
 
-/** The pause after a look doubles from the first to the last one, so an idle node asks seldom. */
-const FIRST_PAUSE_MS = 500;
-const LAST_PAUSE_MS = 15_000;
-/** Looks take at most this share of the time: they are slow while a backup holds a snapshot. */
-const LOOKING_SHARE = 1 / 5;
-/** Between two looks at the parked rows, which a `retry` may have overtaken. */
+/** The poll interval doubles from the minimum to the maximum, so an idle node rarely queries. */
+const MIN_INTERVAL_MS = 500;
+const MAX_INTERVAL_MS = 15_000;
+/** Polls take at most this share of the time. They are slow while a backup holds a snapshot. */
+const POLLING_SHARE = 1 / 5;
+/** The interval between polls of parked rows, whose entity a `retry` may have resumed meanwhile. */
 const SWEEP_MS = 60_000;
-/** Keys in one statement. */
+/** The most keys that one statement returns. */
 const PAGE = 1_000;
-/** Events within this time share a look. */
-const GATHER_MS = 10;
+/** Triggers within this time share one poll. */
+const COALESCE_MS = 10;
 
 export interface PollHost {
   readonly store: Pick<StoreSession, 'waitingKinds' | 'waiting' | 'park'>;
   readonly clock: Clock;
-  /** Undefined for a kind that this node does not serve. */
+  /** Returns the kind's wake queue; undefined if this node does not serve the kind. */
   wakingOf(kind: string): Pick<Waking, 'add' | 'hasRoom' | 'room'> | undefined;
   /** The shards of the kind that this node serves. */
   shardsOf(kind: string): readonly number[];
   /**
-   * After each look: all kinds with messages. Some may have no node here, or another store.
-   * `packed` are those with a batch on its way.
+   * Called after each poll with all kinds that have messages, including those that this node does
+   * not serve or that live in another store. `packed` lists the kinds with a relay batch in flight.
    */
   found(kinds: readonly string[], packed: readonly string[]): void;
 }
@@ -38,31 +39,34 @@ export interface PollHost {
 export class InboxPoll {
   readonly #host: PollHost;
   readonly #alarm: Alarm;
-  #pauseMs = FIRST_PAUSE_MS;
-  /** By `clock.now`: the next look does not begin before. */
-  #restsUntil = 0;
+  #intervalMs = MIN_INTERVAL_MS;
+  /** The earliest start of the next poll, by `clock.now`. */
+  #cooldownUntil = 0;
   #sweepsAt = 0;
-  /** This node has got shards, and its machine may read records that the last one could not. */
+  /**
+   * Set after acquiring shards: this node's machine may read records that the last owner's could
+   * not.
+   */
   #isFresh = false;
-  /** Kinds whose look goes on when their backlog is short again. */
-  readonly #crowded = new Set<string>();
-  #isLooking = false;
+  /** The kinds whose poll resumes once their wake queue has room again. */
+  readonly #backlogged = new Set<string>();
+  #isPolling = false;
   #mustLook = false;
   #isStopped = false;
 
   constructor(host: PollHost) {
     this.#host = host;
-    this.#alarm = new Alarm(host.clock, () => void this.#look());
+    this.#alarm = new Alarm(host.clock, () => void this.#poll());
   }
 
-  /** Nudges may have been lost. */
+  /** Polls soon, because notifications may have been lost. */
   soon(): void {
-    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#intervalMs = MIN_INTERVAL_MS;
     this.#mustLook = true;
-    if (!this.#isLooking) this.#plan(GATHER_MS);
+    if (!this.#isPolling) this.#schedule(COALESCE_MS);
   }
 
-  /** This node has got a shard. */
+  /** Polls soon, including the parked rows, because this node has acquired a shard. */
   gained(): void {
     this.#isFresh = true;
     this.soon();
@@ -73,41 +77,41 @@ export class InboxPoll {
     this.#alarm.stop();
   }
 
-  #plan(ms: number): void {
+  #schedule(ms: number): void {
     if (this.#isStopped) return;
-    this.#alarm.setWithin(Math.max(ms, this.#restsUntil - this.#host.clock.now()));
+    this.#alarm.setWithin(Math.max(ms, this.#cooldownUntil - this.#host.clock.now()));
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { store, clock, found } = this.#host;
     const isFresh = this.#isFresh;
     const isSweep = isFresh || clock.now() >= this.#sweepsAt;
-    this.#isLooking = true;
+    this.#isPolling = true;
     this.#mustLook = false;
     this.#isFresh = false;
     try {
       const kinds = await this.#timed(store.waitingKinds());
-      for (const kind of kinds) if (isSweep || !kind.isParked) await this.#lookAt(kind, isFresh);
+      for (const kind of kinds) if (isSweep || !kind.isParked) await this.#pollKind(kind, isFresh);
       if (isSweep) this.#sweepsAt = clock.now() + SWEEP_MS;
       const packed = kinds.flatMap(({ kind, isPacked }) => (isPacked ? [kind] : []));
       if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))], packed);
-      this.#pauseMs = Math.min(LAST_PAUSE_MS, 2 * this.#pauseMs);
+      this.#intervalMs = Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
     } catch {
-      // The watch of the store tells of a failure that lasts.
+      // The store's health monitor reports a lasting failure.
       this.#isFresh ||= isFresh;
-      this.#pauseMs = FIRST_PAUSE_MS;
+      this.#intervalMs = MIN_INTERVAL_MS;
     }
-    this.#isLooking = false;
-    this.#plan(this.#mustLook ? GATHER_MS : this.#pauseMs);
+    this.#isPolling = false;
+    this.#schedule(this.#mustLook ? COALESCE_MS : this.#intervalMs);
   }
 
-  async #lookAt({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
+  async #pollKind({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
     const { store, wakingOf, shardsOf } = this.#host;
     let after: InboxPlace | null = null;
     do {
       const [waking, shards] = [wakingOf(kind), shardsOf(kind)];
       if (waking === undefined || shards.length === 0 || this.#isStopped) return;
-      if (!waking.hasRoom) return void this.#lookAgain(kind, waking.room(), isParked && isFresh);
+      if (!waking.hasRoom) return void this.#pollWhenRoom(kind, waking.room(), isParked && isFresh);
       const query = { kind, isParked, shards, after, limit: PAGE };
       const page: WaitingPage = await this.#timed(store.waiting(query));
       const stopped: InboxPlace[] = [];
@@ -117,26 +121,26 @@ export class InboxPoll {
         if (isStopped) stopped.push({ shard, key });
         else if (!waking.add(key, true)) this.#mustLook = true;
       }
-      if (page.keys.length > stopped.length) this.#pauseMs = FIRST_PAUSE_MS / 2;
+      if (page.keys.length > stopped.length) this.#intervalMs = MIN_INTERVAL_MS / 2;
       if (!isParked) await this.#park(kind, stopped);
       after = page.next;
     } while (after !== null);
   }
 
-  async #lookAgain(kind: string, room: Promise<void>, isFresh: boolean): Promise<void> {
+  async #pollWhenRoom(kind: string, room: Promise<void>, isFresh: boolean): Promise<void> {
     this.#isFresh ||= isFresh;
-    if (this.#crowded.has(kind)) return;
-    this.#crowded.add(kind);
+    if (this.#backlogged.has(kind)) return;
+    this.#backlogged.add(kind);
     await room;
-    this.#crowded.delete(kind);
+    this.#backlogged.delete(kind);
     this.soon();
   }
 
-  /** Hides the messages of halted entities from the frequent looks. */
-  async #park(kind: string, places: readonly InboxPlace[]): Promise<void> {
-    let parked: number = places.length === 0 ? 0 : DURABLE.maxCleaned;
+  /** Parks the messages of halted entities, so that only the infrequent sweep reads them. */
+  async #park(kind: string, cursors: readonly InboxPlace[]): Promise<void> {
+    let parked: number = cursors.length === 0 ? 0 : DURABLE.maxCleaned;
     while (parked >= DURABLE.maxCleaned && !this.#isStopped) {
-      parked = await this.#timed(this.#host.store.park(kind, places));
+      parked = await this.#timed(this.#host.store.park(kind, cursors));
     }
   }
 
@@ -145,9 +149,9 @@ export class InboxPoll {
     const sentAt = clock.now();
     const result = await statement;
     const now = clock.now();
-    const until = Math.max(now, this.#restsUntil) + (now - sentAt) / LOOKING_SHARE;
-    // The time may also have passed in a frozen or overloaded process.
-    this.#restsUntil = Math.min(until, now + LAST_PAUSE_MS);
+    const until = Math.max(now, this.#cooldownUntil) + (now - sentAt) / POLLING_SHARE;
+    // Cap the cooldown: the statement may only have seemed slow to a paused or overloaded process.
+    this.#cooldownUntil = Math.min(until, now + MAX_INTERVAL_MS);
     return result;
   }
 }

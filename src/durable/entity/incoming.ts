@@ -1,4 +1,6 @@
-/** A call of a program or a row of the inbox, in the one form that `Dispatcher` decides on. */
+/**
+ * An application's call or an inbox row, converted to the one form that `Dispatcher` decides on.
+ */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -19,7 +21,7 @@ import type { Entry, EventRequest, Request } from './queue.ts';
 
 export interface Incoming {
   readonly entry: Entry;
-  /** As it arrived, for dead letters. For a creation only its `input` counts. */
+  /** The event as it arrived, for dead letters. A creation uses only its `input`. */
   readonly event: EventObject;
   readonly isCreation: boolean;
   /** The id under which it may have run before; null if it cannot arrive twice. */
@@ -30,7 +32,7 @@ export interface Incoming {
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
   readonly askId: string | null;
-  /** Who has caused the event, for the history. */
+  /** Who caused the event, for the history. */
   readonly by: string | null;
   /** What a web request has read of the state, and needs to be unchanged. */
   readonly expect: Expectation | undefined;

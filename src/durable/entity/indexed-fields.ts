@@ -1,4 +1,6 @@
-/** The values of a kind's `index`: how they come from a context, and what a write changes. */
+/**
+ * The values of a kind's `index`: how they are computed from a context, and what a write changes.
+ */
 import { IndexValueError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -9,17 +11,17 @@ import type { EntityKind } from './kind.ts';
 
 export type IndexValue = string | number | boolean | null;
 
-/** Names are parts of paths in SQL, and are joined by commas. */
+/** Index names are restricted because they appear in JSON paths in SQL and are joined by commas. */
 const NAME = new RegExp(`^[A-Za-z][\\w.-]{0,${LISTS.maxNameLength - 1}}$`);
 
 export const INDEX_RULE = `an object with at most ${LISTS.maxIndexes} functions, whose names have an ASCII letter and up to ${LISTS.maxNameLength - 1} more of letters, digits and _.-`;
 
-/** Of the option `index`. */
+/** Whether `value` is valid for the option `index`. */
 export function isIndex(value: unknown): boolean {
   if (Object.prototype.toString.call(value) !== '[object Object]') return false;
   const entries = Object.entries(fieldsOf(value));
-  const areRight = entries.every(([name, each]) => NAME.test(name) && typeof each === 'function');
-  return areRight && entries.length <= LISTS.maxIndexes;
+  const areValid = entries.every(([name, each]) => NAME.test(name) && typeof each === 'function');
+  return areValid && entries.length <= LISTS.maxIndexes;
 }
 
 /** Why no index can hold the value; null if one can. */
@@ -35,8 +37,8 @@ export function indexFault(value: unknown): string | null {
 }
 
 /**
- * Undefined for a kind without an index. A function that fails costs its entity only that value:
- * a mistake in a list must not refuse a payment.
+ * Computes the index values; undefined for a kind without an index. If a function fails, only that
+ * value is missing: a bug in an index must not make the entity refuse a payment.
  */
 export function fieldsFrom(
   { index }: Pick<EntityKind, 'index'>,
@@ -49,7 +51,7 @@ export function fieldsFrom(
     fields[name] = null;
     try {
       const value = valueFrom({ context });
-      // Its rejection would end the process.
+      // An async function is refused below, and its unhandled rejection would end the process.
       if (value instanceof Promise) value.catch(() => {});
       const fault = indexFault(value);
       if (fault === null) fields[name] = JSON.stringify(value);
@@ -61,7 +63,9 @@ export function fieldsFrom(
   return fields;
 }
 
-/** Undefined when no value changes. A field that the kind does not have is removed. */
+/**
+ * The index entries to remove and add; undefined if none. Fields that the kind lacks are removed.
+ */
 export function indexChanges(
   old: RecordColumns | undefined,
   next: RecordColumns,
@@ -78,18 +82,24 @@ function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
   );
 }
 
-const noted = new WeakMap<StoreSession, WeakMap<EntityKind, Set<Life>>>();
+const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<Life>>>();
 
-/** After the store has lost commits, the next writes leave their notes again. */
+/**
+ * Called after the store has lost commits, so that the next writes store the schema signature
+ * again.
+ */
 export function forgetNotes(store: StoreSession): void {
-  noted.delete(store);
+  signedLeases.delete(store);
 }
 
-/** The lives that have stored a record of the kind through this session, and so left their note. */
+/**
+ * The leases that have written a record of the kind through this session, and have therefore stored
+ * the kind's schema signature.
+ */
 export function livesWithNote(store: StoreSession, kind: EntityKind): Set<Life> {
-  const known = noted.get(store)?.get(kind);
+  const known = signedLeases.get(store)?.get(kind);
   if (known) return known;
-  const lives = new Set<Life>();
-  noted.set(store, (noted.get(store) ?? new WeakMap()).set(kind, lives));
-  return lives;
+  const leases = new Set<Life>();
+  signedLeases.set(store, (signedLeases.get(store) ?? new WeakMap()).set(kind, leases));
+  return leases;
 }

@@ -12,7 +12,7 @@ import { edgesIn } from '../../xstate/inspection.ts';
 
 /** The fields of a chart's definition that may hold data. */
 const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
-/** The fields whose keys are the user's names, so that a state may be called `input`. */
+/** The fields whose keys are user-defined names. A state named `input` must not count as data. */
 const NAMED_FIELDS = ['states', 'on', 'after'];
 /** XState's and the executor's own events that have an error in the field `data`. */
 const FAILURE = /^xstate\..*\.(reject|failed|error)$/;
@@ -30,21 +30,23 @@ class Redactor {
     this.#isSecret = isSecret;
   }
 
-  /** Copies only known fields, since a later XState may add others with data. */
-  inspectionEvent(told: InspectionEvent): InspectionEvent {
-    const { type, rootId, actorRef } = told;
+  /** Copies only known fields, since a later XState may add fields that hold secrets. */
+  inspectionEvent(original: InspectionEvent): InspectionEvent {
+    const { type, rootId, actorRef } = original;
     const copy = {
       type,
       rootId,
       actorRef: this.#actor(actorRef),
-      ...('sourceRef' in told && { sourceRef: told.sourceRef && this.#actor(told.sourceRef) }),
-      ...('event' in told && { event: this.#event(told.event) }),
-      ...('snapshot' in told && { snapshot: this.#snapshot(told.snapshot) }),
-      ...('action' in told && {
-        action: { type: told.action.type, params: this.#value(told.action.params) },
+      ...('sourceRef' in original && {
+        sourceRef: original.sourceRef && this.#actor(original.sourceRef),
+      }),
+      ...('event' in original && { event: this.#event(original.event) }),
+      ...('snapshot' in original && { snapshot: this.#snapshot(original.snapshot) }),
+      ...('action' in original && {
+        action: { type: original.action.type, params: this.#value(original.action.params) },
       }),
       ...(type === '@xstate.microstep' && {
-        _transitions: edgesIn(told).map(({ eventType, reenter, source, target }) => ({
+        _transitions: edgesIn(original).map(({ eventType, reenter, source, target }) => ({
           eventType,
           reenter,
           source: { id: source.id },
@@ -81,7 +83,7 @@ class Redactor {
     return copy;
   }
 
-  /** The names of states stay, also those that look like the names of secrets. */
+  /** State names are not redacted, even if they look like the names of secrets. */
   #snapshot(snapshot: unknown): unknown {
     if (snapshot === undefined) return undefined;
     const { status, value, tags, context, input, output, error, step } = fieldsOf(snapshot);
@@ -94,7 +96,7 @@ class Redactor {
   }
 
   #event(event: AnyEventObject): unknown {
-    // A machine may send an answer that is no event.
+    // A machine may send a reply that is not an event object.
     if (!isPlain(event)) return this.#value(event);
     const copy = { ...fieldsOf(this.#value(event)), type: event.type };
     if (typeof event.type !== 'string' || !event.type.startsWith('xstate.')) return copy;
@@ -117,7 +119,7 @@ class Redactor {
     return Object.fromEntries(fields);
   }
 
-  /** This runs within a transition, which a getter that throws must not fail. */
+  /** Redacts a value. It runs inside a transition, so a getter that throws must not propagate. */
   #value(value: unknown): unknown {
     try {
       return shown(value, this.#isSecret);

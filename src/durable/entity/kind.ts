@@ -9,27 +9,27 @@ export interface EntityKind {
   readonly machine: PreparedMachine;
   readonly version: number;
   readonly migrations: Migrations;
-  /** Of an entity that begins with its first event. Null: only `create` makes one. */
+  /** Gives the input of an entity that its first event creates. Null if only `create` makes one. */
   readonly input: ((key: string) => unknown) | null;
   /** Checks each event from outside the entity. */
   readonly schema: StandardSchema | null;
   readonly policies: Policies;
-  /** How long the steps stay in the history; null: the kind has none. */
+  /** How long transitions stay in the history; null if the kind keeps no history. */
   readonly keepHistoryMs: number | null;
-  /** The names of the feeds that get each step. */
+  /** The names of the feeds that receive each transition. */
   readonly feeds: readonly string[];
-  /** By name, in the order of the names. */
+  /** The index functions, sorted by name. */
   readonly index: ReadonlyMap<string, (state: { readonly context: unknown }) => unknown>;
   /** An entity without work sleeps after this time. */
   readonly idleMs: number;
   /** A finished entity is removed after this time; null: never. */
   readonly forgetAfterMs: number | null;
-  /** How long the answer of an event with `once` is known. */
+  /** The deduplication window: how long the reply to an event with an idempotency key is kept. */
   readonly onceForMs: number;
   /** How long a stop may take to hand the entities over. */
   readonly handOverMs: number;
-  /** At most so many entities are awake on this node; others wait for a place. */
+  /** The most entities that are loaded at once on this node. Others wait for a slot. */
   readonly maxAwake: number;
-  /** These never sleep. */
+  /** The keys of the singletons, which start by themselves and never sleep. */
   readonly keepAwake: ReadonlySet<string>;
 }

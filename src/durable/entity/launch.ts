@@ -1,4 +1,4 @@
-/** Makes the machine of an entity from its record. */
+/** Restores an entity's machine from its record, or starts a new one. */
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { fitRecord } from '../executor/fit.ts';
 import { StepLog } from '../executor/step-log.ts';
@@ -28,7 +28,7 @@ export function launch(
   const { clock, random, form, node, counters, inventory } = host;
   const { wasHalted, wake, lent, answered } = given;
   const id = `${kind.name}/${key}`;
-  // Once the store has the repair, its record has another stamp.
+  // A repair applies only once: after it is stored, the record has a different stamp.
   const repair =
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {
@@ -40,7 +40,7 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Steps that nobody gets any more are still counted, so that a later history shows the gap.
+  // Keep counting transitions when history and feeds are off, so a later history shows the gap.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,

@@ -1,18 +1,18 @@
 import type { ReplyTo } from '../../actors/association/reply-to.ts';
 
 /**
- * The questions that an entity has passed on to actors outside. Their references lead to this
- * process, so the entity stays awake until each has its answer or its time is over.
+ * The requests that an entity has delegated to ordinary actors. Their `replyTo` references point to
+ * this process, so the entity stays loaded until each is answered or has expired.
  */
 export class LentQuestions {
   /**
-   * With their ends in milliseconds since 1970. Null until there is one: most entities have none.
+   * Each request's expiry, in milliseconds since 1970. Created lazily, as most entities have none.
    */
   #until: Map<ReplyTo, number> | null = null;
-  /** Those that are over are looked for at this size. */
+  /** When the map reaches this size, `add` removes the requests that have ended. */
   #maxSize = 1;
 
-  /** Some may be over. */
+  /** The number of requests, which may include some that have already ended. */
   get size(): number {
     return this.#until?.size ?? 0;
   }

@@ -1,71 +1,74 @@
 /**
- * The life of an entity on the node that serves it, as one table. `Entity` has a step for each
- * state, and the result of the step chooses the next state here.
+ * The lifecycle of an entity on the node that serves it, as a transition table. `Entity` has a
+ * handler for each state, and the handler's result selects the next state here.
  *
  *   asleep ─▶ waiting ─▶ reading ─▶ running ⇄ storing
  *                         ▲  │        │ ⇅
- *               pausing ──┘  │        │ resting
+ *            backingOff ──┘  │        │ idle
  *                            ▼        ▼
- *             standing ◀── halted ◀─ halting
+ *           haltedIdle ◀── halted ◀─ halting
  *
- * A step that throws has the result `failed`. There is no other way to fail: the machine is
- * dropped, the queue stays as it is, and after a pause the entity goes on from its record.
+ * A handler that throws has the result `failed`. All failures take that path: the machine is
+ * dropped, the queue is kept, and after a backoff the entity continues from its stored record.
  */
 export const LIFE = {
   /** Nothing is in memory yet. */
   asleep: { woken: 'waiting' },
-  /** For a place, with the option `maxAwake`. */
+  /** Waits for a slot, if the kind sets `maxAwake`. */
   waiting: { admitted: 'reading' },
-  /** The record, the inbox and stored answers. */
+  /** Reads the record, the inbox rows and the receipts. */
   reading: {
     read: 'running',
-    inherited: 'probation',
-    broken: 'halting',
-    stopped: 'halted',
-    failed: 'pausing',
+    recovered: 'isolating',
+    mustHalt: 'halting',
+    alreadyHalted: 'halted',
+    failed: 'backingOff',
   },
-  /** Another process has left work undone. The store counts the attempt before that work runs. */
-  probation: { admitted: 'running', broken: 'halting', failed: 'pausing' },
-  /** Computes own work, and the first requests of the queue. */
+  /**
+   * Crash-loop isolation: the store counts an attempt before another process's unfinished work
+   * runs.
+   */
+  isolating: { admitted: 'running', mustHalt: 'halting', failed: 'backingOff' },
+  /** Runs the machine's own work and the first requests of the queue, in memory. */
   running: {
-    unknown: 'reading',
-    inherited: 'probation',
+    mustRead: 'reading',
+    recovered: 'isolating',
     computed: 'storing',
     again: 'running',
-    broken: 'halting',
+    mustHalt: 'halting',
     forget: 'forgetting',
-    idle: 'resting',
-    failed: 'pausing',
+    idle: 'idle',
+    failed: 'backingOff',
   },
-  /** Writes, then answers and acts. */
-  storing: { stored: 'running', again: 'running', broken: 'halting', failed: 'pausing' },
-  forgetting: { forgotten: 'reading', failed: 'pausing' },
-  /** Nothing to do. Invoked code and timers run. */
-  resting: { woken: 'running' },
+  /** Writes the record, then sends the replies and runs the effects. */
+  storing: { stored: 'running', again: 'running', mustHalt: 'halting', failed: 'backingOff' },
+  forgetting: { forgotten: 'reading', failed: 'backingOff' },
+  /** The queue is empty. Invoked code and timers keep running. */
+  idle: { woken: 'running' },
   /** Marks the last good record as halted or unreadable. */
-  halting: { marked: 'halted', failed: 'pausing' },
-  /** Refuses the requests of the queue up to a `retry` or a `forget`. */
+  halting: { marked: 'halted', failed: 'backingOff' },
+  /** Refuses the queued requests, until one is a `retry` or a `forget`. */
   halted: {
     retry: 'running',
-    unknown: 'reading',
+    mustRead: 'reading',
     forget: 'forgetting',
-    idle: 'standing',
-    failed: 'pausing',
+    idle: 'haltedIdle',
+    failed: 'backingOff',
   },
-  standing: { woken: 'reading' },
-  pausing: { paused: 'reading' },
-  /** The entity sleeps again, or another node serves it. Every state may end here at once. */
+  haltedIdle: { woken: 'reading' },
+  backingOff: { elapsed: 'reading' },
+  /** The entity is passivated, or another node serves it. Any state may end here at once. */
   gone: {},
 } as const;
 
 export type State = keyof typeof LIFE;
 
-/** The results of the step of a state. */
+/** The results that the handler of a state can return. */
 export type Result<TState extends State> = keyof (typeof LIFE)[TState];
 
 export function after(state: State, result: string): State {
-  const moves: Readonly<Record<string, State | undefined>> = LIFE[state];
-  const next = moves[result];
+  const transitions: Readonly<Record<string, State | undefined>> = LIFE[state];
+  const next = transitions[result];
   if (next === undefined) throw new Error(`an entity that is ${state} cannot be ${result}`);
   return next;
 }

@@ -2,12 +2,12 @@ import type { Delivered } from '../../errors/actors.ts';
 import { type EntityErrorReason, isEntityErrorReason } from '../../errors/durable.ts';
 import type { Answer } from '../record/entity-record.ts';
 
-/** The result of a request, at the node of the entity. */
+/** The result of a request, on the node that serves the entity. */
 export type Outcome =
   | { readonly type: 'answer'; readonly value: unknown }
   /**
-   * Another node serves the entity, or the asker should try again because of `cause`. `mayHaveRun`:
-   * the store may have a record with the event.
+   * The caller should retry, because another node serves the entity or because of `cause`.
+   * `mayHaveRun` is true if the store may already have a record that includes the event.
    */
   | { readonly type: 'moved'; readonly mayHaveRun?: boolean; readonly cause?: unknown }
   | Failure;
@@ -22,7 +22,7 @@ interface Failure {
 export const DONE: Outcome = { type: 'answer', value: undefined };
 export const MOVED: Outcome = { type: 'moved' };
 
-/** Such a failure is over once the entity, or its store, has been repaired. */
+/** Whether the failure goes away once an operator has fixed the entity or its store. */
 export function isRepairable(reason: string): boolean {
   return reason === 'halted' || reason === 'unreadable' || reason === 'store';
 }

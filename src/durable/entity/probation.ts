@@ -1,102 +1,107 @@
 /**
- * Finds work that ends its process. A kill from outside looks the same, and some invocations always
- * run, so the suspects of a node run in ever smaller groups until only one can be to blame.
+ * Crash-loop isolation: finds the entity whose work kills its process. An external kill looks the
+ * same, and some invocations are always running, so every entity with recovered work is a suspect.
+ * A node runs its suspects in ever smaller groups, until only one can be the cause.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../containers/deferred.ts';
 
-/** How many suspects may run together, by the attempts that each has had. */
-const TOGETHER = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
+/** How many suspects may run together, indexed by the number of attempts that each has had. */
+const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
-/** Work with so many attempts has ended its process twice while no other suspect ran. */
-export const MAX_ATTEMPTS = TOGETHER.length;
+/** After this many attempts, the work has killed its process twice while no other suspect ran. */
+export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
-/** A suspect whose process lives for this time is cleared. The next suspects wait as long. */
-const PROBATION_MS = 3_000;
+/** A suspect is cleared if its process survives this long. Queued suspects wait until then. */
+const SURVIVAL_MS = 3_000;
 
-interface Seat {
+interface Slot {
   readonly share: number;
   readonly admitted: Deferred<void>;
 }
 
-/** The suspects of a node. */
+/** A weighted semaphore that limits how many suspects of a node run at once. */
 export class Probation {
-  /** In their order. */
-  readonly #waiting = new Set<Seat>();
-  /** From 0 to 1. The shares are powers of two, so the sum is exact. */
+  /** The suspects that wait to run, in arrival order. */
+  readonly #waiting = new Set<Slot>();
+  /** The capacity in use, from 0 to 1. The shares are powers of two, so the sum is exact. */
   #taken = 0;
 
-  /** `beginsLine` hears when the seat is the only one that has to wait. */
-  enter(seat: Seat, beginsLine: () => void): void {
-    if (seat.share === 0) return seat.admitted.resolve();
-    this.#waiting.add(seat);
+  /**
+   * Requests a slot. `onFirstWaiter` is called if it has to wait and no other suspect is waiting.
+   */
+  enter(slot: Slot, onFirstWaiter: () => void): void {
+    if (slot.share === 0) return slot.admitted.resolve();
+    this.#waiting.add(slot);
     this.#admit();
-    if (this.#waiting.size === 1 && this.#waiting.has(seat)) beginsLine();
+    if (this.#waiting.size === 1 && this.#waiting.has(slot)) onFirstWaiter();
   }
 
-  leave(seat: Seat): void {
-    if (this.#waiting.delete(seat)) seat.admitted.resolve();
-    else this.#taken -= seat.share;
+  leave(slot: Slot): void {
+    if (this.#waiting.delete(slot)) slot.admitted.resolve();
+    else this.#taken -= slot.share;
     this.#admit();
   }
 
   #admit(): void {
-    for (const seat of this.#waiting) {
-      if (this.#taken + seat.share > 1) return;
-      this.#taken += seat.share;
-      this.#waiting.delete(seat);
-      seat.admitted.resolve();
+    for (const slot of this.#waiting) {
+      if (this.#taken + slot.share > 1) return;
+      this.#taken += slot.share;
+      this.#waiting.delete(slot);
+      slot.admitted.resolve();
     }
   }
 }
 
-/** What an entity is doing, as far as its count depends on it. See `Execution`. */
-interface Doing {
+/** The part of an `Execution` on which an entity's attempt count depends. */
+interface Activity {
   readonly hasInheritedWork: boolean;
   readonly postponedCode: readonly string[];
   readonly isFinished: boolean;
 }
 
-/** Stands for code whose name was lost in a sleep. */
+/** Matches any code. It is used when the names were lost because the entity was unloaded. */
 const ANY_CODE = '';
 
 /**
- * One entity, while it runs work that another process has left undone. A time limit or a line of
- * steps may keep that work from running. The count then waits, as a negative number, until it
- * starts.
+ * Counts one entity's attempts at work that another process left unfinished. A timeout or a step's
+ * concurrency limit may keep that work from running. The count is then suspended, and stored as a
+ * negative number, until the work starts.
  */
 export class Suspect {
-  /** The entity does not know yet whether it has inherited work. */
+  /** True until the entity has checked whether it has recovered work. */
   isUntried = true;
-  /** With the present one; 0 while no attempt runs. */
+  /** The number of attempts, including the current one; 0 while no attempt is running. */
   attempts = 0;
-  /** The attempts that have ended in a death; 0 for an entity that is no suspect. */
+  /** The attempts during which the process died; 0 if the entity is not a suspect. */
   deaths = 0;
-  readonly #probation: Probation;
+  readonly #isolation: Probation;
   readonly #clock: Clock;
   readonly #passed: () => void;
-  /** The names of the code for which the count waits. */
+  /** The names of the postponed code whose start resumes the count. */
   #awaited: readonly string[] = [];
-  /** The present attempt has started such code. If that is stopped, the process has survived it. */
+  /**
+   * The current attempt has started postponed code. If that code stops, the process survived it.
+   */
   #isRetry = false;
-  #seat: Seat | null = null;
+  #slot: Slot | null = null;
   #timer: Timer = null;
 
-  /** `passed` hears when the process has lived long enough. */
-  constructor(probation: Probation, clock: Clock, passed: () => void) {
-    this.#probation = probation;
+  /** `passed` is called when the process has survived an attempt long enough. */
+  constructor(isolation: Probation, clock: Clock, passed: () => void) {
+    this.#isolation = isolation;
     this.#clock = clock;
     this.#passed = passed;
   }
 
   /**
-   * No other suspect runs. Each event then gets its own write, which shows how far the work got.
+   * True if no other suspect runs. Each event then gets its own write, to show how far work got.
    */
   get isAlone(): boolean {
-    return this.#seat?.share === 1;
+    return this.#slot?.share === 1;
   }
 
-  /** Takes the count of the first read. */
+  /** Sets the count to the one that the first read found in the store. */
   found(count: number): void {
     this.deaths = Math.abs(count);
     this.#awaited = count < 0 ? [ANY_CODE] : [];
@@ -104,17 +109,20 @@ export class Suspect {
   }
 
   /**
-   * Waits for the turn of the entity, and lets `count` store the attempt. `deaths` is below
-   * `MAX_ATTEMPTS`. `beginsLine`: see `Probation.enter`.
+   * Waits for a slot, then calls `count` to store the attempt. `crashes` must be below
+   * `MAX_ATTEMPTS`. `onFirstWaiter` is passed to `CrashIsolation.enter`.
    */
-  async begin(count: (attempts: number) => Promise<void>, beginsLine: () => void): Promise<void> {
+  async begin(
+    count: (attempts: number) => Promise<void>,
+    onFirstWaiter: () => void,
+  ): Promise<void> {
     const before = this.deaths;
-    const seat = { share: 1 / (TOGETHER[before] ?? 1), admitted: new Deferred<void>() };
+    const slot = { share: 1 / (GROUP_SIZES[before] ?? 1), admitted: new Deferred<void>() };
     this.clear();
-    this.#seat = seat;
-    this.#probation.enter(seat, beginsLine);
+    this.#slot = slot;
+    this.#isolation.enter(slot, onFirstWaiter);
     try {
-      await seat.admitted.promise;
+      await slot.admitted.promise;
       await count(before + 1);
     } catch (error) {
       this.clear();
@@ -122,17 +130,17 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
-    // Inherited work shows a death that nobody has counted.
+    // Recovered work proves that a process died, even if no attempt was counted for it.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
       this.#passed();
-    }, PROBATION_MS);
+    }, SURVIVAL_MS);
   }
 
-  /** Whether the count has waited for some of the starting code, which then is a new attempt. */
-  retries(doing: Doing, starting: readonly string[]): boolean {
-    this.#await(doing);
+  /** Whether `starting` includes postponed code, whose start counts as a new attempt. */
+  retries(activity: Activity, starting: readonly string[]): boolean {
+    this.#await(activity);
     const isStarting = (name: string) =>
       name === ANY_CODE ? starting.length > 0 : starting.includes(name);
     if (!this.#awaited.some(isStarting)) return false;
@@ -141,41 +149,41 @@ export class Suspect {
     return true;
   }
 
-  #await({ postponedCode }: Doing): void {
+  #await({ postponedCode }: Activity): void {
     if (this.attempts === 0 || this.#isRetry) return;
     this.#awaited = [...new Set([...this.#awaited, ...postponedCode])];
   }
 
   /**
-   * Messages have run, so earlier deaths were not theirs. A solitary run goes on as such: it may be
-   * close to the message that is to blame.
+   * Lowers the count because messages have run, so they did not cause the earlier crashes. An
+   * entity that runs alone stays alone, since the fatal message may be one of the next.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
     this.attempts = this.isAlone ? MAX_ATTEMPTS - 1 : 1;
   }
 
-  /** The count for the next write. `hasRows`: messages wait behind that write. */
-  count(doing: Doing | null, hasRows: boolean): number {
+  /** The count for the next write. `hasRows` is true if more inbox rows wait behind that write. */
+  count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;
-    if (doing) this.#await(doing);
-    if (this.attempts > 0 && (hasRows || doing?.hasInheritedWork)) return this.attempts;
-    return this.#awaited.length > 0 && doing?.isFinished === false ? -this.deaths : 0;
+    if (activity) this.#await(activity);
+    if (this.attempts > 0 && (hasRows || activity?.hasInheritedWork)) return this.attempts;
+    return this.#awaited.length > 0 && activity?.isFinished === false ? -this.deaths : 0;
   }
 
-  /** The store has this count now. */
+  /** Called after a write has stored this count. */
   stored(count: number): void {
     if (count > 0) return;
     this.clear();
     if (count === 0) this.found(0);
   }
 
-  /** Ends the present attempt, and makes room for the next suspects. */
+  /** Ends the current attempt, and frees its slot for the next suspects. */
   clear(): void {
-    if (this.#seat === null) return;
-    this.#probation.leave(this.#seat);
+    if (this.#slot === null) return;
+    this.#isolation.leave(this.#slot);
     this.#clock.clearTimeout(this.#timer);
-    this.#seat = null;
+    this.#slot = null;
     this.attempts = 0;
   }
 }

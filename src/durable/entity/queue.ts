@@ -1,6 +1,6 @@
 /**
- * The step "order": all that is asked of one entity, in the order in which it came. An entry leaves
- * the queue only when the store has its result, so no failure can change the order.
+ * The requests of one entity, in arrival order. An entry leaves the queue only when the store has
+ * its result, so no failure can reorder them.
  */
 import type { EventObject } from 'xstate';
 import type { Delivered } from '../../errors/actors.ts';
@@ -13,53 +13,65 @@ import type { InboxRow } from '../store/entity-store.ts';
 import type { Expectation } from './expectation.ts';
 import { failed, type Outcome } from './outcome.ts';
 
-/** An ask or a send of a program. */
+/** An `ask` or a `send` from the application. */
 export interface EventRequest {
   readonly type: 'event';
   readonly event: EventObject;
-  /** The same when the request is repeated. */
+  /** The request id, which stays the same on retries. */
   readonly id: string;
   /**
-   * Equal to `id`, unless that is a `once`: a refusal holds for this call, and not for the next.
+   * The id under which a refusal is remembered. It equals `id` unless that is an idempotency key,
+   * because a refusal applies only to this call, and not to a later one with the same key.
    */
   readonly callId: string;
-  /** A hash of an event with `once`: another event with its id is refused. */
+  /**
+   * The payload hash of an event with an idempotency key. Another payload with that key is refused.
+   */
   readonly print: string | null;
-  /** The sender only waits until the event is stored: the event gets no `replyTo`. */
+  /** True for a `send`, which waits only until the event is stored. The event gets no `replyTo`. */
   readonly isSent: boolean;
-  /** The event never reaches the machine: its `input` is that of a new entity. */
+  /** True for a `create`. The event never reaches the machine, and only carries the `input`. */
   readonly isCreation: boolean;
   readonly from: NodeId;
-  /** Who has caused the event, for the history. */
+  /** Who caused the event, for the history. */
   readonly by?: string | undefined;
-  /** Of an ask from the web, whose machine gets `by`, too. A finished entity refuses it. */
+  /**
+   * The state that a web request expects. With it the machine also gets `by` in the event, and a
+   * finished entity refuses the request.
+   */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
-  /** Milliseconds since 1970. The asker does not repeat the request after this time. */
+  /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
-  /** Questions whose answers the asker has got. */
+  /**
+   * The ids of earlier requests whose replies the caller has received, so their receipts can go.
+   */
   readonly acknowledged: readonly string[];
 }
 
-/** See `repair.ts`. */
+/** An operator's changes to a halted or unreadable entity, which `repair.ts` applies. */
 export interface Repair {
-  /** Objects are merged into those of the context. Any other value replaces the present one. */
+  /** Changes to the context. Objects are merged, and any other value replaces the current one. */
   readonly changes: Readonly<Record<string, unknown>>;
-  /** The same for the inputs of unfinished invocations, by their names in the plan. */
+  /**
+   * Changes to the inputs of unfinished invocations, merged likewise, by their names in the plan.
+   */
   readonly inputs: Readonly<Record<string, unknown>>;
-  /** The names of the invocations that get a new key. */
+  /** The names of the invocations that get a new idempotency key. */
   readonly newKeys: readonly string[];
-  /** Of the plan that the person has seen. Null asks for that plan, and changes nothing. */
+  /**
+   * The stamp of the plan that the operator has seen. Null requests a plan, and changes nothing.
+   */
   readonly stamp: string | null;
-  /** The plan shows the values of secret fields, too. */
+  /** If true, the plan does not redact secret fields. */
   readonly reveals?: boolean;
   readonly by: string | null;
 }
 
-/** What a program or a person tells an entity beside its events. */
+/** An administrative command for an entity, from the application or an operator. */
 export type Order =
   | { readonly type: 'forget' }
-  /** The answer says whether the retry had an effect. */
+  /** The reply says whether the retry had an effect. */
   | {
       readonly type: 'retry';
       /** Running invocations are aborted and started again. */
@@ -71,25 +83,25 @@ export type Order =
 
 export type Request =
   | EventRequest
-  /** `id`: null from a release that gives none. */
+  /** `id` is null if the sender's release does not give commands an id. */
   | (Order & { readonly id: string | null })
-  /** A message of another entity. */
+  /** A message from the inbox. */
   | { readonly type: 'row'; readonly row: InboxRow }
-  /** Stands for the rows of the inbox, until they are read. */
+  /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
-  /** An actor outside has answered a question that the entity had passed on. */
+  /** An ordinary actor's reply to a request that the entity had delegated to it. */
   | { readonly type: 'answer'; readonly id: string; readonly reply: Reply };
 
-/** The program that waits for the outcome of a request. */
+/** The caller that waits for the outcome of a request. */
 export interface Caller {
-  /** By `clock.now`: the caller waits no longer. */
+  /** When the caller stops waiting, by `clock.now`. */
   readonly givenUpAt: number;
   /** The caller has sent the request before, so it may have run. */
   readonly isRepeated: boolean;
-  /** Of a request that belongs to a trace. */
+  /** The request's trace span; undefined if it is not traced. */
   readonly work: Work | undefined;
   settle(outcome: Outcome): void;
-  /** Says what the request waits for, in case that the caller gives up. */
+  /** Passes on what the request is waiting for, so that a timeout error can name the cause. */
   notify(delivered: Delivered, cause: unknown): void;
 }
 
@@ -97,21 +109,23 @@ export class Entry {
   readonly request: Request;
   /** Null for the entity's own entries, and once the caller has its outcome. */
   caller: Caller | null;
-  /** See `Caller`. */
+  /** A copy of `Caller.isRepeated`, which is still needed after the caller has its outcome. */
   readonly isRepeated: boolean;
-  /** Counts the entries of the queue. */
+  /** The entry's sequence number in its queue. */
   readonly order: number;
   /** Whether the store has the event. */
   delivered: Delivered = 'no';
-  /** The entry has spoiled an execution, and does not run again on the same record. */
+  /**
+   * Set if the entry has made an execution invalid. It is then not run again on the same record.
+   */
   refusal: Refusal | null = null;
   /** The entry or the entity's own work has made a write fail, so each gets a write of its own. */
   isSuspect = false;
   /** The entity's own work was stored first, for an entry that runs alone. */
   hasWaited = false;
-  /** Of a `retry`: the entity is trying. */
+  /** True once the entity has started to carry out this `retry`. */
   hasBegun = false;
-  /** Of a `retry` with `resetsAttempts`: the execution whose steps have their retries again. */
+  /** The execution in which this `retry` has reset the steps' attempts; null if it has not. */
   resetIn: Execution | null = null;
   isNotified = false;
 
@@ -134,19 +148,18 @@ export class Entry {
 const INBOX: Request = { type: 'inbox' };
 
 export class Queue {
-  /** So many of the first entries are in the write under way. */
+  /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
-  /** An entity begins with a look at its inbox. */
+  /** Starts with an inbox placeholder, since a newly loaded entity reads its inbox first. */
   #entries: Entry[] = [new Entry(INBOX, null, 0)];
-  /** Requests whose events are stored, until the machine answers. By the id of the question. */
+  /** The requests whose events are stored and that wait for the machine's reply, by request id. */
   #open = new BriefMap<string, Entry[]>();
-  /** An entry stands for the inbox, and its read has not begun. */
+  /** True while an inbox read is queued and has not started. */
   #expectsRows = true;
   #last = 0;
 
-  /** The first entry is at 0. */
-  at(place: number): Entry | undefined {
-    return this.#entries[place];
+  at(index: number): Entry | undefined {
+    return this.#entries[index];
   }
 
   /** The `order` of the newest entry. */
@@ -158,19 +171,19 @@ export class Queue {
     return this.#open.size > 0 || this.#entries.some(({ caller }) => caller !== null);
   }
 
-  /** Whether messages wait behind the write under way. */
+  /** Whether inbox rows are queued behind the write in progress. */
   get hasRows(): boolean {
-    return this.#entries.some((entry, place) => place >= this.inFlight && isMail(entry));
+    return this.#entries.some((entry, index) => index >= this.inFlight && isInboxEntry(entry));
   }
 
-  /** A `retry` has begun, and hears itself if the work fails again. */
+  /** True while a `retry` is in progress. If the work fails again, its caller gets the error. */
   get isRetrying(): boolean {
-    return this.#entries.find((entry) => !isMail(entry))?.hasBegun ?? false;
+    return this.#entries.find((entry) => !isInboxEntry(entry))?.hasBegun ?? false;
   }
 
-  /** Of the `retry` that has begun. */
+  /** The repair of the `retry` in progress, if it has one. */
   get repair(): Repair | undefined {
-    const first = this.#entries.find((entry) => !isMail(entry));
+    const first = this.#entries.find((entry) => !isInboxEntry(entry));
     return first?.hasBegun ? repairOf(first) : undefined;
   }
 
@@ -185,7 +198,7 @@ export class Queue {
     return this.#entries.splice(0, count);
   }
 
-  /** The write under way has failed. `isInDoubt`: the store may have it all the same. */
+  /** Called when the write in progress has failed. `isInDoubt`: the store may have it anyway. */
   abort(isInDoubt: boolean): void {
     for (const entry of isInDoubt ? this.#entries.slice(0, this.inFlight) : []) {
       if (entry.delivered === 'no') entry.delivered = 'maybe';
@@ -195,36 +208,36 @@ export class Queue {
 
   // ---- the inbox --------------------------------------------------------------------------------
 
-  /** Rows have come. They take their place behind all that is here by now. */
+  /** Queues an inbox read behind the current entries, unless one is already queued. */
   expectRows(): void {
     if (!this.#expectsRows) this.add(INBOX, null);
     this.#expectsRows = true;
   }
 
-  /** Whether the next read is for the inbox. Rows that come from now on need another one. */
+  /** Whether the next read includes the inbox. If so, rows that arrive later need another read. */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
     if (isNext) this.#expectsRows = false;
     return isNext;
   }
 
-  /** Puts the rows in the place of the first entry, which has stood for them. */
+  /** Replaces the inbox placeholder at the head of the queue with the rows that were read. */
   putRows(rows: readonly InboxRow[], hasMore: boolean): void {
     const entries = rows.map((row) => new Entry({ type: 'row', row }, null, 0));
     this.#entries.splice(0, 1, ...entries);
     if (hasMore) this.expectRows();
   }
 
-  /** The rows stay in the inbox. With `isFirst` they are read again before all else. */
+  /** Drops the queued rows, which stay in the inbox. With `isFirst` they are read again first. */
   dropRows(isFirst: boolean): void {
-    this.#entries = this.#entries.filter((entry) => !isMail(entry));
+    this.#entries = this.#entries.filter((entry) => !isInboxEntry(entry));
     if (isFirst) this.#entries.unshift(new Entry(INBOX, null, 0));
     this.#expectsRows = isFirst;
   }
 
-  // ---- questions that wait for the machine ------------------------------------------------------
+  // ---- requests that wait for the machine's reply -----------------------------------------------
 
-  /** The event of the entry is stored. */
+  /** Keeps an entry whose event is stored until the machine replies to it. */
   wait(id: string, entry: Entry): void {
     entry.delivered = 'yes';
     entry.isNotified = false;
@@ -244,11 +257,14 @@ export class Queue {
     for (const entry of this.#takeOpen()) entry.settle(outcome);
   }
 
-  /** The store has another record. Its rows, answers and refusals may be other ones, too. */
+  /**
+   * Requeues all requests when the store has a different record, which may have other inbox rows,
+   * receipts and refusals.
+   */
   outdate(): void {
     for (const entry of this.#entries) {
       entry.refusal = null;
-      // A repair is meant for one record.
+      // A repair is valid only for the record that it was planned for.
       if (repairOf(entry)) entry.hasBegun = false;
     }
     this.#entries = [...this.#takeOpen(), ...this.#entries];
@@ -261,9 +277,11 @@ export class Queue {
     return entries;
   }
 
-  // ---- ends without a write ---------------------------------------------------------------------
+  // ---- ending requests without a write ----------------------------------------------------------
 
-  /** Ends the requests of programs that wait, and returns them. The entity's own entries stay. */
+  /**
+   * Ends the queued requests that have a caller, and returns them. The entity's own entries stay.
+   */
   refuse(outcome: Outcome): readonly Entry[] {
     const refused = this.#entries.filter(({ caller }) => caller !== null);
     this.#entries = this.#entries.filter(({ caller }) => caller === null);
@@ -293,7 +311,7 @@ export class Queue {
       entry.settle(failed('timeout', 'no', typeof cause === 'string' ? new Error(cause) : cause));
       return false;
     };
-    this.#entries = this.#entries.filter((entry, place) => place < this.inFlight || isKept(entry));
+    this.#entries = this.#entries.filter((entry, index) => index < this.inFlight || isKept(entry));
     for (const entries of this.#open.values()) {
       const request = entries[0]?.request;
       const kept = entries.filter(isKept);
@@ -314,18 +332,19 @@ export function repairOf({ request }: Entry): Repair | undefined {
 }
 
 /**
- * The date of a message, which runs before the delays that were due only later: a payment that came
- * in time wins against its deadline, although no node ran then. Other entries wait for all of them.
+ * When an inbox row was stored; undefined for other entries, which run after all due delays. A row
+ * runs before the delays that became due after it was stored, so a payment that arrived in time
+ * beats its deadline even if no node was running then.
  */
 export function storedAt(entry: Entry | undefined): number | undefined {
   return entry?.request.type === 'row' ? entry.request.row.at : undefined;
 }
 
-function isMail({ request: { type } }: Entry): boolean {
+function isInboxEntry({ request: { type } }: Entry): boolean {
   return type === 'row' || type === 'inbox';
 }
 
-/** Its request would change the entity behind the back of its caller. */
+/** Whether the caller has stopped waiting. Running the request now would surprise that caller. */
 export function isGivenUp({ caller }: Entry, now: number): boolean {
   return caller !== null && caller.givenUpAt <= now;
 }

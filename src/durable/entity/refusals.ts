@@ -1,7 +1,7 @@
 /**
- * The refused calls of programs, until the next write of their entity stores them. A refusal needs
- * no write of its own. But its answer may get lost while later calls change the state, and the
- * repeated call must not run behind those.
+ * Keeps refused calls in memory until their entity's next write stores them, so a refusal needs no
+ * write of its own. It must be remembered, though: its reply may get lost while later calls change
+ * the state, and the retried call must not then run after those.
  */
 import { LRUCache } from 'lru-cache';
 import type { EntityErrorReason } from '../../errors/durable.ts';
@@ -10,32 +10,34 @@ import type { Refusal } from '../executor/execution.ts';
 import { isPersistent } from '../record/request-id.ts';
 import type { Entry } from './queue.ts';
 
-/** Of a node, some 200 bytes each. Most are acknowledged with the next call. */
+/** The limit per node, at about 200 bytes each. The next call usually acknowledges a refusal. */
 const MAX_REFUSALS = 100_000;
-/** Of one entity, which one write has to carry. Only one that cannot write has so many. */
-const MAX_OF_ENTITY = 10_000;
-/** So many of one entity get a write of their own. */
-const WORTH_A_WRITE = 1_000;
+/**
+ * The limit per entity, since one write carries them all. Only one that cannot write reaches it.
+ */
+const MAX_PER_ENTITY = 10_000;
+/** Once an entity has this many unstored refusals, they get a write of their own. */
+const WRITE_THRESHOLD = 1_000;
 
 export interface RefusedCall {
   readonly callId: string;
-  /** Milliseconds since 1970. The caller does not repeat the call after this time. */
+  /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
   readonly reason: EntityErrorReason;
   readonly cause: string;
 }
 
-/** One for all entities of a store, since an entity may sleep between two calls. */
+/** All entities of a store share one instance, since an entity may sleep between two calls. */
 export class Refusals {
-  /** By `kind/key`, and then by the id of the call. Made with the first refusal. */
+  /** Keyed by `kind/key`, and then by call id. The cache is created on the first refusal. */
   #entities: LRUCache<string, Map<string, RefusedCall>> | null = null;
 
   add(entity: string, call: RefusedCall): void {
     this.#entities ??= new LRUCache({ maxSize: MAX_REFUSALS });
     const calls = this.#entities.get(entity) ?? new Map<string, RefusedCall>();
     const [oldest] = calls.keys();
-    if (oldest !== undefined && calls.size >= MAX_OF_ENTITY) calls.delete(oldest);
-    // The cache takes a new size only with a new entry.
+    if (oldest !== undefined && calls.size >= MAX_PER_ENTITY) calls.delete(oldest);
+    // `LRUCache` updates a size only for a new entry.
     this.#entities.delete(entity);
     this.#entities.set(entity, calls.set(call.callId, call), { size: calls.size });
   }
@@ -45,10 +47,10 @@ export class Refusals {
   }
 
   needWrite(entity: string): boolean {
-    return (this.#entities?.get(entity)?.size ?? 0) >= WORTH_A_WRITE;
+    return (this.#entities?.get(entity)?.size ?? 0) >= WRITE_THRESHOLD;
   }
 
-  /** The store has these, or their callers have the answers. */
+  /** Removes refusals that have been stored, or that their callers have acknowledged. */
   remove(entity: string, callIds: readonly string[]): void {
     const calls = this.#entities?.get(entity);
     if (calls === undefined) return;
@@ -57,16 +59,19 @@ export class Refusals {
   }
 }
 
-/** `isSure`: the receipts were looked up, so a repeated call has not run before either. */
+/**
+ * The refusals to remember for these entries. Retried calls are included only with `isChecked`,
+ * which says that their receipts were looked up, so they are known not to have run before.
+ */
 export function refusedCalls(
   entries: readonly Entry[],
   { reason, cause }: Refusal,
-  isSure: boolean,
+  isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // A node of format 1 repeats its messages on purpose.
+    // A format 1 node resends its messages on purpose, so they are not refused from memory.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
-    if (!isSure && (isRepeated || delivered !== 'no')) return [];
+    if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };
   });
 }

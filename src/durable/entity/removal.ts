@@ -1,4 +1,6 @@
-/** What the write that removes an entity has to carry, so that nobody waits and nothing repeats. */
+/**
+ * Builds the replies and receipts of an entity's removal, so no caller hangs and no event repeats.
+ */
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Receipt } from '../executor/asks.ts';
@@ -21,16 +23,16 @@ import { bornOf, type Parts, type StoredEntity } from './stored-entity.ts';
 
 const EMPTY = new Uint8Array();
 
-/** `isErased`: by `forget`, which removes the stored answers, too. */
+/** `isErased` is true for `forget`, which also erases the stored replies, and false for expiry. */
 export function removalOf(
-  place: EntityPlace,
+  assignment: EntityPlace,
   stored: StoredEntity,
   { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
   isErased: boolean,
 ): Parts {
   const entity = stored.id;
-  const ways = new Map<string, ReturnAddress>();
-  const record = recordIn(stored, form, ways);
+  const returnAddresses = new Map<string, ReturnAddress>();
+  const record = recordIn(stored, form, returnAddresses);
   const refusal = { refused: `${entity} was removed before it answered`, reason: 'forgotten' };
   const forgotten = form.reply(refusal).bytes;
   const receipts: Receipt[] = [];
@@ -42,7 +44,7 @@ export function removalOf(
     receipts.push({ id, print, until, answer: isKept ? answer : answer ? EMPTY : forgotten });
   }
   for (const [id] of record?.carried ?? []) {
-    const back = ways.get(id);
+    const back = returnAddresses.get(id);
     if (back) messages.push(answerTo(back, forgotten));
   }
   for (const { key: once, to, event } of record?.messages ?? []) {
@@ -50,27 +52,29 @@ export function removalOf(
     messages.push({ kind: to.kind, key: to.key, once, body: bodyOf(entity, event, form) });
   }
   const event = { type: FORGET_EVENT, isExpired: !isErased };
-  messages.push(...lastEntries(place, stored, record && lastState(record), event, clock.wallNow()));
+  messages.push(
+    ...lastEntries(assignment, stored, record && lastState(record), event, clock.wallNow()),
+  );
   const born = record ? bornOf(record.life) : (stored.row?.columns.born ?? 0);
   return { receipts, messages, erases: isErased ? born : undefined };
 }
 
-/** Tells each feed of the end, with the last state, so that it can remove what it has written. */
+/** Builds each feed's final entry, with the last state, so a handler can delete what it wrote. */
 function lastEntries(
-  place: EntityPlace,
+  assignment: EntityPlace,
   stored: StoredEntity,
   last: StoredActor | null,
   event: EventObject,
   at: number,
 ): readonly Outgoing[] {
   const { columns } = stored.row ?? {};
-  const feeds = feedsOf(place.kind, columns?.feeds);
+  const feeds = feedsOf(assignment.kind, columns?.feeds);
   if (!stored.exists || feeds.length === 0) return [];
   const state = stateOf(last ?? { status: 'unreadable' });
   const draft = { event, by: null, at, from: state, to: state, emitted: [] };
   const step = stepOf(draft, { isSecret: null, feeds: feeds.length }, () => {});
   const steps = { list: [step], context: writeContext(last?.context) };
-  return rowsOfSteps(place, steps, lastStepIn(stored), feeds, columns?.version).fed;
+  return rowsOfSteps(assignment, steps, lastStepIn(stored), feeds, columns?.version).fed;
 }
 
 function lastState({ root }: EntityRecord): StoredActor {
@@ -86,16 +90,16 @@ function lastStepIn(stored: StoredEntity): LastStep | undefined {
 }
 
 /**
- * Null also for a record that this release cannot read: it can be removed all the same. `ways` gets
- * the return address of each `replyTo` in the record, by the id of its question.
+ * Decodes the record; null if there is none or it is unreadable, which must not block removal.
+ * Fills `returnAddresses` with the address of each `replyTo` in the record, by request id.
  */
 function recordIn(
   stored: StoredEntity,
   form: RecordForm,
-  ways: Map<string, ReturnAddress>,
+  returnAddresses: Map<string, ReturnAddress>,
 ): EntityRecord | null {
   const replyTo = ({ id, back }: StoredQuestion) => {
-    if (back) ways.set(id, back);
+    if (back) returnAddresses.set(id, back);
     return { id };
   };
   try {
@@ -106,6 +110,6 @@ function recordIn(
 }
 
 function bodyOf(from: string, event: EventObject, form: RecordForm): Uint8Array {
-  const bytes = form.writeEvent(event, (question) => question);
+  const bytes = form.writeEvent(event, (request) => request);
   return writeMessage({ type: 'event', from, event: bytes, back: null, trace: null });
 }

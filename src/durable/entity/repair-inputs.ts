@@ -1,7 +1,7 @@
 /**
- * Carries a repair from a context to the unfinished invocations, which have got their inputs from
- * it. The record lacks the event that has begun an invocation, so an input cannot always be made
- * anew. Such an invocation is in doubt until the person names it.
+ * Propagates a repair of the context to the unfinished invocations whose inputs were computed from
+ * it. The record lacks the event that started an invocation, so an input cannot always be
+ * recomputed. Such an invocation is in doubt until the operator names it in the repair.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
@@ -11,42 +11,45 @@ import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Repair } from './queue.ts';
 
 /**
- * Why an input cannot be made anew. `event`: its function reads the event. `differs`: the old
- * context does not give the stored input. `unknown`: no single `invoke` has made it. `sent`: it is
- * that of a question which has left. For the others see `repair-waiting.ts`.
+ * Why an input cannot be recomputed. `event`: its function reads the event. `differs`: the old
+ * context does not reproduce the stored input. `unknown`: no single `invoke` created it. `sent`: it
+ * belongs to an `askEntity` whose request has been sent. The other values are for waiting actions,
+ * events and output.
  */
 export type Doubt = 'event' | 'differs' | 'unknown' | 'sent' | 'computed' | 'copy' | 'type';
 
-/** An unfinished invocation, a spawned actor, or a value of `repair-waiting.ts`. */
+/** Something that a repair may affect: an invocation, a spawned actor, or a waiting value. */
 export interface Work {
-  /** That of its logic, or its id where that would name several. Inside a machine: `outer/name`. */
+  /** The name of its logic, or its id if that name is ambiguous. Nested ones are `outer/name`. */
   readonly name: string;
-  /** All keys of `inputs` that mean it. */
+  /** All keys of `inputs` that refer to this item. */
   readonly names: readonly string[];
-  /** A machine or a reducer has used its input up, and goes on with its context. */
+  /**
+   * The part that changes. A child machine or reducer has consumed its input, so it is `context`.
+   */
   readonly part: 'input' | 'context' | 'params' | 'fields' | 'output';
   readonly from: unknown;
   readonly to: unknown;
-  /** An action also sees the changes of its context. */
+  /** An action also counts as changed when the context that it sees changes. */
   readonly isChanged: boolean;
-  /** Null also when the person has decided it. */
+  /** Null if the new value is certain, or the operator has decided it. */
   readonly doubt: Doubt | null;
-  /** Only code and actions have a key that a provider may see. */
+  /** The idempotency key. Only invoked code and actions have one; null for the rest. */
   readonly key: { readonly value: string; readonly isNew: boolean } | null;
-  /** Of an action: the event of its step. */
+  /** The event that triggered an action. */
   readonly event?: unknown;
-  /** Of a delayed event, in milliseconds since 1970. */
+  /** When a delayed event is due, in milliseconds since 1970. */
   readonly due?: number | undefined;
-  /** Of an event for another actor: its reference, or its path. No repair changes it. */
+  /** The reference or path of the actor that an event is sent to. A repair never changes it. */
   readonly receiver?: unknown;
 }
 
-/** What the person has decided. `number` is unused so far, and ends each new key. */
+/** The operator's decisions. `number` is a fresh counter value, the suffix of each new key. */
 export interface Decisions extends Pick<Repair, 'inputs' | 'newKeys'> {
   readonly number: number;
 }
 
-/** Gives the actor this context, and its children what follows from that and from the decisions. */
+/** Replaces the actor's context, and updates its children from that and from the decisions. */
 export function withContext(
   actor: StoredActor,
   context: unknown,
@@ -69,13 +72,13 @@ export function withContext(
     const part = snapshot.key === undefined ? 'context' : 'input';
     const from = snapshot[part];
     const made = isChanged
-      ? madeAnew(child, inputsOf(machine, id, src), actor.context, context)
+      ? recomputeInput(child, inputsOf(machine, id, src), actor.context, context)
       : { value: from, doubt: null };
     const names = [prefix + id, prefix + src];
     const name = prefix + (uses.get(src) === 1 ? src : id);
     const given = names.find((each) => Object.hasOwn(inputs, each));
     const key = keyOf(snapshot, names, decisions);
-    // Under its old key a question gets the answer to the input that it had.
+    // With its old key, a request that was sent would get the reply to its old input.
     const { asked, ...unasked } = snapshot;
     const isSent = asked !== undefined && !key?.isNew;
     const to =
@@ -112,26 +115,26 @@ export function keyOf(
   return { value: isNew ? `${key}-${number}` : key, isNew };
 }
 
-/** Objects are merged. Any other value replaces the present one. */
+/** Merges objects recursively. Any other value replaces the current one. */
 export function merged(present: unknown, change: unknown): unknown {
   if (!isPlain(present) || !isPlain(change)) return change;
   const changed = Object.entries(change).map(([name, part]) => [name, merged(present[name], part)]);
   return { ...present, ...Object.fromEntries(changed) };
 }
 
-/** `{}` accepts any input as it is, also one that is no object. */
+/** Applies the operator's change. `{}` confirms any input unchanged, even a non-object. */
 export function decided(input: unknown, change: unknown): unknown {
   return isDeepStrictEqual(change, {}) ? input : merged(input, change);
 }
 
-/** The `input` of each `invoke` that may have begun the child. A spawned child has none. */
+/** The `input` of each `invoke` that may have started the child. A spawned child has none. */
 function inputsOf(machine: AnyStateMachine | null, id: string, src: string): readonly unknown[] {
   const invokes = machine ? statesOf(coreOf(machine).root).flatMap(([, node]) => node.invoke) : [];
   const candidates = invokes.filter((each) => each.id === id && each.src === src);
   return [...new Set(candidates.map(({ input }) => input))];
 }
 
-function madeAnew(
+function recomputeInput(
   { snapshot }: StoredChild,
   inputs: readonly unknown[],
   oldContext: unknown,
@@ -153,7 +156,7 @@ function madeAnew(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // Of a machine only an input that stays the same says that its context is still right.
+    // A child machine's context is known to be still valid only if its input does not change.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {
@@ -165,7 +168,9 @@ function madeAnew(
   }
 }
 
-/** Only the parts of a value that the old context gives again are taken from the new context. */
+/**
+ * A three-way merge: the parts of `stored` that equal the old value `was` take the new one, `is`.
+ */
 export function followed(stored: unknown, was: unknown, is: unknown): unknown {
   if (isDeepStrictEqual(stored, was)) return is;
   if (isDeepStrictEqual(was, is)) return stored;

@@ -1,7 +1,7 @@
 /**
- * Carries a repair to what a record has beside its actors: actions that have yet to run, events
- * that have yet to arrive, and the output. Their values were computed in an earlier step, and the
- * record does not say from what. So each is in doubt until the person names it.
+ * Propagates a repair to the rest of a record: actions that have yet to run, events that have yet
+ * to arrive, and the output. Their values were computed in an earlier transition, and the record
+ * does not say from what. So each is in doubt until the operator names it in the repair.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
@@ -110,13 +110,13 @@ export function withWaiting(
   return { record: { ...record, root: { ...root, output: output.to } }, work: [...work, output] };
 }
 
-/** Undefined where an actor sends to itself, or to the root machine. */
+/** The receiver of a delayed event; undefined if it is the sender itself or the root machine. */
 function receiverOf({ from, to }: StoredDelay): unknown {
   if ('ref' in to) return to.ref;
   return to.length === 0 || isDeepStrictEqual(from, to) ? undefined : to.join('/');
 }
 
-/** A label means all that have it. Where those are several, each also gets a number. */
+/** Makes names unique. A shared label refers to all its items, and `label:n` to the nth. */
 function namerOf(labels: readonly string[]): (label: string) => Naming {
   const [totals, numbers] = [new Map<string, number>(), new Map<string, number>()];
   for (const label of labels) totals.set(label, (totals.get(label) ?? 0) + 1);

@@ -1,6 +1,6 @@
 /**
- * A person changes the context of a halted or unreadable entity. A repair is a `retry` whose
- * machine is restored from a changed record, so the usual write stores it, or nothing does.
+ * Lets an operator change the context of a halted or unreadable entity. A repair is a `retry` whose
+ * machine is restored from the changed record, so the ordinary write stores it atomically.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -20,20 +20,22 @@ import { merged, type Work, withContext } from './repair-inputs.ts';
 import { withWaiting } from './repair-waiting.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
-/** Of the step in the history and in feeds. No machine gets it. */
+/** The event type of a repair in the history and in feeds. No machine receives it. */
 const REPAIR_EVENT = 'chartmesh.repair';
 
-/** A plan has to fit into a message, and an entity may have thousands of delays. */
+/** Limits the events in a plan, which must fit in a message. An entity may have thousands. */
 const MAX_EVENTS = 100;
 
 /** A value that a repair changes. */
 export interface Difference {
-  /** Such as `context.address.zip`, or `input of charge.currency`. */
+  /** The value's path, such as `context.address.zip` or `input of charge.currency`. */
   readonly path: string;
-  /** Short, and without secrets unless the repair `reveals` them. */
+  /** The old value. Both values are shortened, and redacted unless the repair sets `reveals`. */
   readonly from: unknown;
   readonly to: unknown;
-  /** Types such as `BigInt` and `Date` that only `from` has. They are shown like those of JSON. */
+  /**
+   * Types such as `BigInt` and `Date` that `from` has and `to` lacks, which JSON would not show.
+   */
   readonly lostTypes?: readonly string[];
 }
 
@@ -43,7 +45,7 @@ export interface PlannedWork
     Work,
     'name' | 'part' | 'key' | 'isChanged' | 'doubt' | 'event' | 'due' | 'receiver'
   > {
-  /** What it will go on with, shown like a difference. */
+  /** The value that it continues with, shortened and redacted like a `Difference`. */
   readonly value: unknown;
 }
 
@@ -52,19 +54,20 @@ export interface RepairPlan {
   /** A hash of the stored record and the kind's version that the plan was made for. */
   readonly stamp: string;
   readonly differences: readonly Difference[];
-  /** What the migration of an unreadable entity then makes of the changed values. */
+  /** The further changes that the migration of an unreadable entity makes after the repair. */
   readonly migration?: readonly Difference[];
-  /** With the waiting actions and events, and the output. */
+  /** The unfinished invocations, and also the waiting actions and events and the output. */
   readonly invocations: readonly PlannedWork[];
-  /** So many waiting events are not listed. None is in doubt, unless all listed ones are. */
+  /** The number of waiting events left out. None is in doubt, unless all listed ones are. */
   readonly moreEvents: number;
-  /** The names in `inputs` and `newKeys` that mean no unfinished invocation. */
+  /** The names in `inputs` and `newKeys` that match no unfinished invocation. */
   readonly unknownNames: readonly string[];
 }
 
 /**
- * Tells a record from each later one. Unlike its tag, it outlasts a change of the columns. It has
- * the version of the kind, since the same changes mean something else after another migration.
+ * A hash that identifies the stored record. Unlike the tag, it survives a change of the columns
+ * alone. It includes the kind's version, since the same changes mean something else after another
+ * migration.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,
@@ -74,7 +77,7 @@ export function stampOf(
   return eventPrint({ body: row?.body, version }, form.outside);
 }
 
-/** The answer to a repair of a halted entity: its plan, or `changed`. Null when it may begin. */
+/** Replies to a repair with its plan, or `changed` if its stamp is stale. Null if it may start. */
 export function answerTo(
   repair: Repair,
   stored: StoredEntity,
@@ -103,8 +106,8 @@ export function answerTo(
 }
 
 /**
- * Changes the context that `snapshot()` shows: the migrated one, or the stored one if the record
- * does not fit. So a repair can also give a migration what it lacks.
+ * Applies a repair to the context that `snapshot()` shows: the migrated one, or the stored one if
+ * the record is incompatible. So a repair can also supply what a migration needs.
  */
 export function repaired(
   record: EntityRecord,
@@ -113,8 +116,8 @@ export function repaired(
   { changes, inputs, newKeys }: Repair,
 ) {
   const first = fitRecord(record, version, kind);
-  const fits = !first.misfits.some(halts);
-  const before = fits ? first.record : record;
+  const isCompatible = !first.misfits.some(halts);
+  const before = isCompatible ? first.record : record;
   const { source } = kind.machine;
   const context = merged(before.root.context, changes);
   const counter = before.counter + Math.min(1, newKeys.length);
@@ -123,12 +126,12 @@ export function repaired(
   const waiting = withWaiting(before, actors, kind.name, decisions);
   const after = { ...waiting.record, counter };
   const work = [...actors.work, ...waiting.work];
-  const fit: Fit = fits ? { ...first, record: after } : fitRecord(after, version, kind);
-  const migrated = fits || fit.misfits.some(halts) ? null : valuesOf(fit.record, kind);
+  const fit: Fit = isCompatible ? { ...first, record: after } : fitRecord(after, version, kind);
+  const migrated = isCompatible || fit.misfits.some(halts) ? null : valuesOf(fit.record, kind);
   return { fit, from: before.root.context, to: context, work, migrated };
 }
 
-/** The context of a record, and the values of its work as they are. */
+/** The context of a record and the values of its unfinished work, without any change. */
 function valuesOf(record: EntityRecord, { name }: EntityKind) {
   const { context } = record.root;
   const none = { inputs: {}, newKeys: [], number: 0 };
@@ -136,7 +139,7 @@ function valuesOf(record: EntityRecord, { name }: EntityKind) {
   return { context, work: [...actors.work, ...withWaiting(record, actors, name, none).work] };
 }
 
-/** Puts the repair into the history and the feeds, as a step that stays in its state. */
+/** Adds the repair to the history and the feeds, as a transition that keeps the state. */
 export function noteRepair({ steps, root }: Execution, repair: Repair): void {
   const { changes, inputs, newKeys, by } = repair;
   const event = {
@@ -158,7 +161,7 @@ function compared(change: ReturnType<typeof repaired>, isSecret: (name: string) 
         between(`${path}.${name}`, from[name], to[name], isHidden || isSecret(name)),
       );
     }
-    // A list is given as a whole, and what differs in it may be hidden, or beyond the shown items.
+    // Compare arrays item by item: the difference may be redacted, or beyond the displayed items.
     if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
       return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], isHidden));
     }
@@ -208,7 +211,7 @@ function compared(change: ReturnType<typeof repaired>, isSecret: (name: string) 
   return { differences, ...(migration && { migration }), invocations, moreEvents: unlisted.size };
 }
 
-/** The types in a value that JSON lacks. */
+/** The names of the types in a value that JSON cannot represent. */
 function typesIn(value: unknown): readonly string[] {
   if (isPlain(value) || Array.isArray(value)) return Object.values(value).flatMap(typesIn);
   if (value === null || !['object', 'bigint'].includes(typeof value)) return [];

@@ -1,4 +1,4 @@
-/** Turns the decision on a call of a program into its outcome, and into receipts. */
+/** Turns the decision on an application's call into its outcome, and into receipts. */
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import type { Refusal } from '../executor/execution.ts';
 import { isPersistent } from '../record/request-id.ts';

@@ -8,7 +8,7 @@ import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
 
 export interface Settlement {
-  /** As `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly entity: string;
   readonly kind: EntityKind;
   readonly host: Pick<EntityHost, 'clock' | 'form'>;
@@ -16,7 +16,9 @@ export interface Settlement {
   readonly parts: BatchParts;
 }
 
-/** `namesEntity`: for an `askEntity`, whose error says which entity has refused it. */
+/**
+ * Encodes a refusal. Set `namesEntity` for an `askEntity`, whose error names the refusing entity.
+ */
 export function replyOfRefusal(
   { entity, host }: Settlement,
   { reason, cause }: Refusal,

@@ -3,7 +3,7 @@ import { KeyShards } from '../../sharding/shards/hash.ts';
 
 const shards = new KeyShards(DURABLE.shards, '');
 
-/** The same for all kinds, and fixed by the format of stored data. */
+/** A key's shard is the same in all kinds. Stored data depends on it, so it must never change. */
 export function shardOf(key: string): number {
   return shards.shardOf(key);
 }

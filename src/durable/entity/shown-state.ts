@@ -9,33 +9,35 @@ import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
 import type { Row } from './stored-entity.ts';
 
-/** Each state that a reader gets has the delays, and an entity may have many thousands. */
+/** Limits the delayed events that each state for a reader lists. An entity may have thousands. */
 const MAX_SHOWN_EVENTS = 32;
 
 /** An `after` of the entity's own machine by its name, or a delayed event by its id. */
 export interface ShownDelay {
   readonly name: string;
-  /** Milliseconds since 1970. */
+  /** When the delay fires, in milliseconds since 1970. */
   readonly due: number;
 }
 
 /** The stored state of an entity, as `snapshot()` and watchers get it. */
 export interface ShownState {
   readonly type: 'state';
-  /** Of the row; null when the store has none. */
+  /** The row's compare-and-swap tag; null if the store has no row. */
   readonly tag: Tag | null;
   /** Undefined for an entity that does not exist. */
   readonly state: unknown;
-  /** Tells the entity from an earlier one with its key. Null without an entity. */
+  /** The generation id, which differs from that of an earlier entity with the key. Null if none. */
   readonly life: string | null;
-  /** Grows within one life. 0 without an entity, and from a record or a node of format 1. */
+  /** Increases within a generation. 0 if there is no entity, or the record or node has format 1. */
   readonly revision: number;
-  /** Of the machine that `state` is shown for. 0 without an entity, and from a node of format 1. */
+  /**
+   * The machine version that `state` conforms to. 0 if there is no entity, or from a format 1 node.
+   */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
-  /** Of the record, for the error of a reader that it is too large for. */
+  /** The record's size, for the error message if the state is too large for a reader. */
   readonly bytes: number;
-  /** The state's `halted` says that the record does not fit. The field does not travel. */
+  /** True if the state's `halted` means an incompatible record. It is not sent between nodes. */
   readonly isUnreadable?: boolean;
 }
 
@@ -61,13 +63,14 @@ function readState(
   if (!row?.body) return noState(tag);
   const { record, version } = envelopes.read(row.body);
   const stored = form.read(record);
-  // A record keeps its version until the next write, and callers know the present one.
-  const fitted = version === kind.version ? null : fitRecord(stored, version, kind);
-  const { root, delays } = fitted?.record ?? stored;
-  // Monitors outlast a misfit, and people see what has to be migrated.
-  const misfits = fitted?.misfits.filter(halts) ?? [];
+  // A record keeps its old version until the next write, but callers expect the current one.
+  const reconciled = version === kind.version ? null : fitRecord(stored, version, kind);
+  const { root, delays } = reconciled?.record ?? stored;
+  // Show an incompatible record anyway, so monitors keep working and operators see what to migrate.
+  const incompatibilities = reconciled?.misfits.filter(halts) ?? [];
   const halted =
-    row.columns.halted ?? (misfits.length > 0 ? unreadable(null, misfits).message : null);
+    row.columns.halted ??
+    (incompatibilities.length > 0 ? unreadable(null, incompatibilities).message : null);
   const revision = row.columns.revision ?? 0;
   return {
     type: 'state',
@@ -79,7 +82,7 @@ function readState(
     },
     life: stored.life,
     revision,
-    version: misfits.length > 0 ? version : kind.version,
+    version: incompatibilities.length > 0 ? version : kind.version,
     delays: shownDelays(delays, kind),
     bytes: record.length,
     isUnreadable:
@@ -87,7 +90,7 @@ function readState(
   };
 }
 
-/** The first of each name. A record has its delays in the order of their ends. */
+/** The earliest delay of each name. A record lists its delays in the order of their due times. */
 function shownDelays(delays: readonly StoredDelay[], kind: EntityKind): readonly ShownDelay[] {
   const { source } = kind.machine;
   if (delays.length === 0 || !isMachine(source)) return [];

@@ -1,6 +1,7 @@
 /**
- * Numbers the steps of a write, and makes its rows for the history and the feeds. The last number
- * is part of the record, so the tag that fences the record also rules out gaps and doubles.
+ * Numbers the transitions of a write, and builds their rows for the history and the feeds. The last
+ * number is part of the record, so the record's compare-and-swap also rules out gaps and
+ * duplicates.
  */
 import { type IsSecret, isSecretName } from '../../inventory/redaction.ts';
 import type { StepReaders, Steps } from '../executor/step-log.ts';
@@ -14,8 +15,9 @@ import type { EntityKind } from './kind.ts';
 const NO_FEEDS: readonly string[] = [];
 
 /**
- * `begun`: the column `feeds`. A feed that has begun for an entity goes on, also on a node whose
- * program does not know it yet. It ends when its name leaves the column, with a new tag.
+ * The feeds that an entity writes to: the declared ones, and those in `begun`, its column `feeds`.
+ * A feed that has started for an entity continues even on a node that does not declare it yet. It
+ * ends when its name is removed from the column, which changes the tag.
  */
 export function feedsOf(kind: EntityKind, begun: string | undefined): readonly string[] {
   if (begun === undefined) return kind.feeds;
@@ -39,7 +41,7 @@ export interface StepRows {
   readonly fed: readonly Outgoing[];
 }
 
-/** `version`: of the machine whose names the steps have. */
+/** `version` is that of the machine whose state names the transitions use. */
 export function rowsOfSteps(
   { kind, key }: Pick<EntityPlace, 'kind' | 'key'>,
   { list, context }: Steps,
@@ -50,10 +52,10 @@ export function rowsOfSteps(
   let { seq, at } = before ?? { seq: 0, at: 0 };
   const history: HistoryRow[] = [];
   const fed: Outgoing[] = [];
-  for (const { hidden, open, by, from, to, at: date } of list) {
+  for (const { hidden, open, by, from, to, at: wallTime } of list) {
     seq += 1;
-    // A date that went back would let the retention cut a hole into the history.
-    at = Math.max(at, Math.floor(date));
+    // Times must not decrease, or retention could delete an entry from the middle of the history.
+    at = Math.max(at, Math.floor(wallTime));
     const step = { seq, at, by, version, from, to };
     if (hidden)
       history.push({ seq, at, body: writeEntry({ ...step, facts: hidden, context: null }) });

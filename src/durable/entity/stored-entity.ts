@@ -1,6 +1,6 @@
 /**
- * The step "store": the row of one entity as this node knows it, with all its statements. Each
- * write names the tag that it replaces, so a node that is wrong about the row changes nothing.
+ * This node's copy of one entity's row, and all reads and writes of that row. Each write is a
+ * compare-and-swap on the row's tag, so a node with an outdated copy changes nothing.
  */
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
@@ -26,19 +26,19 @@ import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
 
-/** The store has another record than this node. */
+/** The store has a different record from the one that this node knows. */
 export class OutdatedError extends Error {}
 /** Another node serves the entity, or is about to. */
 export class MovedError extends Error {}
 
-/** Null as `body`: the entity was forgotten, or has never begun. */
+/** An entity's row. `body` is null if the entity was forgotten or has never been created. */
 export interface Row {
   readonly body: Uint8Array | null;
   readonly due: number | null;
   readonly columns: RecordColumns;
 }
 
-/** What a write carries beside the row. */
+/** What a write stores atomically with the row. */
 export interface Parts {
   readonly receipts: readonly Receipt[];
   readonly messages: readonly Outgoing[];
@@ -47,9 +47,11 @@ export interface Parts {
   readonly ranOnce?: readonly string[] | undefined;
   readonly erases?: number | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
-  /** Of the write that creates the entity. See `Envelope`. */
+  /**
+   * The hash of the input, in the write that creates the entity. It is stored in the `Envelope`.
+   */
   readonly inputPrint?: string | null;
-  /** Beside those that wait for the next write. */
+  /** This batch's refused calls. The write also stores those that wait in `Refusals`. */
   readonly refusedCalls?: readonly RefusedCall[];
 }
 
@@ -70,43 +72,49 @@ export type RowHost = Pick<
   | 'troubled'
 >;
 
-/** What `migrateAll` leaves as it is, although it writes another record. */
+/** The columns that `migrateAll` preserves when it rewrites a record. */
 export type Kept = Pick<RecordColumns, 'since' | 'halted'>;
 
 export class StoredEntity {
-  /** `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly id: string;
-  /** Null while the store has no row, or has not been read. */
+  /** The compare-and-swap tag. Null if the store has no row, or before the first read. */
   tag: Tag | null = null;
   row: Row | null = null;
-  /** When this node last saw the row without a record, by its date. */
+  /**
+   * The wall-clock time in the last row without a record that this node saw; null if it saw none.
+   */
   removedAt: number | null = null;
-  /** Nobody knows whether the store has the last write. */
+  /** True while it is unknown whether the last write has reached the store. */
   isInDoubt = false;
   /** The last failure of the store since the last write. */
   failure: unknown;
-  /** Every further statement, and each one under way, throws `MovedError`. */
+  /** Once set, all later statements and those in progress throw `MovedError`. */
   isClosed = false;
   /**
-   * A statement that fails is retried with backoff instead of throwing, because the entity has
+   * If true, a failed statement is retried with backoff instead of throwing, because the entity has
    * results that exist only in memory. Tags make the retry of a write safe.
    */
   retriesFailures = false;
-  /** The present statement has failed, and is being retried. */
+  /** True while a failed statement is being retried. */
   isRetrying = false;
   readonly #place: EntityPlace;
   readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
-  /** Of the last write from here, stored or not. Only the first is drawn: that takes long. */
+  /**
+   * The tag of the last write sent, stored or not. Only the first is random, since that is slow.
+   */
   #sentTag: Tag | null = null;
   #envelope: Envelope | null = null;
-  /** By id, as the last read has found them and later writes have stored them. */
+  /**
+   * The receipts that the last read looked up, by id, updated by later writes. Null: no receipt.
+   */
   #answers: Map<string, StoredAnswer | null> | null = null;
 
-  /** `changed` hears of each new row, but for the first one that is read. */
-  constructor(place: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
-    this.id = `${place.kind.name}/${place.key}`;
-    this.#place = place;
+  /** `changed` is called for each new version of the row, except the first one that is read. */
+  constructor(assignment: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
+    this.id = `${assignment.kind.name}/${assignment.key}`;
+    this.#place = assignment;
     this.#host = host;
     this.#changed = changed;
   }
@@ -122,7 +130,7 @@ export class StoredEntity {
     return this.#envelope;
   }
 
-  /** Null also if the record cannot be decoded, which restoring it will report. */
+  /** Like `envelope`, but null if it cannot be decoded. Restoring the record reports that error. */
   get readableEnvelope(): Envelope | null {
     try {
       return this.envelope;
@@ -136,7 +144,7 @@ export class StoredEntity {
     return (this.row?.columns.halted ?? null) !== null;
   }
 
-  /** See `RecordColumns`. */
+  /** The stored attempt count of crash-loop isolation; 0 without a row. */
   get attempts(): number {
     return this.row?.columns.attempts ?? 0;
   }
@@ -147,7 +155,7 @@ export class StoredEntity {
     return status === 'unreadable' ? null : halted;
   }
 
-  /** The stored answer to a request. Null without one, and undefined before a read of the id. */
+  /** The stored receipt of a request. Null if there is none; undefined if it was not looked up. */
   answerTo(id: string): StoredAnswer | null | undefined {
     const answer = this.#answers?.get(storedId(id));
     const isOver = answer && isOnce(id) && answer.until <= this.#host.clock.wallNow();
@@ -155,7 +163,7 @@ export class StoredEntity {
   }
 
   /**
-   * Reads the row, the answers to these ids, and so many rows of the inbox.
+   * Reads the row, the receipts with these ids, and up to `inbox` rows of the inbox.
    *
    * @throws MovedError, StoreError
    */
@@ -186,10 +194,10 @@ export class StoredEntity {
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
-    // A migration gives a state another name, and leaves its age.
-    const stays =
+    // A migration may rename the state, which must not reset the time at which it was entered.
+    const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
-    const since = kept?.since ?? (stays ? before.since : this.#host.clock.wallNow());
+    const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
     const forgetAt =
@@ -224,7 +232,7 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context),
     } as const;
-    // The bytes of the record share their memory with the records of others.
+    // Point into the envelope's bytes: `body` would keep a buffer shared with other records alive.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -238,21 +246,21 @@ export class StoredEntity {
     noted.add(writer);
   }
 
-  /** A function of the index that keeps failing for the entity is told once. */
+  /** Computes the index values. A function that keeps failing for this entity is reported once. */
   #fieldsFrom(context: unknown): RecordColumns['fields'] {
     return fieldsFrom(this.#place.kind, context, (error) => {
       if (this.row?.columns.fields?.[error.index] !== null) this.#host.troubled(this.id, error);
     });
   }
 
-  /** Stores the same record with other columns, or with parts. */
+  /** Rewrites the row with the same record, to change columns or to store `parts`. */
   async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
     const row = this.#sameRow();
     const marked = { ...row, columns: { ...row.columns, ...columns } };
     await this.#write(isNeverDue ? { ...marked, due: null } : marked, parts, this.#envelope);
   }
 
-  /** The row stays for a while without its record, so that no late write revives the entity. */
+  /** Leaves a tombstone row for a while, so that a delayed write cannot revive the entity. */
   async remove(parts: Parts): Promise<void> {
     await this.#write(this.#emptyRow(), parts, null);
   }
@@ -273,8 +281,8 @@ export class StoredEntity {
   }
 
   /**
-   * Resolves when the store has the write. After any error it has not, and never will, unless
-   * `isInDoubt`.
+   * Resolves when the write is stored. After an error it is not stored and never will be, unless
+   * `isInDoubt` is set.
    *
    * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
@@ -286,7 +294,7 @@ export class StoredEntity {
     return this.retriesFailures ? this.#untilDone(statement) : statement();
   }
 
-  /** Ends when the store answers or the entity is closed, as when its shard has another owner. */
+  /** Retries until the store responds or the entity is closed, as when its shard has moved. */
   async #untilDone<T>(statement: () => Promise<T>): Promise<T> {
     try {
       for (let failures = 0; ; failures += 1) {
@@ -320,10 +328,12 @@ export class StoredEntity {
     const { messages, ran, refused, ranOnce, erases, history } = parts;
     const { refusals } = this.#host;
     const waiting = refusals.of(this.id);
-    const ofCalls = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
-    const once = [...ofCalls, ...parts.receipts].map((receipt) => this.#storedAnswer(receipt));
+    const refusalReceipts = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
+    const once = [...refusalReceipts, ...parts.receipts].map((receipt) =>
+      this.#storedAnswer(receipt),
+    );
     const sent = messages.map(({ kind, key, once: id, body }) => {
-      // The receiver's record of format 1 knows a message by its whole key.
+      // Shorten only ids that are too long: a format 1 receiver deduplicates by the whole id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -336,7 +346,7 @@ export class StoredEntity {
       if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
       this.isInDoubt = true;
       this.failure = error;
-      const isStored = await this.#findOut(tag).finally(() => this.#host.posted(sent));
+      const isStored = await this.#resolveInDoubt(tag).finally(() => this.#host.posted(sent));
       this.isInDoubt = false;
       if (!isStored) throw error;
     }
@@ -356,10 +366,10 @@ export class StoredEntity {
   }
 
   /**
-   * Whether the store has the write that got no reply. That write may still be on its way, so
-   * another one with the old record takes its place.
+   * Finds out whether a write that got no reply was stored. That write may still be in flight, so
+   * this fences it off by rewriting the old record under a new tag.
    */
-  async #findOut(tag: Tag): Promise<boolean> {
+  async #resolveInDoubt(tag: Tag): Promise<boolean> {
     const fence = this.#nextTag();
     const row = this.#sameRow();
     for (let failures = 0; ; failures += 1) {
@@ -434,7 +444,7 @@ export class StoredEntity {
       inbox,
     });
     if (!found.isMine) this.#host.refused(this.#place);
-    // From the first record of format 2 on, no node of format 1 may get the shard back.
+    // Mark the shards before any format 2 record is written, so no format 1 node gets them back.
     else if (!found.isMarked) await store.mark(life);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;
@@ -445,7 +455,7 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // A `forget` erases the answer, and leaves the print.
+      // The reason also goes into the hash field, which survives when a `forget` erases the reply.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -460,23 +470,26 @@ export class StoredEntity {
 type WriteParts = Pick<Parts, 'ran' | 'refused' | 'ranOnce' | 'erases' | 'history'> &
   Pick<WriteRequest, 'once' | 'sent' | 'notesShape'>;
 
-/** Whether the store has an earlier record than one that it has had. A removal leaves a row. */
+/**
+ * Whether the store has lost commits: its record is older than a known one, or the row is missing.
+ * Even a removal would have left a row.
+ */
 function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {
   if (found === null) return true;
   return found.born === known?.born && (found.revision ?? 0) < (known.revision ?? 0);
 }
 
-/** The key of a message of format 1 begins with its sender, which may be too long for an index. */
+/** Strips the sender from the id of a format 1 message, which may be too long for an index. */
 function storedId(id: string): string {
   return sortOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
 }
 
-/** The life of an entity has 48 random bits. */
+/** Converts an entity's generation id, 48 random bits, to the number in the column `born`. */
 export function bornOf(life: string): number {
   return Buffer.from(life.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
 }
 
-/** The state as a text, for lists. */
+/** The state as a string, for the column that lists filter on. */
 function textOf({ value, status }: Written['snapshot']): string {
   if (value === undefined) return status;
   return typeof value === 'string' ? value : JSON.stringify(value);

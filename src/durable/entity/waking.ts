@@ -1,20 +1,20 @@
 /**
- * Paces the waking of entities that nobody asks: those that are due, or have messages. After a
- * downtime these may be millions, which must not all be in memory at once. Each kind has its own
- * pace, so that the backlog of one holds up no other.
+ * Limits how many entities are woken at once without a call, because they are due or have inbox
+ * rows. After downtime there may be millions, which must not all be loaded together. Each kind has
+ * its own queue, so that one kind's backlog does not delay the others.
  */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
 import type { Entity } from './entity.ts';
 
-/** Entities that are getting on with their work: enough to fill the statements of a store. */
-const AT_ONCE = 1_000;
+/** The most woken entities that work at once. It is enough to fill the store's batches. */
+const MAX_ACTIVE = 1_000;
 /**
- * An entity whose promise takes longer makes room for the next one. It may wait for an entity that
- * has yet to wake.
+ * After this time a busy entity gives up its slot, since its promise may be waiting for an entity
+ * that has yet to wake.
  */
-const PATIENCE_MS = 1_000;
-/** Keys that wait, some 200 bytes each. The store has the others, and the next look finds them. */
+const SLOT_TIMEOUT_MS = 1_000;
+/** Limits the queued keys, about 200 bytes each. The next poll finds the rest in the store. */
 const MAX_WAITING = 20_000;
 
 /** Wakes the entity. Null when this node does not serve it. */
@@ -24,9 +24,9 @@ export class Waking {
   readonly #clock: Clock;
   readonly #wake: Wake;
   readonly #awake: (key: string) => Entity | undefined;
-  /** By key, in their order: whether the inbox has rows for the entity. */
+  /** The queued keys in arrival order, each with whether the inbox has rows for it. */
   readonly #waiting = new Map<string, boolean>();
-  /** With the time of their waking, in that order. */
+  /** The entities that hold a slot, each with the time at which it was woken, oldest first. */
   readonly #woken = new Map<Entity, number>();
   readonly #alarm: Alarm;
   #whenRoom: (() => void)[] = [];
@@ -36,14 +36,14 @@ export class Waking {
     this.#clock = clock;
     this.#wake = wake;
     this.#awake = awake;
-    this.#alarm = new Alarm(clock, () => this.#losePatience());
+    this.#alarm = new Alarm(clock, () => this.#expireSlots());
   }
 
   get hasBacklog(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** False when too many wait. */
+  /** Wakes the entity, or queues its key. Returns false if the queue is full. */
   add(key: string, hasRows: boolean): boolean {
     const awake = this.#awake(key);
     if (awake) awake.look(hasRows);
@@ -55,18 +55,18 @@ export class Waking {
     return true;
   }
 
-  /** Few wait, so that the next page of a look fits. */
+  /** True if the queue is short enough for the next page of a poll. */
   get hasRoom(): boolean {
-    return this.#waiting.size <= AT_ONCE;
+    return this.#waiting.size <= MAX_ACTIVE;
   }
 
-  /** Resolves when that is so. */
+  /** Resolves when `hasRoom` is true. */
   room(): Promise<void> {
     if (this.hasRoom) return Promise.resolve();
     return new Promise((resolve) => this.#whenRoom.push(resolve));
   }
 
-  /** The entity has done its work, or is gone. */
+  /** Frees the slot of an entity that has done its work or has been unloaded. */
   done(entity: Entity): void {
     if (this.#woken.delete(entity)) this.#wakeNext();
   }
@@ -78,24 +78,27 @@ export class Waking {
   }
 
   #wakeNext(): void {
-    // A new entity may put another one to sleep, which calls `done`.
+    // Guard against reentry: waking an entity may passivate another, which calls `done`.
     if (this.#isWaking) return;
     this.#isWaking = true;
     for (const [key, hasRows] of this.#waiting) {
-      if (this.#woken.size >= AT_ONCE) break;
+      if (this.#woken.size >= MAX_ACTIVE) break;
       this.#waiting.delete(key);
       const entity = this.#wake(key, hasRows);
       if (entity && !this.#woken.has(entity)) this.#woken.set(entity, this.#clock.now());
     }
     this.#isWaking = false;
-    if (this.hasBacklog) this.#alarm.setWithin(PATIENCE_MS / 10);
+    if (this.hasBacklog) this.#alarm.setWithin(SLOT_TIMEOUT_MS / 10);
     else this.#alarm.stop();
     if (this.hasRoom) for (const resolve of this.#whenRoom.splice(0)) resolve();
   }
 
-  /** Entities that wait for the store, or for a place, keep theirs: more would only wait, too. */
-  #losePatience(): void {
-    const before = this.#clock.now() - PATIENCE_MS;
+  /**
+   * Frees the slots of slow entities, except those that wait for the store or for `maxAwake`:
+   * further entities would only wait too.
+   */
+  #expireSlots(): void {
+    const before = this.#clock.now() - SLOT_TIMEOUT_MS;
     for (const [entity, at] of this.#woken) {
       if (at > before) break;
       if (!entity.isHeldUp) this.#woken.delete(entity);

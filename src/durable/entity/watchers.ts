@@ -1,4 +1,4 @@
-/** Who waits for the next state of an entity, whether it is awake or not. */
+/** Tracks who waits for the next state of an entity, whether or not the entity is loaded. */
 import type { Clock } from '../../ports.ts';
 import { Deferred } from '../containers/deferred.ts';
 import { ByShard } from './by-shard.ts';
@@ -16,7 +16,7 @@ interface Watcher {
 }
 
 export interface Watch {
-  /** Resolves with the next stored state; null when there is none within the limit. */
+  /** Resolves with the next stored state, or with null after the timeout. */
   readonly next: Promise<Next | null>;
   cancel(): void;
 }
@@ -36,7 +36,7 @@ export class Watchers {
     kind: string,
     shard: number,
     key: string,
-    limitMs: number,
+    timeoutMs: number,
     isWanted: Watcher['isWanted'] = () => true,
   ): Watch {
     const { promise: next, resolve } = new Deferred<Next | null>();
@@ -48,16 +48,16 @@ export class Watchers {
       resolve(state);
     };
     const watcher = { isWanted, end };
-    const timer = this.#clock.setTimeout(() => end(null), limitMs);
+    const timer = this.#clock.setTimeout(() => end(null), timeoutMs);
     const present = this.#waiting.get(kind, shard, key) ?? new Set<Watcher>();
     this.#waiting.set(kind, shard, key, present.add(watcher));
     return { next, cancel: () => end(null) };
   }
 
   /** `read` is called only when somebody watches, and once for all of them. */
-  changed(place: EntityPlace, record: StoredEntity, read: () => Next): void {
-    this.endings.changed(place, record);
-    const watchers = this.#waiting.get(place.kind.name, place.shard, place.key);
+  changed(assignment: EntityPlace, record: StoredEntity, read: () => Next): void {
+    this.endings.changed(assignment, record);
+    const watchers = this.#waiting.get(assignment.kind.name, assignment.shard, assignment.key);
     if (watchers === undefined) return;
     let state: Next | undefined;
     for (const { isWanted, end } of [...watchers]) {

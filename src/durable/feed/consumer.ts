@@ -1,9 +1,10 @@
 /**
- * Consumes one feed on one node. It walks round all entities with waiting steps, and gives each a
- * turn. It keeps nothing but one page of ids, so neither a backlog nor a crash matters to it.
+ * Consumes one feed on one node. The consumer scans all entities that have waiting transitions, and
+ * delivers a few of each. It keeps only one page of ids in memory, so neither a backlog nor a crash
+ * affects it.
  *
- * A second walk retries the steps that have failed. They may hang again, and the first walk goes on
- * meanwhile.
+ * A second scan retries the transitions that have failed. Their handlers may hang again, and the
+ * first scan continues meanwhile.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -16,65 +17,66 @@ import { Delivery, type DeliveryHost } from './delivery.ts';
 import { waitMsOf } from './retry-note.ts';
 
 const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
-/** The pause after a walk that has found nothing doubles from the first to the last one. */
-const FIRST_PAUSE_MS = 10;
-const LAST_PAUSE_MS = 500;
-/** Between two looks for the failed steps of other nodes. */
-const RETRIES_PAUSE_MS = 5_000;
+/** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `MAX_BACKOFF_MS`. */
+const MIN_BACKOFF_MS = 10;
+const MAX_BACKOFF_MS = 500;
+/** How often the consumer polls for transitions that have failed on other nodes. */
+const RETRY_POLL_MS = 5_000;
 /**
- * Walks in vain take at most a fifth of the time: they are slow while a backup holds a snapshot.
+ * After an empty scan the consumer waits this many times as long as the scan took, so such scans
+ * use at most a fifth of the time. They are slow while a backup holds a snapshot.
  */
-const REST_FACTOR = 4;
-const MAX_REST_MS = 15_000;
-/** A store that fails for a shorter time only delays the feed. */
-const LASTING_MS = 3_000;
+const COOLDOWN_FACTOR = 4;
+const MAX_COOLDOWN_MS = 15_000;
+/** A retryable store failure is reported after this time. A shorter one only delays the feed. */
+const REPORT_AFTER_MS = 3_000;
 
 export interface ConsumerHost
   extends Pick<DeliveryHost, 'queue' | 'clock' | 'limitMs' | 'handle' | 'isLocking'> {
   readonly store: Pick<StoreSession, 'waiting' | 'park' | 'firstSteps' | 'beginFeed'>;
-  /** The key is null when the whole feed is meant. */
+  /** Reports a problem. `key` is null if it concerns the whole feed and not one entity. */
   troubled(key: string | null, error: FeedError): void;
 }
 
 export class Consumer {
   readonly #host: ConsumerHost;
   readonly #delivery: DeliveryHost;
-  readonly #fresh: Walk;
-  readonly #retries: Walk;
-  #pauseMs = FIRST_PAUSE_MS;
-  /** By `isParked` of the walk. Infinite once that was told. */
-  readonly #failsSince = new Map<boolean, number>();
-  #told = { until: 0, count: 0 };
+  readonly #fresh: ScanLoop;
+  readonly #retries: ScanLoop;
+  #backoffMs = MIN_BACKOFF_MS;
+  /** When each scan began to fail, keyed by its `isParked`. Infinity once that is reported. */
+  readonly #failingSince = new Map<boolean, number>();
+  #reports = { until: 0, count: 0 };
   #isStopped = false;
 
   constructor(host: ConsumerHost) {
     this.#host = host;
-    this.#fresh = new Walk(host.clock, () => this.#walk(false));
-    this.#retries = new Walk(host.clock, () => this.#walk(true));
+    this.#fresh = new ScanLoop(host.clock, () => this.#scan(false));
+    this.#retries = new ScanLoop(host.clock, () => this.#scan(true));
     this.#delivery = {
       ...host,
       isStopped: () => this.#isStopped,
       parked: () => this.#retries.soon(),
-      tell: (key, error) => this.#tell(key, error),
+      tell: (key, error) => this.#report(key, error),
     };
   }
 
-  /** This node has written steps. Those of other nodes are found by the next walk. */
+  /** Scans soon, as this node has written transitions. The next poll finds those of other nodes. */
   nudge(): void {
-    this.#pauseMs = FIRST_PAUSE_MS;
+    this.#backoffMs = MIN_BACKOFF_MS;
     this.#fresh.soon();
   }
 
-  /** Resolves when the running handlers have ended or run out of time. */
+  /** Resolves when the running handlers have returned or timed out. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([this.#fresh.stop(), this.#retries.stop()]);
   }
 
-  async #walk(isParked: boolean): Promise<Pause> {
+  async #scan(isParked: boolean): Promise<NextScan> {
     const { store, queue, clock } = this.#host;
-    const begunAt = clock.now();
-    let [taken, dueMs] = [0, RETRIES_PAUSE_MS];
+    const startedAt = clock.now();
+    let [taken, dueMs] = [0, RETRY_POLL_MS];
     let after: InboxPlace | null = null;
     try {
       do {
@@ -88,19 +90,23 @@ export class Consumer {
       } while (after !== null && !this.#isStopped);
     } catch (cause) {
       this.#storeFailed(cause, isParked);
-      return { restMs: LAST_PAUSE_MS, pauseMs: LAST_PAUSE_MS };
+      return { cooldownMs: MAX_BACKOFF_MS, delayMs: MAX_BACKOFF_MS };
     }
-    const restMs = taken > 0 ? 0 : Math.min(REST_FACTOR * (clock.now() - begunAt), MAX_REST_MS);
-    this.#failsSince.delete(isParked);
-    if (isParked) return { restMs, pauseMs: taken > 0 ? 0 : dueMs };
-    this.#pauseMs = taken > 0 ? FIRST_PAUSE_MS : Math.min(2 * this.#pauseMs, LAST_PAUSE_MS);
-    return { restMs, pauseMs: taken > 0 ? 0 : this.#pauseMs };
+    const cooldownMs =
+      taken > 0 ? 0 : Math.min(COOLDOWN_FACTOR * (clock.now() - startedAt), MAX_COOLDOWN_MS);
+    this.#failingSince.delete(isParked);
+    if (isParked) return { cooldownMs, delayMs: taken > 0 ? 0 : dueMs };
+    this.#backoffMs = taken > 0 ? MIN_BACKOFF_MS : Math.min(2 * this.#backoffMs, MAX_BACKOFF_MS);
+    return { cooldownMs, delayMs: taken > 0 ? 0 : this.#backoffMs };
   }
 
-  /** Of each entity the steps before one that has to wait; and the shortest of these waits. */
-  async #readySteps(places: readonly InboxPlace[], isParked: boolean) {
+  /**
+   * Returns each entity's transitions up to the first one that is waiting for a retry, and the
+   * shortest of those waits.
+   */
+  async #readySteps(cursors: readonly InboxPlace[], isParked: boolean) {
     const { store, queue, clock } = this.#host;
-    const keys = [...new Set(places.map(({ key }) => key))];
+    const keys = [...new Set(cursors.map(({ key }) => key))];
     const ready: WaitingStep[] = [];
     const held = new Set<string>();
     let waitMs = Number.POSITIVE_INFINITY;
@@ -114,10 +120,10 @@ export class Consumer {
       }
     }
     if (!isParked && held.size > 0) {
-      // The later steps of these entities would else be looked at in each walk.
+      // Park these entities, or every scan would read their later transitions again.
       await store.park(
         queue,
-        places.filter(({ key }) => held.has(key)),
+        cursors.filter(({ key }) => held.has(key)),
       );
     }
     return { ready, waitMs };
@@ -126,57 +132,60 @@ export class Consumer {
   #storeFailed(cause: unknown, isParked: boolean): void {
     const { clock, queue, troubled } = this.#host;
     if (this.#isStopped) return;
-    const isPassing = StoreError.is(cause) && cause.retryable;
-    if (isPassing && isParked) return;
-    const since = this.#failsSince.get(isParked) ?? clock.now();
-    const isLasting = clock.now() - since >= (isPassing ? LASTING_MS : 0);
-    this.#failsSince.set(isParked, isLasting ? Number.POSITIVE_INFINITY : since);
-    if (isLasting) troubled(null, new FeedError(queue, 'store', { cause }));
+    const isTransient = StoreError.is(cause) && cause.retryable;
+    if (isTransient && isParked) return;
+    const since = this.#failingSince.get(isParked) ?? clock.now();
+    const isPersistent = clock.now() - since >= (isTransient ? REPORT_AFTER_MS : 0);
+    this.#failingSince.set(isParked, isPersistent ? Number.POSITIVE_INFINITY : since);
+    if (isPersistent) troubled(null, new FeedError(queue, 'store', { cause }));
   }
 
-  /** When a table is missing, each entity fails. The lag counts them all. */
-  #tell(key: string, error: FeedError): void {
+  /**
+   * Limits the rate of reports: if the handler's table is missing, every entity fails. The feed's
+   * lag still counts all of them.
+   */
+  #report(key: string, error: FeedError): void {
     const now = this.#host.clock.now();
-    if (now >= this.#told.until) this.#told = { until: now + FEEDS.toldWithinMs, count: 0 };
-    this.#told.count += 1;
-    // A statement that came too late is lost, and shows nowhere else.
+    if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.toldWithinMs, count: 0 };
+    this.#reports.count += 1;
+    // A late query is always reported, because it is lost and shows up nowhere else.
     const isLimited = error.reason !== 'late_query';
-    if (!isLimited || this.#told.count <= FEEDS.maxTold) this.#host.troubled(key, error);
+    if (!isLimited || this.#reports.count <= FEEDS.maxTold) this.#host.troubled(key, error);
   }
 }
 
-interface Pause {
-  /** Until the next walk, unless it is asked for. */
-  readonly pauseMs: number;
-  /** It does not begin before this time in any case. */
-  readonly restMs: number;
+interface NextScan {
+  /** The delay until the next scan, unless `soon` requests one earlier. */
+  readonly delayMs: number;
+  /** The minimum delay until the next scan, even if `soon` is called. */
+  readonly cooldownMs: number;
 }
 
-/** Repeats a walk, which never rejects. */
-class Walk {
+/** Runs a scan repeatedly, one at a time. The scan function must not reject. */
+class ScanLoop {
   readonly #clock: Clock;
   readonly #alarm: Alarm;
   #running: Promise<void> | null = null;
-  #restsUntil = 0;
-  #isAskedFor = false;
+  #cooldownUntil = 0;
+  #isRequested = false;
   #isStopped = false;
 
-  constructor(clock: Clock, walk: () => Promise<Pause>) {
+  constructor(clock: Clock, scan: () => Promise<NextScan>) {
     this.#clock = clock;
     this.#alarm = new Alarm(clock, () => {
-      this.#isAskedFor = false;
-      this.#running = walk().then(({ pauseMs, restMs }) => {
+      this.#isRequested = false;
+      this.#running = scan().then(({ delayMs, cooldownMs }) => {
         this.#running = null;
-        this.#restsUntil = clock.now() + restMs;
-        this.#plan(this.#isAskedFor ? 0 : pauseMs);
+        this.#cooldownUntil = clock.now() + cooldownMs;
+        this.#schedule(this.#isRequested ? 0 : delayMs);
       });
     });
-    this.#plan(0);
+    this.#schedule(0);
   }
 
   soon(): void {
-    this.#isAskedFor = true;
-    if (this.#running === null) this.#plan(0);
+    this.#isRequested = true;
+    if (this.#running === null) this.#schedule(0);
   }
 
   async stop(): Promise<void> {
@@ -185,9 +194,11 @@ class Walk {
     await this.#running;
   }
 
-  /** At least 1 ms, so that a virtual clock moves on while a handler posts to its own entity. */
-  #plan(ms: number): void {
+  /**
+   * Waits at least 1 ms, so that a virtual clock advances while a handler posts to its own entity.
+   */
+  #schedule(ms: number): void {
     if (this.#isStopped) return;
-    this.#alarm.setWithin(Math.max(1, ms, this.#restsUntil - this.#clock.now()));
+    this.#alarm.setWithin(Math.max(1, ms, this.#cooldownUntil - this.#clock.now()));
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Gives some waiting steps to their handler. Steps share a transaction, so that they share the wait
- * for the disk. An entity's later steps are left alone as soon as one of its steps is not done
- * here.
+ * Passes waiting transitions to the feed's handler. Several share one transaction, and so one disk
+ * flush. Once a transition of an entity is not completed here, the entity's later ones are skipped,
+ * which keeps them in order.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -19,31 +19,35 @@ export type Handler = (entry: ReturnType<typeof readEntry>, tx: Transaction) => 
 export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   readonly store: Pick<FeedSession, 'beginFeed'>;
   readonly handle: Handler;
-  /** A transaction stops all other writes to the store. */
+  /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
   isStopped(): boolean;
-  /** Steps were put back. */
+  /** Called after transitions were put back for a retry. */
   parked(): void;
   tell(key: string, error: FeedError): void;
 }
 
-/** The steps that a transaction has taken. Null for those that are done. */
+/** The transitions that a transaction has taken, each with its failure, or null on success. */
 type Taken = Map<WaitingStep, Failure | null>;
 
 export class Delivery {
   readonly #host: DeliveryHost;
-  #left: WaitingStep[];
+  #remaining: WaitingStep[];
   #taken = 0;
 
-  /** The steps of an entity stand together, from its first waiting one on. */
+  /** `steps` must be grouped by entity, and each group must start at the oldest waiting one. */
   constructor(host: DeliveryHost, steps: readonly WaitingStep[]) {
     this.#host = host;
-    this.#left = [...steps];
+    this.#remaining = [...steps];
   }
 
-  /** Resolves to the number of steps that no rival had. @throws StoreError */
+  /**
+   * Resolves to the number of transitions taken here, and not by another consumer.
+   *
+   * @throws StoreError
+   */
   async run(): Promise<number> {
-    while (this.#left.length > 0 && !this.#host.isStopped()) await this.#transact();
+    while (this.#remaining.length > 0 && !this.#host.isStopped()) await this.#transact();
     return this.#taken;
   }
 
@@ -57,7 +61,7 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      await this.#setApart(taken, cause);
+      await this.#isolate(taken, cause);
     }
     this.#taken += taken.size;
     for (const [step, failure] of taken) if (failure !== null) this.#failed(step, failure);
@@ -67,18 +71,18 @@ export class Delivery {
     const { clock, isLocking, isStopped } = this.#host;
     const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
-      const [step] = this.#left;
-      // A step that has failed may spoil a whole transaction, so it gets one of its own.
+      const [step] = this.#remaining;
+      // A transition that has failed before may abort the whole transaction, so it gets its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
       const body = await transaction.take(step);
-      // Only now: after a `take` that has failed, the next step of its entity must not be the
-      // first.
-      this.#left.shift();
+      // Remove it only after `take` has succeeded. Otherwise the entity's next transition would
+      // move to the front, out of order.
+      this.#remaining.shift();
       const failure = body && (await this.#handle(step, body, transaction));
       if (body) taken.set(step, failure);
       if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
       const isLate = clock.now() >= until;
-      // An entity with slow steps lets the others have their turn.
+      // An entity whose handler is slow is skipped too, so that it does not starve the others.
       if (!body || failure || isLate) this.#skip(step.key);
       if (isLate || (body && step.note !== null)) return;
     }
@@ -99,10 +103,11 @@ export class Delivery {
   }
 
   /**
-   * The transaction has failed as a whole, and any of its steps may be the cause. Each gets a note,
-   * and so a transaction of its own. Those that were committed after all are not found any more.
+   * Handles a transaction that failed as a whole, which any of its transitions may have caused.
+   * Each gets a retry note, and therefore its own transaction next time. If the commit succeeded
+   * after all, `take` no longer finds them.
    */
-  async #setApart(taken: Taken, cause: unknown): Promise<void> {
+  async #isolate(taken: Taken, cause: unknown): Promise<void> {
     const { store, queue, limitMs, clock, parked } = this.#host;
     const isAlone = taken.size === 1;
     const transaction = await store.beginFeed(queue, limitMs);
@@ -126,17 +131,17 @@ export class Delivery {
     const { queue, limitMs, parked, tell } = this.#host;
     parked();
     const attempt = failuresOf(step) + 1;
-    if (attempt === 1 && isPassing(rest.cause)) return;
+    if (attempt === 1 && isTransient(rest.cause)) return;
     const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
     tell(step.key, new FeedError(queue, reason, { ...rest, detail }));
   }
 
   #skip(key: string): void {
-    this.#left = this.#left.filter((step) => step.key !== key);
+    this.#remaining = this.#remaining.filter((step) => step.key !== key);
   }
 }
 
-/** A short outage, or a deadlock between the transactions of two nodes: nobody has to act. */
-function isPassing(cause: unknown): boolean {
+/** A short outage or a deadlock between two nodes' transactions, which needs no operator. */
+function isTransient(cause: unknown): boolean {
   return (StoreError.is(cause) && cause.retryable) || fieldsOf(cause).code === '40P01';
 }

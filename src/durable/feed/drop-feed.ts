@@ -1,6 +1,7 @@
 /**
- * Removes a feed in short statements. Its name leaves the entities first: each goes on writing
- * steps for the feeds that its row names, whatever the program declares.
+ * Drops a feed in short statements. The feed's name is first removed from the entities' rows,
+ * because an entity keeps writing to every feed that its row names, whatever the application
+ * declares. Then the waiting transitions are deleted.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -12,20 +13,20 @@ import { feedKindOf } from '../record/step-entry.ts';
 import { randomId, type StoreSession } from '../store/entity-store.ts';
 import { keyFault } from '../store/storable.ts';
 
-interface Portion {
+interface DropRequest {
   readonly feed: string;
-  /** The last key that is done, and '' at the start. Null when only the steps are left. */
+  /** The last key processed; '' at the start. Null when only the transitions remain to delete. */
   readonly after: string | null;
 }
 
-interface Dropped extends Pick<Portion, 'after'> {
+interface Dropped extends Pick<DropRequest, 'after'> {
   readonly steps: number;
 }
 
-/** Resolves to the number of removed steps. */
+/** Resolves to the number of deleted transitions. */
 export async function dropFeed(
   feed: string,
-  drop: (portion: Portion) => Promise<Dropped>,
+  drop: (request: DropRequest) => Promise<Dropped>,
 ): Promise<number> {
   let total = 0;
   for (let after: string | null = ''; ; ) {
@@ -36,7 +37,11 @@ export async function dropFeed(
   }
 }
 
-/** On a node that serves the kind. @throws InvalidEntityOptionError, StoreError */
+/**
+ * Runs one statement of `dropFeed`, on a node that serves the kind.
+ *
+ * @throws InvalidEntityOptionError, StoreError
+ */
 export async function dropPortion(
   served: { readonly kind: EntityKind; readonly store: StoreSession; readonly random: Random },
   args: unknown,

@@ -1,4 +1,4 @@
-/** The feeds that a program consumes, through all stops and starts of its node and its kinds. */
+/** The feeds that an application consumes. They survive restarts of its node and its kinds. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { FeedError } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
@@ -13,25 +13,25 @@ import { Consumer } from './consumer.ts';
 import type { Handler } from './delivery.ts';
 
 export interface FeedOptions {
-  /** For one call of the handler. Default: 10 s. On SQLite it is at most 500 ms. */
+  /** The timeout of one handler call. Default: 10 s. On SQLite it is at most 500 ms. */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface Feed {
-  /** Resolves when the running handlers have ended. Steps then wait, or go to other nodes. */
+  /** Resolves when the running handlers have ended. Further entries wait, or go to other nodes. */
   stop(): Promise<void>;
 }
 
-interface Wanted {
+interface Registration {
   readonly handle: Handler;
   readonly timeoutMs: number;
 }
 
-/** The handlers of a program. */
+/** The feed handlers that the application has registered. */
 export class Feeds {
-  /** By queue. */
-  readonly wanted = new Map<string, Wanted>();
-  /** One for each store from which the node serves kinds now. */
+  /** Keyed by queue name, which is `kind/feed`. */
+  readonly wanted = new Map<string, Registration>();
+  /** One entry for each store from which the node currently serves kinds. */
   readonly stores = new Set<StoreFeeds>();
 
   /** @throws InvalidEntityOptionError */
@@ -64,7 +64,7 @@ export class Feeds {
     return { stop };
   }
 
-  /** The program has called `feed()` before it started as a guest. */
+  /** Reports every handler as an error: they were registered before the node started as a guest. */
   refuse(troubled: FeedsHost['troubled']): void {
     for (const queue of this.wanted.keys()) {
       troubled(feedOfQueue(queue)?.kind ?? queue, new FeedError(queue, 'guest'));
@@ -85,7 +85,7 @@ function timeoutIn(options: unknown): number {
 export interface FeedsHost {
   readonly store: StoreSession;
   readonly clock: Clock;
-  /** A transaction stops all other writes to the store. */
+  /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
   troubled(entity: string, error: unknown): void;
 }
@@ -95,19 +95,20 @@ export class StoreFeeds {
   readonly #feeds: Feeds;
   readonly #host: FeedsHost;
   readonly #kinds = new Map<string, EntityKind>();
-  /** By queue. */
+  /** Keyed by queue name, which is `kind/feed`. */
   readonly #consumers = new Map<string, Consumer>();
-  /** The stops of consumers whose handlers still run. */
-  readonly #ending = new Map<Promise<void>, string>();
-  /** The queues that were told to pile up. */
-  #told = new Set<string>();
-  #looksAt: number;
+  /** The pending `stop()` of each consumer whose handlers are still running, with its queue. */
+  readonly #stopping = new Map<Promise<void>, string>();
+  /** The queues that have already been reported as piling up. */
+  #reported = new Set<string>();
+  #nextCheckAt: number;
 
   constructor(feeds: Feeds, host: FeedsHost) {
     this.#feeds = feeds;
     this.#host = host;
-    // Old steps are no surprise at a start, and the program may have yet to call `feed()`.
-    this.#looksAt = host.clock.now() + FEEDS.untakenMs;
+    // Delay the first check: a backlog is normal at startup, and the application may not have
+    // called `feed()` yet.
+    this.#nextCheckAt = host.clock.now() + FEEDS.untakenMs;
     feeds.stores.add(this);
   }
 
@@ -122,7 +123,7 @@ export class StoreFeeds {
     this.#kinds.delete(name);
   }
 
-  /** Starts the consumers that are missing. */
+  /** Starts a consumer for each registered handler of a served kind that has none yet. */
   adjust(): void {
     const { troubled, ...host } = this.#host;
     for (const { name, feeds } of this.#kinds.values()) {
@@ -142,54 +143,58 @@ export class StoreFeeds {
     }
   }
 
-  /** Resolves when no handler of the queue runs any more. */
+  /** Stops the queue's consumer, and resolves when none of its handlers is running. */
   async end(queue: string): Promise<void> {
     const stopped = this.#consumers.get(queue)?.stop();
     this.#consumers.delete(queue);
-    if (stopped) this.#ending.set(stopped, queue);
-    await Promise.all([...this.#ending].flatMap(([each, of]) => (of === queue ? each : [])));
-    if (stopped) this.#ending.delete(stopped);
+    if (stopped) this.#stopping.set(stopped, queue);
+    await Promise.all([...this.#stopping].flatMap(([each, of]) => (of === queue ? each : [])));
+    if (stopped) this.#stopping.delete(stopped);
   }
 
-  /** The store has these rows, or may have them. */
+  /** Notifies the consumers of rows that this node has written, or may have written. */
   posted(rows: readonly { readonly kind: string }[]): void {
     if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.nudge();
   }
 
-  /** All kinds of the inbox. Tells of the feeds of served kinds that nobody seems to consume. */
+  /**
+   * Reports feeds of served kinds that no node seems to consume. `kinds` lists all kinds that have
+   * rows in the inbox.
+   */
   waiting(kinds: readonly string[]): void {
     const { clock } = this.#host;
-    const untaken = kinds.filter((queue) => {
+    const unconsumed = kinds.filter((queue) => {
       return this.#kinds.has(feedOfQueue(queue)?.kind ?? '') && !this.#consumers.has(queue);
     });
-    this.#told = new Set(untaken.filter((queue) => this.#told.has(queue)));
-    if (untaken.length === this.#told.size || clock.now() < this.#looksAt) return;
-    this.#looksAt = clock.now() + FEEDS.untakenMs / 2;
-    // A failure of the store is told by its watch, and the next look makes up for this one.
-    this.#tellOf(untaken).catch(() => {});
+    this.#reported = new Set(unconsumed.filter((queue) => this.#reported.has(queue)));
+    if (unconsumed.length === this.#reported.size || clock.now() < this.#nextCheckAt) return;
+    this.#nextCheckAt = clock.now() + FEEDS.untakenMs / 2;
+    // The store's health monitor reports a store failure, and the next poll repeats this check.
+    this.#reportUnconsumed(unconsumed).catch(() => {});
   }
 
-  /** No further step is taken. */
+  /** Stops taking transitions, without waiting for the running handlers. */
   leave(): void {
     for (const name of [...this.#kinds.keys()]) this.withdraw(name);
   }
 
-  /** Resolves when no handler runs any more. */
+  /** Stops all consumers, and resolves when no handler is running. */
   async stop(): Promise<void> {
     this.leave();
-    await Promise.all(this.#ending.keys());
+    await Promise.all(this.#stopping.keys());
     this.#feeds.stores.delete(this);
   }
 
-  async #tellOf(untaken: readonly string[]): Promise<void> {
+  async #reportUnconsumed(unconsumed: readonly string[]): Promise<void> {
     const { store, troubled } = this.#host;
     for (const { kind, feed, waiting, oldestMs, heldUp } of await store.feedLag()) {
       const queue = feedKindOf(kind, feed);
       const isDeclared = this.#kinds.get(kind)?.feeds.includes(feed);
-      if (isDeclared === undefined || !untaken.includes(queue) || this.#told.has(queue)) continue;
-      // The consumer on another node tells of the steps that fail there.
+      if (isDeclared === undefined || !unconsumed.includes(queue) || this.#reported.has(queue))
+        continue;
+      // Failing transitions are reported by the consumer on the node where they fail.
       if (oldestMs < FEEDS.untakenMs || (isDeclared && heldUp > 0)) continue;
-      this.#told.add(queue);
+      this.#reported.add(queue);
       const detail = `${waiting} wait, the oldest for ${Math.round(oldestMs / 1_000)} s`;
       troubled(kind, new FeedError(queue, isDeclared ? 'unconsumed' : 'undeclared', { detail }));
     }

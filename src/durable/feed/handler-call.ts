@@ -1,4 +1,4 @@
-/** One call of a feed's handler: its time limit, and a `tx` that lasts as long as the call. */
+/** One call of a feed's handler, with its timeout and a `tx` that is valid only during the call. */
 import { FeedError, type FeedErrorReason } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -6,7 +6,7 @@ import type { Clock } from '../../ports.ts';
 import type { Transaction } from '../store/transaction.ts';
 import { watchCalls } from './open-calls.ts';
 
-/** What may stand before and between the first words of a statement. */
+/** Whitespace, semicolons and comments, which may precede or separate a statement's keywords. */
 const GAPS = /(?:[\s;]|--[^\n\r]*|\/\*[\s\S]*?\*\/)+/g;
 const TO_SAVEPOINT = /^ ?rollback (?:(?:work|transaction) )?to\b/i;
 const BEGINS_OR_ENDS = /^ ?(?:begin|start|commit|end|abort|rollback|prepare transaction)\b/i;
@@ -20,16 +20,16 @@ export interface CallHost {
   readonly queue: string;
   readonly clock: Clock;
   readonly limitMs: number;
-  /** A statement came when its step already counted as done. */
+  /** Reports a statement that the handler issued after its transition was counted as done. */
   tooLate(error: FeedError): void;
 }
 
 export class HandlerCall {
   readonly #host: CallHost;
   readonly #transaction: Transaction;
-  /** Ends with the latest statement. They run one after the other, and never reject this. */
+  /** Resolves when the latest statement has ended, and never rejects. Statements run in order. */
   #statements: Promise<unknown> = Promise.resolve();
-  /** As in PostgreSQL, only the return to a savepoint makes up for a failed statement. */
+  /** The first failed statement. As in PostgreSQL, only a rollback to a savepoint clears it. */
   #failed: Failure | null = null;
   #state: 'running' | 'done' | 'failed' = 'running';
 
@@ -38,12 +38,14 @@ export class HandlerCall {
     this.#transaction = transaction;
   }
 
-  /** Null when the step is done. No statement of the handler runs after the end. Never rejects. */
+  /**
+   * Resolves to null on success, and never rejects. No statement of the handler runs afterwards.
+   */
   async run(handle: (tx: Transaction) => unknown): Promise<Failure | null> {
     const { clock, limitMs } = this.#host;
     let timer: unknown;
     const late = new Promise<Failure>((resolve) => {
-      // After a pause of this process the awaited reply may be there, and only has to be read.
+      // If this process was paused, the reply may have arrived unread, so let I/O run first.
       const giveUp = () => clock.afterPoll(() => resolve({ reason: 'timeout' }));
       timer = clock.setTimeout(giveUp, limitMs);
     });
@@ -73,7 +75,7 @@ export class HandlerCall {
 
   #query(text: string, values?: unknown[]): ReturnType<Transaction['query']> {
     const result = this.#statements.then(() => this.#send(text, values));
-    // This also keeps a failure that nobody awaits from ending the process. It is told.
+    // The catch also prevents an unhandled rejection. `run` still returns the failure.
     this.#statements = result.catch(() => {});
     return result;
   }
@@ -102,7 +104,11 @@ export class HandlerCall {
   }
 }
 
-/** Query builders give `pg` an object with the text. @throws TypeError */
+/**
+ * Returns a query's SQL. Query builders pass `pg` an object with a `text` field.
+ *
+ * @throws TypeError
+ */
 function sqlOf(given: unknown): string {
   if (typeof given === 'string') return given;
   const { text, submit } = fieldsOf(given);

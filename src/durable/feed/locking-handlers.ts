@@ -1,4 +1,4 @@
-/** Knows the code that runs for a handler which holds the lock of a whole store. */
+/** Detects code that runs inside a feed handler which holds the lock of a whole store. */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { FeedError } from '../../errors/feeds.ts';
 
@@ -9,7 +9,7 @@ interface Locking {
 const context = new AsyncLocalStorage<Locking>();
 const running = new Set<Locking>();
 
-/** `work` must settle. What it has left running no longer counts from then on. */
+/** Runs `work`, which must settle, as such a handler. Code that outlives it is not affected. */
 export async function whileLocking<Result>(
   queue: string,
   work: () => Promise<Result>,
@@ -20,12 +20,16 @@ export async function whileLocking<Result>(
     return await context.run(locking, work);
   } finally {
     running.delete(locking);
-    // On Node.js 20 and 22 an enabled storage slows each promise of the process.
+    // On Node.js 20 and 22, an enabled AsyncLocalStorage slows down every promise of the process.
     if (running.size === 0) context.disable();
   }
 }
 
-/** For calls that wait for a store. @throws FeedError within such a handler */
+/**
+ * Guards calls that wait for the store, which would deadlock while a handler holds its lock.
+ *
+ * @throws FeedError inside such a handler
+ */
 export function checkMayWait(): void {
   const locking = running.size === 0 ? undefined : context.getStore();
   if (locking && running.has(locking)) throw new FeedError(locking.queue, 'would_wait');

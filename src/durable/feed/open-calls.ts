@@ -1,19 +1,20 @@
 /**
- * A post is more than a statement: it waits for earlier posts, and may ask a node first. So the
- * step of a feed has to know of it, also when the handler does not await it.
+ * Tracks the `post()` calls in a feed handler's transaction. A post waits for earlier posts and may
+ * query a node before it issues its statement, so the commit must wait for it even if the handler
+ * does not await it.
  */
 import type { Transaction } from '../store/transaction.ts';
 
 const openCalls = new WeakMap<Transaction, Set<Promise<void>>>();
 
-/** The calls that are under way in the `tx` of a handler. None of them rejects. */
+/** Returns the live set of pending calls in a handler's `tx`. None of these promises rejects. */
 export function watchCalls(tx: Transaction): ReadonlySet<Promise<void>> {
   const calls = new Set<Promise<void>>();
   openCalls.set(tx, calls);
   return calls;
 }
 
-/** The result settles as `call` does, and its rejection is still the caller's to handle. */
+/** Tracks `call`. The result settles like `call`, and the caller must still handle a rejection. */
 export function withinStep(tx: Transaction, call: Promise<void>): Promise<void> {
   const calls = openCalls.get(tx);
   if (calls === undefined) return call;

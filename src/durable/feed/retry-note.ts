@@ -1,10 +1,11 @@
 /**
- * What the row of a failed step remembers, for all nodes: `<failures> <time of the next attempt>`.
+ * The retry state in the row of a failed transition, shared by all nodes. Its format is `<failures>
+ * <time of the next attempt>`.
  */
 import { FEEDS } from '../../limits.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
 
-/** For a step that was undone with others. It is tried again at once, and alone. */
+/** The note of a transition that was rolled back with others. It is retried at once, and alone. */
 export const BLAMELESS = '0 0';
 
 export function failuresOf({ note }: WaitingStep): number {
@@ -14,12 +15,13 @@ export function failuresOf({ note }: WaitingStep): number {
 /** The note after one more failure. */
 export function nextNote(step: WaitingStep, wallNow: number): string {
   const failures = failuresOf(step);
-  const pauseMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);
-  return `${failures + 1} ${Math.ceil(wallNow + pauseMs)}`;
+  const backoffMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);
+  return `${failures + 1} ${Math.ceil(wallNow + backoffMs)}`;
 }
 
 /**
- * Until the next attempt. A time beyond all pauses comes from a wrong clock, and does not count.
+ * The time until the next attempt. A time far beyond the maximum backoff comes from a wrong clock,
+ * and is ignored.
  */
 export function waitMsOf({ note }: WaitingStep, wallNow: number): number {
   const waitMs = numbersIn(note)[1] - wallNow;

@@ -1,4 +1,4 @@
-/** Entities pass a `key` to each action, of which the types of XState know nothing. */
+/** Adds the `key` that entities pass to each action to XState's types. */
 import type { EventObject, MachineContext } from 'xstate';
 
 declare module 'xstate' {
@@ -8,8 +8,9 @@ declare module 'xstate' {
     TEvent extends EventObject,
   > {
     /**
-     * Stays the same when a crash makes the action of an entity run again. It is missing outside of
-     * entities, and in the functions of `assign`, `sendTo` and other creators of XState.
+     * The action's idempotency key, which stays the same when a crash makes the action run again.
+     * It is missing outside entities, and in the callbacks of `assign`, `sendTo` and XState's other
+     * action creators.
      */
     readonly key?: string;
   }

@@ -10,7 +10,7 @@
 import type { Clock } from '../../ports.ts';
 
 interface Admitted {
-  /** By `clock.now`. */
+  /** When the attempt times out, on the monotonic clock (`clock.now`). */
   readonly timesOutAt: number;
   readonly predatesDrain: boolean;
 }

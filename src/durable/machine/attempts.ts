@@ -10,7 +10,7 @@ export interface StepArgs<TInput, TProgress = unknown> {
    * `key` it is new each time the machine enters the state.
    */
   readonly key: string;
-  /** From 1. */
+  /** The number of this attempt, from 1. */
   readonly attempt: number;
   /**
    * Aborted when the attempt has to end. `signal.reason.reason` says why: `timeout`, `cancelled`,
@@ -27,10 +27,10 @@ export interface StepArgs<TInput, TProgress = unknown> {
   report(progress: TProgress): void;
 }
 
-/** A step with all its options. */
+/** A step's function and its options, with the defaults filled in. */
 export interface StepRules {
   run(args: StepArgs<unknown>): PromiseLike<unknown>;
-  /** Missing: each invocation gets a generated key. */
+  /** Computes the idempotency key. Without it, each invocation gets a generated key. */
   readonly key?: ((args: { readonly input: unknown }) => string) | undefined;
   readonly retries: number;
   readonly minDelayMs: number;
@@ -46,12 +46,12 @@ export interface Timers<TTimer> {
 }
 
 export interface AttemptOwner {
-  /** At most one of these two is called, and none after an abort. */
+  /** At most one of `succeeded` and `failed` is called, and neither after an abort. */
   succeeded(output: unknown): void;
   failed(error: unknown): void;
   /** Never called once the attempt is over, so a late report cannot replace a newer one. */
   reported(progress: unknown): void;
-  /** `run` has settled, which may be long after its timeout or its abort. */
+  /** Called when `run` has settled, which may be long after its timeout or abort. */
   settled(): void;
 }
 
@@ -101,17 +101,17 @@ export function isLastError({ retries }: StepRules, counted: number, error: unkn
 }
 
 /**
- * The backoff after a failed attempt, and at least the `retryAfterMs` of its error. `chance`, from
- * 0 to 1, is the jitter.
+ * The backoff after a failed attempt, and at least the `retryAfterMs` of its error. `jitter` is a
+ * random number from 0 to 1.
  */
 export function retryDelayMs(
   { minDelayMs, maxDelayMs }: StepRules,
   counted: number,
   error: unknown,
-  chance: number,
+  jitter: number,
 ): number {
   const wholeMs = minDelayMs === 0 ? 0 : Math.min(maxDelayMs, minDelayMs * 2 ** (counted - 1));
-  const backoffMs = Math.max(minDelayMs, wholeMs * (1 - STEPS.jitterShare * chance));
+  const backoffMs = Math.max(minDelayMs, wholeMs * (1 - STEPS.jitterShare * jitter));
   const { retryAfterMs } = fieldsOf(error);
   const isLonger = typeof retryAfterMs === 'number' && retryAfterMs > backoffMs;
   return isLonger ? Math.min(Math.ceil(retryAfterMs), FIXED.maxTimerMs) : backoffMs;

@@ -7,7 +7,8 @@ import { clockOf } from '../../xstate/actors.ts';
 import { now } from './now.ts';
 
 /**
- * For `setup({ delays })`: the time until the next match of five fields, in an IANA zone.
+ * Creates a delay for `setup({ delays })` that ends at the next match of a five-field cron pattern,
+ * in an IANA time zone.
  *
  * @throws InvalidArgumentError at once, for an unknown zone or a pattern that never matches
  */
@@ -22,17 +23,17 @@ export function cron(
     if (match === null) throw wrongPattern(pattern, 'never matches');
     return match.getTime();
   };
-  // Any date will do, since five fields have no year.
+  // Fail early if the pattern never matches. Any start date works, since it has no year field.
   matchAfter(0);
   return ({ self }) => {
     const date = now(self);
-    // An entity counts its delays from the date of its node, which may lie before its `now`.
+    // An entity measures delays from its node's wall clock, which may be behind its `now`.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
 }
 
 function scheduleOf(pattern: string, timezone: string): Cron {
-  // croner takes a text with a colon for a single date.
+  // croner would parse a string with a colon as a single date.
   if (typeof pattern !== 'string' || pattern.includes(':')) {
     throw wrongPattern(pattern, "must have five fields, as in '0 3 * * *'");
   }
@@ -44,7 +45,7 @@ function scheduleOf(pattern: string, timezone: string): Cron {
   }
 }
 
-/** Without a zone croner takes that of the process, which differs from node to node. */
+/** Requires a time zone: croner would default to the process's, which may differ between nodes. */
 function checkZone(timeZone: string): void {
   if (typeof timeZone === 'string' && isZone(timeZone)) return;
   const reason = `cron takes an IANA zone, such as 'Europe/Prague' or 'UTC', got ${preview(timeZone)}`;

@@ -3,8 +3,8 @@ import { plainDate } from '../../system/plain.ts';
 import { clockOf } from '../../xstate/actors.ts';
 
 /**
- * The date in milliseconds, for the `self` of a machine. Unlike `Date.now()`, it follows a
- * simulation, and in an entity it is never earlier than a delay that has already ended.
+ * The current time in milliseconds since 1970, given a machine's `self`. Unlike `Date.now()`, it
+ * follows a simulation's clock, and in an entity it is never earlier than a delay that has fired.
  */
 export function now(self: ActorRefLike): number {
   return clockOf(self).now?.() ?? plainDate();

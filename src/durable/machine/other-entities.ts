@@ -1,4 +1,4 @@
-/** `entity` and `askEntity`: how a machine names other entities, without a cluster at hand. */
+/** `entity` and `askEntity` let a machine address other entities without access to a cluster. */
 import {
   type ActorRef,
   type AnyActorLogic,
@@ -34,14 +34,14 @@ type Payload<TEvent, TType> = TEvent extends { readonly type: infer TOwn }
     : never
   : never;
 
-/** A target for `sendTo`. Contexts and events may hold it. In plain XState it drops events. */
+/** A target for `sendTo`, which contexts and events may hold. In plain XState it drops events. */
 export interface EntityAddress<TEvent extends AnyEventObject>
   extends ActorRef<Snapshot<undefined>, TEvent> {
   readonly kind: string;
   readonly key: string;
 }
 
-/** An entity stores its messages itself, so an address needs no way to a node. */
+/** An entity stores its outgoing messages itself, so an address needs no connection to a node. */
 const NO_NODE = { entities: null };
 
 /**
@@ -64,12 +64,12 @@ export function entity<TName extends KindName>(
 export interface AskEntityOptions {
   /**
    * After this time `onError` gets an `EntityError` with the reason `timeout`. The deadline is
-   * stored, and outlasts crashes. The receiver may still run the event. Default: no time limit.
+   * stored, and survives crashes. The receiver may still run the event. Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
 }
 
-/** What the logic of `askEntity` asks. */
+/** The arguments of an `askEntity` call, which are attached to its logic. */
 export interface Asked extends AskEntityOptions {
   readonly kind: string;
   readonly type: string;
@@ -107,7 +107,7 @@ export function askEntity(kind: string, type: string, options?: AskEntityOptions
   return Object.assign({}, logic, { [ASKED]: { kind, type, timeoutMs } });
 }
 
-/** Undefined for logic that is not of `askEntity`. */
+/** Returns undefined for logic that `askEntity` did not create. */
 export function askedBy(logic: AnyActorLogic): Asked | undefined {
   return Reflect.get(logic, ASKED);
 }

@@ -3,7 +3,7 @@ import { STEPS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface AttemptName {
-  /** As `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly entity: string;
   /** The name of the step in `setup({ actors })`. */
   readonly step: string;
@@ -39,7 +39,7 @@ export class RunningAttempts {
     if (this.#ended.push({ attempt, at: this.#clock.now() }) > MAX_ENDED) this.#ended.shift();
   }
 
-  /** The attempts that ran at or after that time of `clock.now`. Ended ones come first. */
+  /** The attempts that ran at or after `sinceMs`, by `clock.now`. Ended ones come first. */
   recent(sinceMs: number): readonly AttemptName[] {
     const ended = this.#ended.filter(({ at }) => at >= sinceMs).map(({ attempt }) => attempt);
     return [...ended, ...this.#running];

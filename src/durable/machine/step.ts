@@ -1,6 +1,6 @@
 /**
- * `step`: a promise with retries. The logic here serves plain XState. An entity finds the rules on
- * the logic, and runs them with a stored state.
+ * `step`: a promise actor with retries. The logic in this file runs in plain XState. An entity
+ * instead reads the rules attached to the logic, and stores the state of the retries.
  */
 import { type AnyActorLogic, fromPromise, type PromiseActorLogic } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';
@@ -27,17 +27,17 @@ export interface StepOptions<TInput = unknown> {
    * the state again. Default: a new key for each invocation.
    */
   readonly key?: ((args: { readonly input: TInput }) => string) | undefined;
-  /** Attempts after the first. An error with `retryable: false` ends them. Default: 10. */
+  /** The number of retries. An error with `retryable: false` is not retried. Default: 10. */
   readonly retries?: number | undefined;
-  /** The first pause. Each further pause is twice as long, with jitter. Default: a second. */
+  /** The backoff before the first retry. It doubles each time, with jitter. Default: a second. */
   readonly minDelayMs?: number | undefined;
-  /** Default: five minutes. */
+  /** The longest backoff. Default: five minutes. */
   readonly maxDelayMs?: number | undefined;
-  /** Of one attempt, without its wait for a turn. Default: a minute. */
+  /** The timeout of one attempt, not counting its wait for `concurrency`. Default: a minute. */
   readonly timeoutMs?: number | undefined;
   /** `report` causes at most one write in this time. Default: a second. */
   readonly reportMs?: number | undefined;
-  /** Attempts of this step that run at once on one node. Default: no limit. */
+  /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
 }
 
@@ -45,7 +45,8 @@ export interface StepOptions<TInput = unknown> {
 const RULES = Symbol.for('chartmesh.step');
 
 /**
- * Like `fromPromise`, with stored retries under one key. `onError` gets the last error.
+ * Like `fromPromise`, with durable retries under one idempotency key. `onError` gets the last
+ * error.
  *
  * @throws InvalidArgumentError
  */
@@ -57,10 +58,10 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
     throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
   }
   const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
-  const turns = new Turns(rules.concurrency);
+  const permits = new Turns(rules.concurrency);
   const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
-    return (await retried(rules, turns, clockOf(self), { input, key, signal })) as TOutput;
+    return (await runWithRetries(rules, permits, clockOf(self), { input, key, signal })) as TOutput;
   });
   // With the key in its snapshot, an actor that XState persists and restores keeps it.
   const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
@@ -68,15 +69,15 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
   return Object.assign({}, logic, { getInitialSnapshot, [RULES]: rules });
 }
 
-/** Undefined for logic that is no step. */
+/** Returns undefined for logic that `step()` did not create. */
 export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
   return Reflect.get(logic, RULES);
 }
 
-/** All attempts in memory. Pauses have no jitter, so that a test knows them. */
-function retried(
+/** Runs all attempts in memory. The backoff has no jitter, so that tests can predict it. */
+function runWithRetries(
   rules: StepRules,
-  turns: Turns,
+  permits: Turns,
   timers: Timers<unknown>,
   { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
 ): Promise<unknown> {
@@ -95,8 +96,8 @@ function retried(
         );
         cancel = () => timers.clearTimeout(timer);
       };
-      const leave = () => turns.leave(turn);
-      const turn: Turn = {
+      const leave = () => permits.leave(request);
+      const request: Turn = {
         begin: () => {
           const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};
@@ -107,7 +108,7 @@ function retried(
         },
       };
       cancel = leave;
-      if (turns.enter(turn)) turn.begin();
+      if (permits.enter(request)) request.begin();
     };
     signal.addEventListener('abort', () => cancel());
     queue(1);
@@ -116,17 +117,20 @@ function retried(
 
 const { maxTimerMs } = FIXED;
 const isCount = (value: number) => Number.isInteger(value) || value === Number.POSITIVE_INFINITY;
-const PAUSE = [(ms: number) => ms >= 0 && ms <= maxTimerMs, `from 0 to ${maxTimerMs}`] as const;
+const DELAY_RULE = [
+  (ms: number) => ms >= 0 && ms <= maxTimerMs,
+  `from 0 to ${maxTimerMs}`,
+] as const;
 
 const NUMBERS: Record<
   Exclude<keyof StepOptions, 'key'>,
   readonly [(value: number) => boolean, string]
 > = {
   retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
-  minDelayMs: PAUSE,
-  maxDelayMs: PAUSE,
+  minDelayMs: DELAY_RULE,
+  maxDelayMs: DELAY_RULE,
   timeoutMs: [(ms) => ms > 0 && ms <= maxTimerMs, `above 0, up to ${maxTimerMs}`],
-  reportMs: PAUSE,
+  reportMs: DELAY_RULE,
   concurrency: [(count) => isCount(count) && count >= 1, 'from 1, without a fraction'],
 };
 
@@ -140,15 +144,15 @@ function checked(options: StepOptions): StepOptions {
     const reason = `key must be a function of the input, got ${preview(options.key)}`;
     throw new InvalidArgumentError(reason, 'key');
   }
-  for (const [name, [isRight, rule]] of Object.entries(NUMBERS)) {
+  for (const [name, [isValid, rule]] of Object.entries(NUMBERS)) {
     const value = fieldsOf(options)[name];
-    if (value === undefined || (typeof value === 'number' && isRight(value))) continue;
+    if (value === undefined || (typeof value === 'number' && isValid(value))) continue;
     throw new InvalidArgumentError(`${name} must be a number ${rule}, got ${preview(value)}`, name);
   }
   return options;
 }
 
-/** A default gives way to the other end of the pauses, where only that one is given. */
+/** If only one of `minDelayMs` and `maxDelayMs` is given, the other's default adapts to it. */
 function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   const {
     key,

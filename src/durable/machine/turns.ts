@@ -1,41 +1,41 @@
-/** The attempts of one step that run at once, and the line of those that wait. */
+/** A semaphore for a step's `concurrency`: an attempt needs a permit to run, or queues for one. */
 
 export interface Turn {
-  /** Hears that the turn has come, unless it had come at once. */
+  /** Called when a queued request gets its permit, and not if `acquire` granted it at once. */
   begin(): void;
 }
 
 export class Turns {
-  readonly #most: number;
+  readonly #limit: number;
   readonly #running = new Set<Turn>();
-  /** In their order. Each belongs to a running actor, so the actors bound the line. */
+  /** In arrival order. Each request belongs to a running actor, so the actors bound the queue. */
   readonly #waiting = new Set<Turn>();
   #isAdmitting = false;
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(limit: number) {
+    this.#limit = limit;
   }
 
   get running(): Iterable<Turn> {
     return this.#running;
   }
 
-  /** True when the turn has come at once. */
-  enter(turn: Turn): boolean {
-    const isFree = this.#running.size < this.#most && this.#waiting.size === 0;
-    (isFree ? this.#running : this.#waiting).add(turn);
+  /** Returns true if the permit is granted at once. Otherwise the request is queued. */
+  enter(request: Turn): boolean {
+    const isFree = this.#running.size < this.#limit && this.#waiting.size === 0;
+    (isFree ? this.#running : this.#waiting).add(request);
     return isFree;
   }
 
-  /** Ends a turn, or the wait for it. A repeated call frees nothing more. */
-  leave(turn: Turn): void {
-    this.#waiting.delete(turn);
-    // `begin` may leave again, and a long line of those must not fill the stack.
-    if (!this.#running.delete(turn) || this.#isAdmitting) return;
+  /** Releases the permit, or cancels the wait for it. A second call has no effect. */
+  leave(request: Turn): void {
+    this.#waiting.delete(request);
+    // `granted` may release at once. The flag keeps a long queue from overflowing the stack.
+    if (!this.#running.delete(request) || this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {
       for (const next of this.#waiting) {
-        if (this.#running.size >= this.#most) break;
+        if (this.#running.size >= this.#limit) break;
         this.#waiting.delete(next);
         this.#running.add(next);
         next.begin();
@@ -46,13 +46,13 @@ export class Turns {
   }
 }
 
-/** The turns of all steps of one node. */
+/** The semaphores of all steps on one node. */
 export class NodeTurns {
-  readonly #turns = new WeakMap<object, Turns>();
+  readonly #permits = new WeakMap<object, Turns>();
 
   of(step: { readonly concurrency: number }): Turns {
-    const turns = this.#turns.get(step) ?? new Turns(step.concurrency);
-    this.#turns.set(step, turns);
-    return turns;
+    const permits = this.#permits.get(step) ?? new Turns(step.concurrency);
+    this.#permits.set(step, permits);
+    return permits;
   }
 }

@@ -1,17 +1,17 @@
 /**
- * What is stored of an entity, as plain data. References inside its values are written by
- * `RecordForm`, which also brings records of format 1 into this shape.
+ * The stored state of an entity, as plain data. `RecordForm` encodes the references inside its
+ * values, and converts format 1 records to these types.
  */
 import type { EventObject } from 'xstate';
 import type { NodeId } from '../../membership/node-id.ts';
 
-/** The ids on the way from the root machine of an entity to one of its actors. */
+/** The actor ids on the path from an entity's root machine to one of its actors. */
 export type ActorPath = readonly string[];
 
 /** An actor of the entity: its state, and its children by their ids. */
 export interface StoredActor {
   readonly status: string;
-  /** In which states a machine is. */
+  /** The state value, if the actor is a machine. */
   readonly value?: unknown;
   readonly historyValue?: StoredHistory;
   readonly children?: Readonly<Record<string, StoredChild>>;
@@ -19,22 +19,24 @@ export interface StoredActor {
   readonly input?: unknown;
   readonly output?: unknown;
   readonly error?: unknown;
-  /** Of invoked code: see `invocationKey`. */
+  /** The idempotency key of invoked code, as `invocationKey` generates it. */
   readonly key?: string;
-  /** Of a `step`, whose other fields are those of a promise. Without it, no attempt has begun. */
+  /**
+   * The retry state of a `step`, which otherwise looks like a promise. Missing before any attempt.
+   */
   readonly step?: StoredStep;
-  /** Of an `askEntity` whose question has left: the receiver, as `kind/key`. */
+  /** The receiver of an `askEntity`, as `kind/key`. It is set once the request has been sent. */
   readonly asked?: string;
 }
 
 export interface StepProgress {
-  /** `queued`: it waits for a turn. `paused`: it waits for `retryAt`. */
+  /** `queued`: the step waits for a `concurrency` permit. `paused`: it waits for `retryAt`. */
   readonly status: 'queued' | 'running' | 'paused';
-  /** The number of the last attempt that has begun; 0 before the first. */
+  /** The number of the last attempt that has started; 0 before the first. */
   readonly attempt: number;
-  /** Of the last attempt that has failed, as a text. */
+  /** The error of the last failed attempt, as a string; null if none has failed. */
   readonly lastError: string | null;
-  /** When the pause ends, in milliseconds since 1970. */
+  /** When the backoff ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
   /** The last stored `report` of any attempt. Missing before the first. */
   readonly progress?: unknown;
@@ -42,36 +44,36 @@ export interface StepProgress {
 
 /** Releases that do not know these fields drop them, and then count every attempt. */
 export interface StoredStep extends StepProgress {
-  /** How many of the attempts do not count against `retries`. Missing: none. */
+  /** How many of the attempts do not count against `retries`. Missing means 0. */
   readonly uncounted?: number;
   /** The latest attempt has changed `progress`, so its interruption does not count. */
   readonly hasAdvanced?: boolean;
 }
 
-/** By the id of each history state: the states that it remembers. */
+/** The states that each history state remembers, keyed by its id. */
 export type StoredHistory = Readonly<Record<string, readonly { readonly id: string }[]>>;
 
 export interface StoredChild {
   /** The name of its logic in `setup({ actors })`. */
   readonly src: string;
   readonly snapshot: StoredActor;
-  /** True for the child of an `invoke`, and false for a spawned one. Format 1 does not say. */
+  /** True for an invoked child, false for a spawned one. Missing in format 1. */
   readonly isInvoked?: boolean;
-  /** Only an id that is a number, since the key of the child is its text. */
+  /** Present only for a numeric id, since the child's key in `children` is always a string. */
   readonly id?: number | bigint;
 }
 
 export interface StoredDelay {
   readonly id: string | undefined;
   readonly from: ActorPath;
-  /** An actor of the entity, or a reference. */
+  /** The receiver: the path of one of the entity's actors, or a reference to another actor. */
   readonly to: ActorPath | { readonly ref: unknown };
   readonly event: EventObject;
-  /** Milliseconds since 1970. */
+  /** When the event is due, in milliseconds since 1970. */
   readonly due: number;
 }
 
-/** An `after` that has fired and has not left its state. It would look like a new one. */
+/** An `after` that has fired without leaving its state. Unless recorded, it would look new. */
 export interface SpentDelay {
   readonly id: string;
   readonly from: ActorPath;
@@ -81,9 +83,9 @@ export interface SpentDelay {
 export type StoredEffect =
   /** The start of a promise, a callback or an observable. */
   | { readonly kind: 'start'; readonly at: ActorPath }
-  /** An event for a callback that runs. */
+  /** An event for a running callback actor. */
   | { readonly kind: 'tell'; readonly at: ActorPath; readonly event: EventObject }
-  /** A message for an actor outside, which is no entity. */
+  /** A message for an ordinary actor outside the entity. */
   | { readonly kind: 'send'; readonly to: unknown; readonly event: EventObject }
   | StoredAction;
 
@@ -94,24 +96,24 @@ export interface StoredAction {
   readonly step: number;
   readonly event: EventObject;
   readonly params: unknown;
-  /** Null when the actor has ended. A stand-in then gets the `id`. */
+  /** The path of the action's actor. Null if that has stopped; a stub then gets its `id`. */
   readonly at: ActorPath | null;
   readonly id: string;
-  /** Null: the context of the actor, as its snapshot has it. */
+  /** The context that the action sees. Null means the one in the actor's snapshot. */
   readonly context: { readonly value: unknown } | null;
 }
 
 /** A message for another entity, in a record of format 1. The next write moves it to the inbox. */
 export interface OldMessage {
-  /** The receiver may have run the message, and then knows this key. */
+  /** The deduplication key, by which the receiver knows whether it has already run the message. */
   readonly key: string;
   readonly to: unknown;
   readonly event: EventObject;
-  /** The id of the question that the receiver answers in place of this entity. */
+  /** The id of the request that this entity has delegated to the receiver; null if none. */
   readonly question: string | null;
 }
 
-/** The entity that has passed a question on, and its own id of the question. */
+/** Where a reply goes: the entity that sent the request, its generation, and its request id. */
 export interface ReturnAddress {
   readonly kind: string;
   readonly key: string;
@@ -119,21 +121,21 @@ export interface ReturnAddress {
   readonly id: string;
 }
 
-/** What a `replyTo` stands for. */
+/** The stored form of a `replyTo`. */
 export interface StoredQuestion {
-  /** The same when it is repeated. */
+  /** The request id, which stays the same on retries. */
   readonly id: string;
-  /** The node that asks. */
+  /** The caller's node. */
   readonly from: NodeId;
   readonly timeoutMs: number;
-  /** Null for a question of a program to this entity. */
+  /** The return address; null if the application has asked this entity directly. */
   readonly back: ReturnAddress | null;
 }
 
 /**
- * `refused` says why there is no value. Without a `reason`, the value could not be stored.
- * `isUnrun`: nothing has come of the event, and a `value` is the output of a finished entity.
- * `by`: the entity that has refused an `askEntity`.
+ * The reply to a request. `refused` says why there is no value; without a `reason`, the value could
+ * not be stored. `isUnrun` means that the event had no effect, and a `value` is then the output of
+ * a finished entity. `by` names the entity that refused an `askEntity`.
  */
 export type Answer =
   | { readonly value: unknown; readonly isUnrun?: boolean }
@@ -144,41 +146,41 @@ export type Answer =
       readonly by?: string;
     };
 
-/** A question that is open, or that its asker may repeat. */
+/** A request that is pending, or the receipt of one that its caller may still retry. */
 export interface StoredAsk {
   readonly id: string;
-  /** A hash of the event, for a question with `once`: another event with its id is refused. */
+  /** The payload hash, if the request has an idempotency key. Another payload is then refused. */
   readonly print: string | null;
-  /** The bytes of an `Answer`; null while the question is open. */
+  /** The encoded `Answer`; null while the request is pending. */
   readonly answer: Uint8Array | null;
-  /** Milliseconds since 1970. The asker does not repeat the question after this time. */
+  /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
-  /** Another entity or an actor outside has got `replyTo`, and may answer. */
+  /** True if `replyTo` was delegated to another entity or an ordinary actor, which may reply. */
   readonly isLent: boolean;
   readonly back: ReturnAddress | null;
 }
 
 export interface EntityRecord {
-  /** Tells the entity from an earlier one with its key, which has been forgotten. */
+  /** The generation id, which distinguishes the entity from a forgotten one with the same key. */
   readonly life: string;
   /** When the record was written, in milliseconds since 1970. */
   readonly at: number;
-  /** The last number of an effect. */
+  /** The last number given to an effect. */
   readonly counter: number;
-  /** The latest deadline of a delay that has ended. No later "now" of the entity precedes it. */
+  /** The latest due time of a delay that has fired. The entity's `now` never falls behind it. */
   readonly firedAt?: number | undefined;
   /**
-   * The open questions of `askEntity` that have come in another field than `replyTo`, each with its
-   * asker as `kind/key`. Missing when there are none.
+   * The pending `askEntity` requests that arrived nested in a field other than `replyTo`, each with
+   * its caller as `kind/key`. Missing if there are none.
    */
   readonly carried?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
-  /** Null in format 1, which does not say. */
+  /** The `after` delays that have already fired. Null in format 1, which does not record them. */
   readonly spent: readonly SpentDelay[] | null;
   readonly effects: readonly StoredEffect[];
   readonly asks: readonly StoredAsk[];
-  /** Until this time, the table of answers may have asks for which the record had no room. */
+  /** Until this time, the table of answers may hold receipts that did not fit in the record. */
   readonly spilledUntil: number;
   readonly messages: readonly OldMessage[];
 }

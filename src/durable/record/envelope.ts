@@ -1,17 +1,19 @@
-/** The bytes of an entity in a store: what is known without its machine, and the record itself. */
+/**
+ * Encodes an entity's stored bytes: metadata that is readable without its machine, and the record.
+ */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * `[format, version, inputPrint, isOver, state, since, due, record]`. In place of `inputPrint`,
- * format 1 has a copy of the column `halted`. `seq` and `at` of the last step follow, if steps are
- * counted. CONTRIBUTING.md lists the formats.
+ * The layout is `[format, version, inputPrint, isOver, state, since, due, record]`. Format 1 has a
+ * copy of the column `halted` instead of `inputPrint`, the hash of the input. If transitions are
+ * counted, `seq` and `at` of the last one follow. CONTRIBUTING.md lists the formats.
  */
 const RECORD_FORMAT = 2;
 
-/** See `HistoryEntry`. */
+/** The sequence number and time of an entity's latest `HistoryEntry`. */
 export interface LastStep {
   readonly seq: number;
   /** Milliseconds since 1970. */
@@ -19,19 +21,19 @@ export interface LastStep {
 }
 
 export interface Envelope {
-  /** Of the machine that wrote the record. */
+  /** The version of the machine that wrote the record. */
   readonly version: number;
-  /** A hash of the input of `create`. Null for an entity that began in another way. */
+  /** A hash of the input of `create`. Null for an entity that was not started by `create`. */
   readonly inputPrint: string | null;
   /** The machine has reached a final state. */
   readonly isOver: boolean;
-  /** The state of the root machine as a text, and since when. */
+  /** The root machine's state as a string. `since` is when the machine entered it. */
   readonly state: string;
   readonly since: number;
-  /** When the entity has to run without being asked, in milliseconds since 1970, or null. */
+  /** When the entity must run without a request, in milliseconds since 1970; null if never. */
   readonly due: number | null;
   readonly record: Uint8Array;
-  /** Missing until a history or a feed has got a step of the entity. */
+  /** Missing until the entity has written a transition to its history or a feed. */
   readonly lastStep?: LastStep | undefined;
 }
 

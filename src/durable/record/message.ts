@@ -1,17 +1,17 @@
-/** The bytes of a row in the inbox: an event, a creation, or the answer to a question. */
+/** Encodes the body of an inbox row: an event, a creation, or the reply to a request. */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import type { ReturnAddress } from './entity-record.ts';
 import { NOTHING_FOREIGN } from './envelope.ts';
 import { RecordCodec } from './record-codec.ts';
 
 export interface EventMessage {
-  /** The event of `create` never reaches the machine: its `input` is that of a new entity. */
+  /** A `create` event never reaches the machine. It only carries the `input` of a new entity. */
   readonly type: 'event' | 'create';
-  /** The sender as `kind/key`, or the `by` of a post. Null is stored as an empty text. */
+  /** The sender as `kind/key`, or the `by` of a post. Null is stored as an empty string. */
   readonly from: string | null;
-  /** Written by `RecordForm`. */
+  /** The event, as `RecordForm` encodes it. */
   readonly event: Uint8Array;
-  /** Where the answer goes, if the event passes a question on as its `replyTo`. */
+  /** The return address for the reply, if the event delegates a request in its `replyTo`. */
   readonly back: ReturnAddress | null;
   /** W3C `traceparent`. */
   readonly trace: string | null;
@@ -21,13 +21,13 @@ export type Message =
   | EventMessage
   | {
       readonly type: 'answer';
-      /** Of the entity that has passed the question on. Another life drops the answer. */
+      /** The generation of the entity that sent the request. Another generation drops the reply. */
       readonly life: string;
       readonly id: string;
       readonly answer: Uint8Array;
     };
 
-/** A message with its receiver. `once`: the receiver may have run it already, under this id. */
+/** A message and its receiver. `once` is the id by which the receiver deduplicates it, if any. */
 export interface Outgoing {
   readonly kind: string;
   readonly key: string;
@@ -49,7 +49,11 @@ export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Ar
   return { kind, key, once: null, body: writeMessage({ type: 'answer', life, id, answer }) };
 }
 
-/** Anybody with access to the tables may have written the bytes. @throws UnreadableRecordError */
+/**
+ * Validates the bytes, since anyone with access to the tables may have written them.
+ *
+ * @throws UnreadableRecordError
+ */
 export function readMessage(body: Uint8Array): Message {
   const [type, first, second, third, fourth] = partsIn(body);
   const isEvent = type === 'event' || type === 'create';

@@ -16,24 +16,24 @@ export const RECORD_LIMITS: SizeLimits = {
 const NO_LIMITS: SizeLimits = { maxValues: NO_LIMIT, maxBytes: NO_LIMIT };
 
 export interface RecordPart {
-  /** Called when the part before is written. */
+  /** Returns the value to encode. It is called after the previous part has been written. */
   value(): unknown;
   readonly limits?: SizeLimits | undefined;
 }
 
 /**
- * Records to bytes and back, in the format of messages between actors, so that a context may hold
- * whatever a message may. What was stored always opens: only writing has limits.
+ * Encodes and decodes records in the format of messages between actors, so that a context may hold
+ * whatever a message may. Only writing has limits, so stored data can always be read.
  */
 export class RecordCodec {
   readonly #foreign: Foreign;
-  /** The writers that are free. The `value` of a part may use the codec, too. */
+  /** A pool of free writers. One is not enough, since a part's `value()` may use the codec too. */
   readonly #writers: Writer[] = [];
   readonly #reader: Reader;
 
   constructor(foreign: Foreign) {
     this.#foreign = foreign;
-    // With a clock that stands still, no set or map takes too long.
+    // A constant clock disables the reader's timeout for decoding sets and maps.
     this.#reader = new Reader(foreign, () => 0);
   }
 
@@ -46,8 +46,8 @@ export class RecordCodec {
   }
 
   /**
-   * The same without a copy, for bytes that are copied soon: they hold the memory of their
-   * neighbours.
+   * Like `write`, but without a copy. The result keeps a shared buffer alive, so use it only for
+   * bytes that are copied soon.
    *
    * @throws NotStorableError
    */
@@ -56,10 +56,10 @@ export class RecordCodec {
   }
 
   /**
-   * Writes values one behind the other, each within its own limits. The bytes are shared, as those
-   * of `writeShared`.
+   * Writes several values in sequence, each within its own limits. The result shares its buffer,
+   * like that of `writeShared`.
    *
-   * @throws NotStorableError with a path that begins in the value of its part
+   * @throws NotStorableError with a path relative to the value of the failing part
    */
   writeParts(parts: readonly RecordPart[]): Uint8Array {
     return this.#withWriter((writer) => {
@@ -69,8 +69,8 @@ export class RecordCodec {
   }
 
   /**
-   * The bytes that a message would have: within its limits, and without the further fields of
-   * errors. They are the same in every release, and on both sides of a link.
+   * Encodes a value as a message: within the limits of messages, and without the extra fields of
+   * errors. These bytes are the same in every release and on every node.
    *
    * @throws NotStorableError
    */

@@ -1,14 +1,14 @@
 /**
  * The id by which an entity recognises a repeated request. Ids are stored and sent between nodes,
- * and their spelling says which of three sorts they are:
+ * and their spelling says which of three types they are:
  *
  * - `once`: `=` and the caller's idempotency key.
  * - `format1`: the key of a message from a record of format 1, which contains `#`.
  * - `call`: generated for one call, and repeated only by the caller's node. It has neither sign.
  */
-type RequestIdSort = 'once' | 'format1' | 'call';
+type RequestIdType = 'once' | 'format1' | 'call';
 
-export function sortOfId(id: string): RequestIdSort {
+export function sortOfId(id: string): RequestIdType {
   if (id.startsWith('=')) return 'once';
   return id.includes('#') ? 'format1' : 'call';
 }
@@ -17,7 +17,7 @@ export function isOnce(id: string): boolean {
   return sortOfId(id) === 'once';
 }
 
-/** Whether the receipt belongs into the table of answers, because it must outlast its call. */
+/** Whether the receipt belongs in the table of answers, because it must outlast its call. */
 export function isPersistent(id: string): boolean {
   return sortOfId(id) !== 'call';
 }

@@ -1,6 +1,6 @@
 /**
- * The bytes of one step of an entity: a row of its history, or a row in the inbox of a feed. They
- * are read without a machine and without a node.
+ * Encodes one transition of an entity, as a row of its history or an inbox row of a feed. Decoding
+ * needs neither a machine nor a node.
  */
 import type { AnyActorLogic, EmittedFrom, EventFromLogic, StateValue } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -9,37 +9,39 @@ import type { Question } from '../../actors/refs/messages.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { RecordCodec } from './record-codec.ts';
 
-/** `[format, seq, at, by, version, from, to, facts, context]`. */
+/** The layout is `[format, seq, at, by, version, from, to, facts, context]`. */
 const ENTRY_FORMAT = 1;
 
-/** The event of the last entry of a feed. With `isExpired`, `forgetAfterMs` has removed it. */
+/**
+ * The event type of an entity's last feed entry. `isExpired` is set if `forgetAfterMs` removed it.
+ */
 export const FORGET_EVENT = 'chartmesh.forget';
 
-/** An event that the machine took, and what came of it. */
+/** One transition of an entity: the event that its machine took, and the result. */
 export interface HistoryEntry<
   TKind extends { readonly machine: AnyActorLogic } = { readonly machine: AnyActorLogic },
 > {
   readonly key: string;
-  /** From 1, without gaps. */
+  /** The number of the transition within its entity, from 1 and without gaps. */
   readonly seq: number;
   readonly at: Date;
-  /** `kind/key` for an event from an entity; null for delays and invocations. */
+  /** The sender: `kind/key` for an event from an entity; null for delays and invocations. */
   readonly by: string | null;
-  /** Also those of XState: the first is `xstate.init`, with the input. */
+  /** Includes XState's own events. The first entry has `xstate.init`, with the input. */
   readonly event:
     | (Question<EventFromLogic<TKind['machine']>> & { readonly type: string })
     | { type: `xstate.${string}` | `chartmesh.${string}` };
-  /** `from` and `to` have the names of this version, so they are not typed by the machine. */
+  /** The machine's version. `from` and `to` use its state names, so they are not typed. */
   readonly version: number;
   readonly from: StateValue | null;
   readonly to: StateValue;
   /** What the machine passed to `emit`. */
   readonly emitted: readonly EmittedFrom<TKind['machine']>[];
-  /** Says what `event` and `emitted` lack, if they were too large or no plain data. */
+  /** Says what was left out of `event` and `emitted` because it was too large or not plain data. */
   readonly omitted?: string;
 }
 
-/** The user's values in an entry. */
+/** The application's data in an entry. */
 export type Facts = Pick<HistoryEntry, 'omitted'> & {
   readonly event: unknown;
   readonly emitted: readonly unknown[];
@@ -49,13 +51,16 @@ export interface UnwrittenEntry
   extends Pick<HistoryEntry, 'seq' | 'by' | 'version' | 'from' | 'to'> {
   /** Milliseconds since 1970. */
   readonly at: number;
-  /** Of `writeFacts`. */
+  /** The result of `writeFacts`. */
   readonly facts: Uint8Array;
-  /** Of `writeContext`. Null in a history. */
+  /** The result of `writeContext`. Null in the history, since only feeds get the context. */
   readonly context: Uint8Array | null;
 }
 
-/** Whether an entry has `{ id }` in place of the object; for an entity also `kind` and `key`. */
+/**
+ * Whether the value is an actor reference. Entries store those as `{ id }`, and entities as `{ id,
+ * kind, key }`.
+ */
 export function isReference(value: object): value is { readonly id: string } {
   return value instanceof ActorRefBase || ('sessionId' in value && 'send' in value);
 }
@@ -74,7 +79,7 @@ export function writeFacts({ event, emitted, omitted }: Facts, maxBytes: number)
   return codec.write(parts, { maxBytes, maxValues: maxBytes });
 }
 
-/** @throws NotStorableError for a context that no record holds either */
+/** @throws NotStorableError for a context that a record could not store either */
 export function writeContext(context: unknown): Uint8Array {
   return codec.write(context);
 }
@@ -85,8 +90,8 @@ export function writeEntry(entry: UnwrittenEntry): Uint8Array {
 }
 
 /**
- * Only the entry of a feed has a `context`. Anybody with access to the tables may have written the
- * bytes.
+ * Decodes an entry. Only feed entries have a `context`. The bytes are validated, since anyone with
+ * access to the tables may have written them.
  *
  * @throws UnreadableRecordError
  */
@@ -112,7 +117,7 @@ function listIn(bytes: Uint8Array) {
   return parts;
 }
 
-/** The kind of the rows of a feed in the inbox. No kind of entities has a slash. */
+/** The `kind` under which a feed's rows are stored in the inbox. Entity kinds have no slash. */
 export function feedKindOf(kind: string, feed: string): string {
   return `${kind}/${feed}`;
 }

@@ -1,7 +1,7 @@
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 
-/** Records hold an entity by its kind and key alone, which lead to it from every node. */
+/** Stores a reference to an entity as just its kind and key, which any node can resolve. */
 export function storedReferences(
   foreign: Foreign,
   refTo: (kind: string, key: string) => EntityRef,

@@ -6,10 +6,10 @@ import { hostOf } from './logic/hosts.ts';
 import { isInvokedCode, isInvokedPromise } from './logic/invoked-logic.ts';
 import { type ActorPlace, endedActor, keptStateOf, withActors } from './logic/places.ts';
 
-/** The actors of one entity: its root machine, the children, and theirs. */
+/** The actors of one entity: its root machine and all descendants. */
 export class ActorTree {
   readonly root: AnyActorRef;
-  /** By the identities of their places. Null until there is one: most entities have none. */
+  /** Stubs of ended actors, by placeholder identity. Null until needed: most entities have none. */
   #standIns: Map<string, AnyActorRef> | null = null;
 
   constructor(root: AnyActorRef) {
@@ -22,7 +22,7 @@ export class ActorTree {
     return actor;
   }
 
-  /** The actor of a stored value. An actor that has ended gets a stand-in, which drops events. */
+  /** Resolves a placeholder. An actor that has ended gets a stub, which drops events. */
   readonly at = (place: ActorPlace): AnyActorRef =>
     (place.path && this.find(place.path)) ?? this.#standIn(place);
 
@@ -37,12 +37,12 @@ export class ActorTree {
 
   readonly warn = (error: unknown): void => hostOf(this.root).warn(error);
 
-  /** A stored value as the machine gets it: with its actors in their places. */
+  /** Returns a stored value with its placeholders replaced by actors. */
   restored<T>(value: T): T {
     return withActors(value, this.at, this.warn);
   }
 
-  /** Null for an actor that has left the entity. */
+  /** The actor's path from the root. Null if the actor is no longer part of the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null {
     if (actor === this.root) return ROOT;
     const path: string[] = [];
@@ -55,7 +55,7 @@ export class ActorTree {
     return each === this.root && this.find(path) === actor ? path : null;
   }
 
-  /** Where a stored value has the actor; null for an actor that never belonged to the entity. */
+  /** How a record refers to the actor: `path` is null if it has ended. Null for a foreign actor. */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);
     const isOwn =
@@ -63,7 +63,7 @@ export class ActorTree {
     return isOwn ? { path } : null;
   }
 
-  /** The active actors below the root that pass the test. */
+  /** The active descendants of the root that match the predicate. */
   running(isMeant: (actor: AnyActorRef) => boolean): readonly AnyActorRef[] {
     const found: AnyActorRef[] = [];
     hasRunning(this.root, (actor) => {
@@ -73,7 +73,7 @@ export class ActorTree {
     return found;
   }
 
-  /** Whether a promise, a callback, an observable or a step runs. */
+  /** Whether a promise, a callback, an observable or a step is running. */
   get hasRunningCode(): boolean {
     return hasRunning(this.root, isInvokedCode);
   }
@@ -82,7 +82,7 @@ export class ActorTree {
     return hasRunning(this.root, isInvokedPromise);
   }
 
-  /** Also stops the children of actors that have thrown, which XState leaves running. */
+  /** Stops all actors, including the children of failed actors, which XState leaves running. */
   stop(): void {
     this.root.stop();
     stopChildren(this.root);

@@ -1,29 +1,31 @@
 /**
- * The questions to an entity: those that are open, and receipts of those that a program may repeat.
- * An asker repeats a question when a link breaks or the entity moves, and it must not run twice.
+ * Tracks the requests to an entity: the pending ones, and receipts for those that a caller may
+ * retry. A caller retries when a connection breaks or the entity moves, and the receipt keeps the
+ * event from running twice.
  */
 import { BriefMap } from '../containers/brief-map.ts';
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
 import { isPersistent } from '../record/request-id.ts';
 
 /**
- * Receipts in a record. Askers acknowledge theirs with the next event, so only a burst goes beyond.
- * The oldest then move to the table of answers, which costs a read before each write for a while.
+ * Maximum of receipts in a record. Callers acknowledge theirs with their next event, so only a
+ * burst exceeds it. The oldest receipts then spill into the table of answers, which costs a read
+ * before each write until they expire.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
-/** Before a sleep, receipts of this size are worth a write that leaves them out. */
+/** Expired receipts above this size justify an extra write to remove them before a sleep. */
 const UNTIDY_BYTES = 200;
-/** What a receipt takes beside its answer. */
+/** The size of a receipt without its reply. */
 const RECEIPT_BYTES = 4;
 
-/** The parts of a record that may hold a `replyTo`, as bits: both may hold the same. */
+/** Bit flags for the parts of a record that hold a `replyTo`. Both may hold the same one. */
 export const HOLDER = { state: 1, effects: 2 } as const;
 
-/** The holders by the ids of questions: these may still be answered. */
+/** The `HOLDER` flags by request id. A request that is listed here can still get a reply. */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
-/** An answer with its stored form. */
+/** A reply together with its encoded form. */
 export interface Reply {
   readonly answer: Answer;
   readonly bytes: Uint8Array;
@@ -41,11 +43,11 @@ export interface Answered {
   readonly reply: Reply;
 }
 
-/** An ask that leaves the record for the table of answers. */
+/** A completed request that moves from the record to the table of answers. */
 export type Receipt = Pick<StoredAsk, 'id' | 'print' | 'until'> & { readonly answer: Uint8Array };
 
 export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> {
-  /** Since the last record. */
+  /** The requests that got their reply since the last record. */
   readonly answered: readonly Answered[];
   readonly receipts: readonly Receipt[];
 }
@@ -56,13 +58,13 @@ export class Asks {
   #spilledUntil: number;
   #answered: Answered[] = [];
   #answeredBytes = 0;
-  /** Only the effects of the last record hold their `replyTo`. */
+  /** Pending requests whose `replyTo` is held only by the effects of the last record. */
   #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time from the last write until this node got the shard. The node of an asker
-   * may have been paused for as long, and repeats its request afterwards. `nothing` is the answer
-   * `undefined`.
+   * `pausedMs` is the time from the last write until this node got the shard. Receipts are extended
+   * by it, because a caller's node may have been paused as long and will retry afterwards.
+   * `nothing` is the reply `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -74,12 +76,12 @@ export class Asks {
     for (const ask of stored.asks) this.#asks.set(ask.id, { ...ask, until: ask.until + pausedMs });
   }
 
-  /** See `EntityRecord`. */
+  /** Until this wall-clock time, the table of answers may have receipts that did not fit here. */
   get spilledUntil(): number {
     return this.#spilledUntil;
   }
 
-  /** Of the answers since the last record. */
+  /** The encoded size of the replies since the last record. */
   get answeredBytes(): number {
     return this.#answeredBytes;
   }
@@ -94,12 +96,12 @@ export class Asks {
     return ask;
   }
 
-  /** Nothing has come of the event, or another entity answers it. */
+  /** Forgets a request whose event had no effect, or to which another entity will reply. */
   drop(id: string): void {
     this.#asks.delete(id);
   }
 
-  /** The first answer counts. */
+  /** Sets the reply of a request. The first reply wins. */
   close(ask: Ask, reply: Reply): void {
     if (ask.answer !== null) return;
     ask.answer = reply.bytes;
@@ -107,7 +109,7 @@ export class Asks {
     this.#answeredBytes += reply.bytes.length;
   }
 
-  /** The asker has the answers, and repeats none of these questions. */
+  /** Deletes receipts whose caller has received the reply and so will not retry. */
   acknowledge(ids: readonly string[]): void {
     for (const id of ids) {
       const ask = this.#asks.get(id);
@@ -115,16 +117,16 @@ export class Asks {
     }
   }
 
-  /** Whether the next record would be much smaller, since some askers repeat nothing any more. */
+  /** Whether expired receipts take so much room that the next record would be much smaller. */
   areUntidy(now: number): boolean {
     const old = this.#asks.values().filter(({ answer, until }) => answer !== null && until <= now);
     return bytesOf(old) + old.length * RECEIPT_BYTES > UNTIDY_BYTES;
   }
 
   /**
-   * The questions for a record. A question is answered with `undefined` when nobody holds its
-   * `replyTo`. `output` answers those that a finished machine holds. `lentUntil`: a question that
-   * others should have answered before this time is given up, even with `once`.
+   * Returns the requests for the next record. A request gets the reply `undefined` when nothing
+   * holds its `replyTo`, and `output` when a finished machine holds it. A delegated request that
+   * expired by `delegatedUntil` is abandoned, even if it has an idempotency key.
    */
   store(held: Held, now: number, lentUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
@@ -159,8 +161,9 @@ export class Asks {
   }
 
   /**
-   * The effects of the last record have run. Returns the questions that they have left unanswered.
-   * Their events are stored and no `replyTo` is left, so their askers need not wait for a write.
+   * Called after the effects of the last record have run. Replies `undefined` to the requests that
+   * only those effects could have answered, and returns them. Their events are stored and no
+   * `replyTo` remains, so their callers need not wait for another write.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -174,7 +177,10 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
   return ask.answer !== null;
 }
 
-/** The first answer to a `once`, or to another entity, counts however late the machine gives it. */
+/**
+ * Whether to keep a pending request. One with an idempotency key or from another entity does not
+ * expire unless it is delegated: its first reply counts, however late the machine sends it.
+ */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, lentUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;
   return !isLent || until > lentUntil;
@@ -184,7 +190,7 @@ function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {
   return asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
 }
 
-/** The oldest receipts, without which the rest fits into a record. */
+/** The oldest receipts, which must spill so that the others fit into a record. */
 function overflowOf(receipts: readonly Receipt[]): readonly Receipt[] {
   let bytes = bytesOf(receipts);
   let count = 0;

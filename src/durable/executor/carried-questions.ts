@@ -1,7 +1,7 @@
 /**
- * Questions of `askEntity` that have come inside a message, and not as its `replyTo`. Nothing
- * answers them by itself, since other entities may have them too, and their askers have no time
- * limit. So an entity tells when it lets go of one.
+ * Tracks `askEntity` requests that arrived nested inside a message, not as its `replyTo`. They get
+ * no automatic reply, since other entities may hold them too, and their callers may have no
+ * timeout. An entity therefore warns when it drops one.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
@@ -10,9 +10,9 @@ import { type Held, HOLDER } from './asks.ts';
 import { isOfInvocation } from './logic/ask-logic.ts';
 
 export class CarriedQuestions {
-  /** A record of this execution has let go of a question. */
+  /** True once a record of this execution has dropped a nested request. */
   hasDropped = false;
-  /** The asking entities, by the ids of their questions. */
+  /** The calling entities as `kind/key`, by request id. */
   #askers: Map<string, string> | null;
   #answered: WeakSet<StoredQuestion> | null = null;
 
@@ -26,7 +26,7 @@ export class CarriedQuestions {
     this.#askers.set(id, `${back.kind}/${back.key}`);
   }
 
-  /** The question is answered, refused or passed on. */
+  /** Stops tracking a request that was answered, refused or forwarded. */
   settle(id: string): void {
     this.#askers?.delete(id);
   }
@@ -38,12 +38,12 @@ export class CarriedQuestions {
     this.#answered.add(question);
   }
 
-  /** Whether this execution has answered that question of an `askEntity`. */
+  /** Whether this execution has replied to that `askEntity` request. */
   isAnswered(question: StoredQuestion): boolean {
     return this.#answered?.has(question) === true;
   }
 
-  /** The open questions for a record. Tells of those that nothing here can answer any more. */
+  /** Returns the pending requests for a record, and warns of those that nothing here can answer. */
   store(held: Held, isFinished: boolean, warn: (error: unknown) => void): EntityRecord['carried'] {
     if (this.#askers === null) return undefined;
     for (const [id, asker] of this.#askers) {

@@ -1,6 +1,6 @@
 /**
- * `structuredClone` and JSON turn a reference into plain data that looks the same and leads
- * nowhere.
+ * Detects migrations that copy a reference. `structuredClone` and JSON turn a reference into plain
+ * data that looks the same but cannot receive events.
  */
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -8,9 +8,9 @@ import { fieldsOf } from '../../fields.ts';
 import { ActorPlace } from './logic/places.ts';
 
 /**
- * Notes the references in a value, before a migration may change it in place. The returned function
- * tells whether a result has a copy of one. The fields of an address are also ordinary data, so
- * their copy counts only where the address itself is lost.
+ * Records the references in a value before a migration can mutate it. The returned function checks
+ * whether a result contains a copy of one. An entity's `kind` and `key` are also ordinary data, so
+ * a copy of them counts only if the reference itself is lost.
  */
 export function watchReferences(old: unknown): (result: unknown) => boolean {
   const before = objectsIn(old);
@@ -37,18 +37,18 @@ function isReference(value: object): boolean {
   return value instanceof ActorPlace || value instanceof ActorRefBase;
 }
 
-/** Both ways to copy keep these. */
+/** The fields that are not undefined, which both `structuredClone` and JSON keep. */
 function definedFields(value: object): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));
 }
 
-/** How often the value holds each object. */
+/** Counts how often the value contains each object. */
 function objectsIn(value: unknown): ReadonlyMap<object, number> {
   const all = new Map<object, number>();
   const add = (part: unknown) =>
     typeof part === 'object' && part !== null && all.set(part, (all.get(part) ?? 0) + 1);
   add(value);
-  // A map also visits what is added during the loop, and ends at a cycle.
+  // Iterating a Map also visits keys added meanwhile, each only once, so cycles terminate.
   for (const each of all.keys()) {
     if (isReference(each) || ArrayBuffer.isView(each)) continue;
     for (const part of each instanceof Set || each instanceof Map ? each : Object.values(each))

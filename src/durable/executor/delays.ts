@@ -6,7 +6,7 @@ import { isAfter } from '../../xstate/ids.ts';
 export interface Delay {
   readonly id: string | undefined;
   readonly from: AnyActorRef;
-  /** An actor of the entity, or a reference. */
+  /** An actor of the entity, or a reference to something outside it. */
   readonly to: object;
   readonly event: EventObject;
   /** Milliseconds since 1970. */
@@ -14,21 +14,21 @@ export interface Delay {
 }
 
 interface Waiting extends Delay {
-  /** By the clock that does not jump: a corrected date moves no delay of a running entity. */
+  /** The deadline by the monotonic clock, so that a wall-clock change moves no running delay. */
   readonly at: number;
-  /** Only a timer or a restore sets it, so that a loop of delays of 0 ms lets others run. */
+  /** Set only by a timer or a restore, so that a loop of 0 ms delays yields to other work. */
   hasRung: boolean;
 }
 
-/** See `SpentDelay`. */
+/** An `after` that has fired while its state is still active. `SpentDelay` is the stored form. */
 export interface Spent {
   readonly id: string;
   readonly from: AnyActorRef;
 }
 
-/** Delayed events of all actors of an entity, the first to come first. */
+/** The delayed events of all actors of an entity, ordered by deadline. */
 export class Delays {
-  /** The exit of its state cancels an `after`, also one that has fired. */
+  /** The `after` delays that have fired. Leaving a state cancels them like pending ones. */
   spent: readonly Spent[] = [];
   readonly #clock: Clock;
   readonly #rang: () => void;
@@ -36,7 +36,7 @@ export class Delays {
   #timer: Timer = null;
   #isStopped = false;
 
-  /** `rang` hears that events are due. */
+  /** `onDue` is called when events become due. */
   constructor(clock: Clock, rang: () => void) {
     this.#clock = clock;
     this.#rang = rang;
@@ -50,19 +50,19 @@ export class Delays {
     return !this.#isStopped && this.#list[0]?.hasRung === true;
   }
 
-  /** Whether the next event is due, and was so by that date. */
+  /** Whether the next event is due, with a deadline at or before that wall-clock time. */
   areDueBy(date: number): boolean {
     return this.areDue && (this.#list[0]?.due ?? date) <= date;
   }
 
-  /** As with `setTimeout`, a delay that is negative or NaN ends at once. */
+  /** As with `setTimeout`, a negative or NaN delay is due immediately. */
   add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
     const ms = delayMs > 0 ? Math.min(delayMs, DURABLE.maxKeptMs) : 0;
     const at = this.#clock.now() + ms;
     this.#insert({ id, from, to, event, due: this.#clock.wallNow() + ms, at, hasRung: false });
   }
 
-  /** Delays of a record. Format 1 may hold dates that are NaN or infinite. */
+  /** Schedules the delays of a record. Format 1 may contain deadlines that are NaN or infinite. */
   restore(delays: readonly Delay[]): void {
     const [now, date] = [this.#clock.now(), this.#clock.wallNow()];
     for (const delay of delays) {
@@ -72,9 +72,9 @@ export class Delays {
   }
 
   #insert(delay: Waiting): void {
-    // Of two that are due at once, the one scheduled first comes first.
+    // Delays with the same deadline fire in the order in which they were scheduled.
     const place = this.#list.findLastIndex(({ at }) => at <= delay.at) + 1;
-    // XState lets an id be a number, and compares ids as texts.
+    // XState allows numeric ids, and compares ids as strings.
     const id = delay.id === undefined ? undefined : String(delay.id);
     this.#list.splice(place, 0, id === delay.id ? delay : { ...delay, id });
     if (place === 0) this.#arm();
@@ -96,7 +96,7 @@ export class Delays {
     if (this.#list[0] !== first) this.#arm();
   }
 
-  /** Removes the next event that is due, and says how late it is. */
+  /** Removes and returns the next due event with its lateness. Null if none is due. */
   take(): (Delay & { readonly lateMs: number }) | null {
     const delay = this.areDue ? this.#list.shift() : undefined;
     if (delay === undefined) return null;

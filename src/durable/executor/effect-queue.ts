@@ -4,15 +4,15 @@ import type { Effect } from './logic/effects.ts';
 
 const NONE: Effect[] = [];
 
-/** Effects in their order, from the transition that causes them until their record is stored. */
+/** Holds effects in order, from the transition that causes them until their record is stored. */
 export class EffectQueue {
-  /** Effects that come now belong to the trace of this work. */
+  /** The traced work to which newly held effects belong; null outside a trace. */
   work: Work | null = null;
-  /** Null until an event belongs to a trace. */
+  /** The traced work of each effect. Null until an event belongs to a trace. */
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
   #held = NONE;
-  /** Their record is being stored. */
+  /** The effects whose record is being written. */
   #leaving = NONE;
   #isStopped = false;
 
@@ -29,12 +29,12 @@ export class EffectQueue {
       this.#works ??= new WeakMap();
       this.#works.set(effect, this.work);
     }
-    // Mostly a single one: a list that grows would reserve room for many.
+    // There is usually one effect, and `push` on an empty array would allocate room for many.
     if (this.#held === NONE) this.#held = [effect];
     else this.#held.push(effect);
   }
 
-  /** Puts effects of a record behind the others, in their own order. */
+  /** Queues the effects of a restored record after all others, in their stored order. */
   repeat(effects: readonly Effect[]): void {
     this.#held = [...this.#held.filter((effect) => !effects.includes(effect)), ...effects];
   }
@@ -47,14 +47,14 @@ export class EffectQueue {
     return stored.every((each) => each !== null) ? stored : stored.filter((each) => each !== null);
   }
 
-  /** Runs the effects of `take`, whose record is stored. */
+  /** Runs the effects that `take` removed. Call it once their record is stored. */
   run(): void {
     const effects = this.#leaving;
     this.#leaving = NONE;
     let failed: Set<number> | undefined;
     for (const effect of effects) {
       const { step, kind } = effect;
-      // In XState, too, an action that throws is the last one of its transition.
+      // As in XState, an action that throws skips the remaining actions of its transition.
       const isLeftOut = step !== null && failed?.has(step);
       if (isLeftOut || (this.#isStopped && kind !== 'stop')) continue;
       if (!this.#try(effect) && step !== null) failed = (failed ?? new Set<number>()).add(step);

@@ -1,6 +1,6 @@
 /**
- * The actors of one entity. Transitions run in memory, at once, as in plain XState. Their effects
- * wait here until the execution has stored the new state.
+ * The actors of one entity. Transitions run synchronously in memory, as in plain XState. Their
+ * effects wait here until the execution has stored the new state.
  */
 
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
@@ -36,56 +36,60 @@ import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from 
 import type { StepLog } from './step-log.ts';
 
 export interface ActorsHost {
-  /** Of the root machine. */
+  /** The entity as `kind/key`, which is also the id of its root actor. */
   readonly id: string;
   readonly input: unknown;
   readonly clock: Clock;
   readonly random: Random;
   readonly form: RecordForm;
   readonly turns: NodeTurns;
-  /** Missing where no node runs the entity, as in a dry run. */
+  /** Absent when no node runs the entity, as in a dry run. */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
-  /** With any inspector, XState makes several objects for each transition. */
+  /**
+   * Leave it unset if unused: an inspector makes XState allocate several objects per transition.
+   */
   readonly inspect?: Inspect | undefined;
   /** The last record is marked as halted or unreadable. */
   readonly wasHalted: boolean;
-  /** The reference of the entity itself, for messages that hold its `self`. */
+  /** The entity's own reference, which replaces its root actor in outgoing messages. */
   readonly self: EntityRef;
-  /** Actions that change a context in place are looked for. */
+  /** Whether to check for actions that mutate a context. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
-  /** See `EffectHost`. */
+  /** Null until the entity has a history or a feed. */
   readonly steps: StepLog | null;
-  /** A delay of the entity has passed, so much too late. */
+  /** Called when a delay fires, with the time since its deadline. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
-  /** The root machine has been made, and has not started. `stored`: null for a new entity. */
+  /**
+   * Called after the root actor is created, before it starts. `stored` is null for a new entity.
+   */
   created?(root: AnyActorRef, stored: Pick<EntityRecord, 'at'> | null): void;
-  /** A part of the work has failed, and the entity goes on. */
+  /** Reports a fault that does not stop the entity. */
   warn(error: unknown): void;
-  /** See `EffectHost`. */
+  /** Reports a failed attempt of a step to the node. */
   attemptFailed(failure: FailedAttempt): void;
-  /** The entity has work: something has changed by itself, or delays are due. */
+  /** Signals that the entity has work: its state has changed, or delays are due. */
   wake(): void;
 }
 
 export interface ActorsOwner {
-  /** The state of an actor has changed, or an effect waits. */
+  /** Notes that an actor's state has changed or that an effect is waiting. */
   touch(): void;
-  /** See `EffectHost`. */
+  /** Notes that a transition has changed the state value of the root machine. */
   moved(): void;
   threw(error: unknown): void;
-  /** See `EffectHost`. */
+  /** Whether the root survives an error that was thrown before its event had any effect. */
   refuses(error: unknown): boolean;
-  /** Takes a message for another entity into the next write. */
+  /** Adds a message for another entity to the next write. */
   post(to: EntityRef, event: EventObject): void;
-  /** See `EffectHost`. */
+  /** Adds a request to the next write. Its reply comes back with the same `id`. */
   ask(to: EntityRef, event: EventObject, id: string): void;
 }
 
-/** `self.clock` in an entity. It tells the time; the delays are not its job. */
+/** `self.clock` in an entity. It only provides the time; `Delays` does the scheduling. */
 class MachineClock {
-  /** See `EntityRecord`. */
+  /** The latest deadline of a delay that has fired, in milliseconds since 1970. */
   firedAt = 0;
   readonly #clock: Clock;
 
@@ -93,7 +97,10 @@ class MachineClock {
     this.#clock = clock;
   }
 
-  /** A date that is set back, or that of a slower node, must not repeat a time of a schedule. */
+  /**
+   * Does not go back before `firedAt`, so that a clock that is set back, or a node whose clock is
+   * behind, cannot repeat a scheduled time. A gap above `maxSetBackMs` is exempt.
+   */
   now(): number {
     const date = this.wallNow();
     return this.firedAt - date > STEPS.maxSetBackMs ? date : Math.max(date, this.firedAt);
@@ -127,11 +134,11 @@ export class EntityActors implements EffectHost {
   readonly machineClock: MachineClock;
   readonly #host: ActorsHost;
   readonly #owner: ActorsOwner;
-  /** Begins the keys of all effects. */
+  /** The prefix of the idempotency keys of all effects. */
   readonly #keys: string;
   #counter: number;
 
-  /** Makes the actors, and runs nothing. `stored`: null for a new entity. */
+  /** Creates the actors without starting them. `stored` is null for a new entity. */
   constructor(
     machine: PreparedMachine,
     host: ActorsHost,
@@ -164,7 +171,7 @@ export class EntityActors implements EffectHost {
     root.subscribe({ error: (error) => owner.threw(error) });
   }
 
-  /** With the arguments of the constructor. @throws UnreadableRecordError */
+  /** Starts the actors. Takes the same values as the constructor. @throws UnreadableRecordError */
   start(machine: PreparedMachine, stored: EntityRecord | null): void {
     try {
       if (stored === null) this.tree.root.start();
@@ -187,7 +194,7 @@ export class EntityActors implements EffectHost {
     this.touch();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
-    // An earlier release has stored the delay without a look at its target.
+    // Earlier releases stored delays without validating their target.
     else this.warn(noTarget(event));
     return true;
   }
@@ -214,7 +221,7 @@ export class EntityActors implements EffectHost {
     });
   }
 
-  /** No effect runs any more, and running code is told to stop. */
+  /** Discards the effects that have not run, and signals running code to stop. */
   stop(cause: AbortCause = 'interrupted'): void {
     this.abortCause = cause;
     left(this.tree.root);
@@ -223,7 +230,7 @@ export class EntityActors implements EffectHost {
     this.effects.stop();
   }
 
-  // ---- what the wrapped logic tells -------------------------------------------------------------
+  // ---- EffectHost: called by the wrapped logic --------------------------------------------------
 
   get id(): string {
     return this.#host.id;

@@ -1,7 +1,8 @@
 /**
- * The machine of one entity in memory: the steps "compute" and "act". It takes events, gives the
- * record of its state, and runs the effects once that record is stored. It waits for nothing: the
- * entity decides when each of these happens, and makes a new execution when this one is spoiled.
+ * The in-memory machine of one entity, which implements the phases "compute" and "act". It takes
+ * events, produces the record of its state, and runs the effects once that record is stored. It is
+ * synchronous: the entity decides when each of these happens, and creates a new execution when this
+ * one becomes invalid.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -33,16 +34,16 @@ import type { Places, RecordForm } from './record-form.ts';
 import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
 
-/** Records with unfinished work are due at once: a new owner continues the work by itself. */
+/** The `due` time of a record with unfinished work, so that a new owner resumes it immediately. */
 export const AT_ONCE = 1;
 
 /**
- * A write takes no further event beyond these: effects and messages by their number, and by their
- * bytes with those of the answers. A statement of this size takes some 20 ms.
+ * A write takes no more events once it has this many effects and messages, or this many bytes of
+ * messages and replies. A statement of this size takes about 20 ms.
  */
 const FULL_PARTS = 1_000;
 const FULL_BYTES = 262_144;
-/** Each action may store a copy of the context. */
+/** Limits effects times record size, since each action may store a copy of the context. */
 const FULL_COPY_BYTES = 4_194_304;
 
 const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts: [] };
@@ -50,84 +51,85 @@ const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts:
 export interface ExecutionHost extends ActorsHost {
   /** When this node got the entity's shard, in milliseconds since 1970. Default: now. */
   readonly ownedSince?: number;
-  /** This node. */
+  /** The id of this node. */
   readonly node: StoredQuestion['from'];
-  /** How long other entities and actors may take for an answer. */
+  /** How long other entities and actors may take to reply to a delegated request. */
   readonly lentMs: number;
-  /** The trace of the running code. */
+  /** Returns the trace context of the running code. */
   trace(): string | undefined;
-  /** An actor outside has got the `replyTo`, and may answer until that time. */
+  /** An outside actor has received the `replyTo`, and may reply until that wall-clock time. */
   lent(replyTo: EntityReplyTo, until: number): void;
-  /** That actor has answered. The answer has to outlast this execution. */
+  /** An outside actor has replied to a delegated request. The reply must outlive this execution. */
   answered(id: string, reply: Reply): void;
 }
 
 export interface LastRecord {
   readonly record: Uint8Array;
-  /** From the version of the machine that wrote the record to the present one. */
+  /** Migrates the record from the machine version that wrote it to the current version. */
   fit(record: EntityRecord): Fit;
 }
 
 /** A record with the messages and receipts that share its write. */
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
-  /** When the entity has work without being asked, in milliseconds since 1970; null: never. */
+  /** When the entity next has work of its own, in milliseconds since 1970; null for never. */
   readonly due: number | null;
-  /** When its next delay ends. */
+  /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
   readonly nextDelay: number | null;
-  /** Until this date, askers wait for answers that others are to give. */
+  /** The wall-clock time at which the last pending request expires; 0 if there is none. */
   readonly awaitedUntil: number;
-  /** Of the root machine. */
+  /** The snapshot of the root machine. */
   readonly snapshot: {
     readonly status: string;
     readonly value?: unknown;
     readonly context?: unknown;
   };
-  /** The root machine has left its state since the last record, and may be back in it. */
+  /** The root machine has changed state since the last record, even if it has changed back. */
   readonly hasMoved: boolean;
   readonly messages: readonly Outgoing[];
-  /** Missing when nobody counts them, or when there are none. */
+  /** The transitions since the last record. Undefined if there are none or they are not logged. */
   readonly steps: Steps | undefined;
 }
 
-/** Nothing comes of an event. */
+/** Why an event was rejected. A rejected event has no effect. */
 export interface Refusal {
   readonly reason: EntityErrorReason;
   readonly cause: unknown;
 }
 
 export class Execution implements ActorsOwner, AnswerHost {
-  /** See `EntityRecord`. */
+  /** The generation id, which distinguishes this entity from a deleted one with the same key. */
   readonly life: string;
   readonly asks: Asks;
   readonly carried: CarriedQuestions;
   /**
-   * The machine has thrown, or has sent what cannot be stored: this execution is of no more use.
+   * Null while this execution is valid. Set when the machine has thrown or has sent something that
+   * cannot be stored; the execution must then be discarded.
    */
   spoiled: Refusal | null = null;
   /** Something has changed since the last record. */
   isDirty = false;
-  /** Effects have run, and the last record does not say so. */
+  /** Effects have run that the last record still lists as pending. */
   isUnsettled = false;
-  /** The store has taken a record of this execution, and its effects have begun. */
+  /** A record of this execution has been stored, and its effects have started. */
   hasActed = false;
-  /** The record from which this execution began has actions that have yet to run. */
+  /** The record that this execution was restored from has actions that have not run yet. */
   hasInheritedActions = false;
   readonly #host: ExecutionHost;
   readonly #actors: EntityActors;
   readonly #places: Places;
-  /** The code that the record had as running. */
+  /** The invoked code that was running according to the restored record. */
   #inherited: readonly AnyActorRef[] = [];
   #recordBytes: number;
   #messages: Outgoing[] = [];
   #messageBytes = 0;
-  /** The last record has effects that are done once they have run. */
+  /** The last record has effects other than starts, which are complete once they have run. */
   #hasActions = false;
   #hasMoved = false;
-  /** While an event runs whose throw need not spoil the execution. */
+  /** Non-null while an event runs that may throw without invalidating the execution. */
   #taking: { thrown: Refusal | null } | null = null;
 
-  /** `last`: null for an entity that is new. @throws UnreadableRecordError */
+  /** `last` is null for a new entity. @throws UnreadableRecordError */
   constructor(machine: PreparedMachine, host: ExecutionHost, last: LastRecord | null) {
     const { form, clock, random } = host;
     this.#host = host;
@@ -138,7 +140,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     const fit = last?.fit(this.#read(last.record));
     if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
     const stored = fit?.record ?? null;
-    // Time under this owner extends no receipt, or an entity that is often evicted would keep all.
+    // Only the time before this node got the shard extends receipts. Otherwise an entity that is
+    // often evicted would never drop any.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.carried = new CarriedQuestions(stored?.carried);
@@ -150,11 +153,11 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (fit) this.#follow(fit);
   }
 
-  /** A `replyTo` that the record has in several places is one object, as it was before. */
+  /** Decodes a record. A `replyTo` that occurs several times becomes one object, as it was. */
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (question: StoredQuestion) => {
-      // A question that was passed on after its answer has no way back, and is another object.
+      // A request forwarded after its reply has no return address, and is a separate object.
       const name = `${question.back === null} ${question.id}`;
       const found = known.get(name) ?? this.replyTo(question);
       known.set(name, found);
@@ -163,7 +166,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#host.form.read(record, { placeOf: this.#places.placeOf, replyTo });
   }
 
-  /** What a changed machine starts or drops is stored at once, so that it happens only once. */
+  /**
+   * Starts the work that a migration adds, and warns of what it drops. Both mark the execution
+   * dirty, so that the result is stored immediately and they happen only once.
+   */
   #follow({ starts, misfits }: Fit): void {
     try {
       for (const start of starts) startWork(start, this.#actors.tree, this.#actors);
@@ -195,7 +201,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.root.getSnapshot().status === 'done';
   }
 
-  /** See `deafen`. */
+  /** True after `stopInput`. */
   get isDeaf(): boolean {
     return this.#actors.isDeaf;
   }
@@ -220,34 +226,32 @@ export class Execution implements ActorsOwner, AnswerHost {
     }
   }
 
-  /** Gives each step all its retries again. False when the entity has no step. */
+  /** Resets the retry budget of every step. False if the entity has no step. */
   resetAttempts(): boolean {
     const steps = this.#actors.tree.running((actor) => 'step' in actor.getSnapshot());
     for (const step of steps) step.send({ type: STEP_EVENT.reset });
     return steps.length > 0;
   }
 
-  /** Whether a delay is due, and was so by that date. */
+  /** Whether a delay is due, with a deadline at or before the wall-clock time `by`. */
   hasDueDelays(by = Number.POSITIVE_INFINITY): boolean {
     return this.#actors.delays.areDueBy(by);
   }
 
-  /** The unfinished work of the record is still under way, or code that it has started is. */
+  /** Whether work recovered from the record, or code that it has started, is still in progress. */
   get hasInheritedWork(): boolean {
-    // Until a record says that the actions have run, a death makes them run again.
+    // Until a record shows that the actions have run, a crash makes them run again.
     if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays()) return true;
     const running = this.#actors.tree.running(isInvokedCode);
     return !running.every(isQueued) && this.#inheritedAs('done').length === 0;
   }
 
-  /** Actions of the record have yet to run, or its code is running. */
+  /** Whether recovered actions have yet to run, or recovered code is running. */
   get hasInheritedEffects(): boolean {
     return this.hasInheritedActions || !this.#inheritedAs('active').every(isQueued);
   }
 
-  /**
-   * The names of the code of the record that a time limit has stopped, or that waits for a turn.
-   */
+  /** The names of the recovered code that a timeout has stopped, or that waits for a permit. */
   get postponedCode(): readonly string[] {
     return [...this.#inheritedAs('stopped'), ...this.#inheritedAs('active').filter(isQueued)].map(
       ({ src }) => String(src),
@@ -259,7 +263,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#starting.map(({ src }) => String(src));
   }
 
-  /** The code that starts after the next write counts as work of the record. */
+  /** Treats the code that starts after the next write as recovered work. */
   inheritStarts(): void {
     this.#inherited = this.#starting;
   }
@@ -275,7 +279,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#inherited.filter((each) => each.getSnapshot().status === status);
   }
 
-  /** The next write should take no further event. */
+  /** Whether the next write is so large that it should take no more events. */
   get isFull(): boolean {
     const effects = this.#actors.effects.held.length;
     return (
@@ -288,7 +292,7 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   // ---- compute ----------------------------------------------------------------------------------
 
-  /** Ends at most so many delays that were due by that date, in their order. */
+  /** Fires at most `most` delays, in order, that were due by the wall-clock time `by`. */
   endDelays(most: number, by?: number): void {
     for (let left = most; left > 0 && this.spoiled === null && this.hasDueDelays(by); left -= 1) {
       if (!this.#actors.endDelay() || this.isFull) return;
@@ -296,8 +300,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs an event. `mustGoOn`: a new execution would repeat or lose work, so a throw that has left
-   * no trace does not spoil this one. Otherwise it does, which also undoes changes in place.
+   * Runs an event, and returns its refusal or null. A throw normally invalidates the execution,
+   * which also rolls back mutations of the context. Set `mustGoOn` when a new execution would
+   * repeat or lose work: a throw before the event has had any effect then leaves this one valid.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -318,7 +323,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return new EntityReplyTo(question, this);
   }
 
-  /** The event of a message. @throws MalformedError */
+  /** Decodes the event of a message. @throws MalformedError */
   readEvent(bytes: Uint8Array): unknown {
     const replyTo = (question: StoredQuestion) => {
       this.carried.add(question);
@@ -330,15 +335,15 @@ export class Execution implements ActorsOwner, AnswerHost {
     return event;
   }
 
-  /** A part of the state, as readers of the record get it. @throws NotStorableError */
+  /** Converts a part of the state to what readers of the record see. @throws NotStorableError */
   shown(value: unknown): unknown {
     return this.#host.form.shown(value, this.#places);
   }
 
-  /** The answer of a finished entity. */
+  /** The reply of a finished entity, which is its output. */
   readonly output = (): Reply => this.#replyOf(this.root.getSnapshot().output);
 
-  /** The first answer counts. */
+  /** Sets the reply of a request. The first reply wins. */
   close(ask: Ask, reply: Reply): void {
     if (ask.answer !== null) return;
     this.asks.close(ask, reply);
@@ -346,8 +351,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * The answer to an `askEntity`. Nobody hears it when the machine has left the state.
-   * `refusal`: this answer has ended its process again and again.
+   * Delivers the reply to an `askEntity`, or drops it if the machine has left the invoking state.
+   * `refusal` is set if this reply has repeatedly crashed the process.
    */
   hear(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [asker] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
@@ -357,13 +362,13 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   // ---- store, then act --------------------------------------------------------------------------
 
-  /** @throws NotStorableError, after which this execution is of no more use */
+  /** Encodes the next record. @throws NotStorableError, after which this execution is unusable */
   record(): Written {
     const { tree, counter, storedDelays: delays, spentDelays: spent } = this.#actors;
     const { clock, form, lentMs } = this.#host;
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
-    // The last actions may still answer from the context, and another record follows them.
+    // Pending final actions may still reply from the context, and another record follows them.
     const isOver = this.isFinished && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
@@ -410,30 +415,30 @@ export class Execution implements ActorsOwner, AnswerHost {
     };
   }
 
-  /** Runs the effects of the last record, which is stored. Returns the questions that end so. */
+  /** Runs the effects of the last record, once stored. Returns the requests that this completes. */
   act(): readonly Answered[] {
     this.#actors.effects.run();
     this.hasActed = true;
     this.hasInheritedActions = false;
     this.isUnsettled = this.#hasActions;
     const ended = this.spoiled ? [] : this.asks.effectsRan();
-    // An answer for another entity leaves with a write.
+    // A reply to another entity is a stored message, so it needs another write.
     if (ended.some(({ ask }) => ask.back !== null)) this.touch();
     return ended;
   }
 
-  /** Before a last record: delays and the events of running code change nothing any more. */
+  /** Ignores delays and events from running code from now on. Called before the final record. */
   deafen(): void {
     this.#actors.delays.stop();
     this.#actors.isDeaf = true;
   }
 
-  /** No effect runs any more, and running code is told to stop. */
+  /** Discards the effects that have not run, and signals running code to stop. */
   stop(cause?: AbortCause): void {
     this.#actors.stop(cause);
   }
 
-  // ---- what the actors tell ---------------------------------------------------------------------
+  // ---- ActorsOwner: called by the actors --------------------------------------------------------
 
   moved(): void {
     this.#hasMoved = true;
@@ -491,14 +496,17 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.post(to as EntityRef, id === null ? event : this.#withReplyTo(event, id), key);
   }
 
-  /** The question as another entity gets it, which answers to the first entity on its way. */
+  /**
+   * Returns the request in the form that is forwarded to another entity. That entity replies
+   * directly to the first entity in the chain.
+   */
   #pass(question: StoredQuestion): StoredQuestion {
     this.carried.settle(question.id);
     const ask = this.asks.get(question.id);
     if (ask?.back && !isPersistent(ask.id)) this.asks.drop(ask.id);
     else if (ask) ask.isLent = true;
     const back = this.#addressOf(question);
-    // Nobody waits for a second answer, so the receiver owes none.
+    // An answered request loses its return address, since nobody waits for a second reply.
     return { ...question, id: idOf(back), back: this.carried.isAnswered(question) ? null : back };
   }
 
@@ -507,7 +515,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return back ?? { kind, key, life: this.life, id };
   }
 
-  // ---- what a `replyTo` tells -------------------------------------------------------------------
+  // ---- ReplyHost: called by a `replyTo` ---------------------------------------------------------
 
   answer(question: StoredQuestion, value: unknown, isLent: boolean): void {
     const { id, back } = question;
@@ -517,7 +525,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     const reply = this.#replyOf(value);
     if (isLent) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
-    // The question lay somewhere inside a message, or was passed on from here.
+    // The request was nested inside a message, or has been forwarded from here.
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
@@ -548,12 +556,12 @@ function isAttempting(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'running';
 }
 
-/** A step that waits for its turn ends no process. */
+/** A step that waits for a permit runs no code, so it cannot have crashed the process. */
 function isQueued(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'queued';
 }
 
-/** The id of a passed question in other entities. It must not look like a lasting one. */
+/** The id of a forwarded request in other entities. It must not look like a persistent id. */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;
 }

@@ -1,4 +1,4 @@
-/** Gives each stored delay and child of a machine its `after` or `invoke`. */
+/** Matches each stored delay and child of a machine to an `after` or `invoke` of its chart. */
 
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { afterIn, placeInId, placeInSrc } from '../../xstate/ids.ts';
@@ -26,30 +26,30 @@ import {
 } from './migrations.ts';
 import * as misfits from './misfits.ts';
 
-/** One actor of an entity, while it is matched. */
+/** What is known about one actor of an entity while it is reconciled. */
 export interface Scene {
   /** Null for logic without states. */
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
-  /** The innermost of those that the record has. The machine may have new ones inside them. */
+  /** The stored leaf states. The current machine may have new states inside them. */
   readonly leaves: readonly Leaf[];
-  /** See `Chart.hiddenBeside`. Their stored work goes on, and they get no new work. */
+  /** The states from `Chart.hiddenBeside`. Their stored work continues, but none is started. */
   readonly hidden: readonly StateNode[];
-  /** After the migrations. */
+  /** The actor's context after the migrations. */
   readonly context: unknown;
   readonly stages: readonly Stage[];
-  /** A finished actor waits for nothing, and gets no new work. */
+  /** False for a finished actor, which waits for nothing and gets no new work. */
   readonly isActive: boolean;
   readonly removedWork: Policies['removedWork'];
-  /** A newer version has written the record, and may come back. */
+  /** A newer version wrote the record, and may be deployed again. */
   readonly isWayDown: boolean;
-  /** True for `check`. A load has no use for doubts that halt nothing, and spares their search. */
+  /** True for `check`. A normal load skips the search for ambiguities that would not halt it. */
   readonly wantsDoubts: boolean;
   tell(misfit: misfits.Misfit): void;
 }
 
-/** Pairs stored work with places in the machine, each of them once. */
+/** Pairs stored work one-to-one with slots, which are the chart's `after` or `invoke` entries. */
 class Pairs<TWork, TPlace> {
   readonly placeOf = new Map<TWork, TPlace>();
   readonly free: Set<TPlace>;
@@ -62,7 +62,7 @@ class Pairs<TWork, TPlace> {
     if (!this.placeOf.has(work) && this.free.delete(place)) this.placeOf.set(work, place);
   }
 
-  /** Each unpaired work takes the only free place that suits it. */
+  /** Pairs each unpaired item with the free slot that suits it, if there is exactly one. */
   pairSingle(all: readonly TWork[], suits: (work: TWork, place: TPlace) => boolean): void {
     for (const work of all) {
       if (this.placeOf.has(work)) continue;
@@ -81,23 +81,23 @@ function traceIn({ machine, nodes, stages }: Scene, stateId: string): Traced {
 
 // ---- delays -------------------------------------------------------------------------------------
 
-/** An `after` of a present state. */
+/** An `after` of an active state. */
 export interface After {
   readonly name: string;
-  /** Of its event. */
+  /** The type of the event that the delay sends. */
   readonly type: string;
   readonly node: StateNode;
 }
 
 interface FittedDelays {
-  /** By the stored type of each event: its present one. What is missing here has ended. */
+  /** Maps each stored event type to its current type. A delay that is not listed is dropped. */
   readonly types: ReadonlyMap<string, string>;
-  /** The present types of those that have fired already. */
+  /** The current event types of the delays that have already fired. */
   readonly spent: readonly string[];
   readonly starts: readonly After[];
 }
 
-/** Takes the stored types of events. `spent` is null when the record does not say. */
+/** `waiting` and `spent` are stored event types. `spent` is null if the record does not have it. */
 export function fitDelays(
   scene: Scene,
   waiting: readonly string[],
@@ -111,13 +111,13 @@ export function fitDelays(
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
-    // Names and ids may both have dots, so an `after` with this very event knows best.
+    // Delay names and state ids may both contain dots, so prefer an `after` with this exact type.
     const same = [...places, ...hidden].find((place) => place.type === type);
     const { delay, stateId } = afterIn(type, same ? [same.name] : known);
     const name = renamed('delays', delay, stages);
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };
-  // XState starts a delay again when it enters its state without leaving it, so types may repeat.
+  // Types may repeat: XState restarts a delay when it enters its state without leaving it.
   const [running, fired] = [[...new Set(waiting)].flatMap(read), [...new Set(spent)].flatMap(read)];
   const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
   pairs.pairSingle(
@@ -125,8 +125,8 @@ export function fitDelays(
     ({ name, state }, place) => name === place.name && state.node === place.node,
   );
   for (const place of hidden) pairs.free.delete(place);
-  // A delay goes on in another state with a delay of its name. The most similar paths find each
-  // other first, so that parallel states keep their own delays.
+  // A remaining delay continues in another state that has a delay of the same name. The most
+  // similar paths are paired first, so that parallel states keep their own delays.
   for (const delays of [running, fired]) {
     const ways = delays.flatMap((delay) =>
       [...pairs.free]
@@ -149,7 +149,7 @@ export function fitDelays(
     const place = pairs.placeOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
     if (place) types.set(delay.type, place.type);
-    // An `after` without a delay may be the same one under a new name.
+    // An unmatched `after` may be this delay under a new name, so halt rather than drop it.
     else if (scene.removedWork === 'halts' || idle.length > 0) {
       tell(misfits.unknownDelay(delay.name, delay.type, state));
     } else tell(misfits.droppedDelay(delay.name, state));
@@ -172,7 +172,7 @@ function aftersOf(node: StateNode): readonly After[] {
   return [...names].map(([type, name]) => ({ name, type, node }));
 }
 
-/** Whether the delay can fire and leave its state as it is. */
+/** Whether the delay can fire without leaving its state. */
 function mayStay({ node, type }: After): boolean {
   const isInside = (target: StateNode | undefined): boolean =>
     target !== undefined && (target === node || isInside(target.parent));
@@ -183,7 +183,7 @@ function mayStay({ node, type }: After): boolean {
   );
 }
 
-/** The number of different keys in the paths of two states. */
+/** The number of positions at which the paths of two states differ. */
 function distanceOf(one: Path | null, other: Path): number {
   const [longer, shorter] = one && one.length > other.length ? [one, other] : [other, one];
   return longer.filter((key, at) => key !== shorter?.[at]).length;
@@ -191,7 +191,7 @@ function distanceOf(one: Path | null, other: Path): number {
 
 // ---- children -----------------------------------------------------------------------------------
 
-/** An `invoke` of a present state. */
+/** An `invoke` of an active state. */
 export interface Invocation {
   readonly definition: StateNode['invoke'][number];
   readonly logic: AnyActorLogic | undefined;
@@ -199,7 +199,7 @@ export interface Invocation {
   readonly index: number;
 }
 
-/** A stored child under its present names. Its own parts are yet to be matched. */
+/** A stored child under its current names. Its own states and work are not reconciled yet. */
 export interface FittedChild {
   readonly storedId: string;
   readonly id: string;
@@ -208,7 +208,7 @@ export interface FittedChild {
   readonly stages: readonly Stage[];
 }
 
-/** @throws MisfitError when a function of a migration fails */
+/** @throws IncompatibilityError when a migration function fails */
 export function fitChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
   const read = Object.entries(stored).flatMap(([id, child]) => readChild(scene, id, child) ?? []);
   const all = read.map((child) => tracedToRoot(scene, child, read));
@@ -242,7 +242,7 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
     place && { index: place.index, ...traceIn(scene, place.stateId) };
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
-  // Format 1 does not say. Its children with ids of the program's choice count as spawned.
+  // Format 1 does not store `isInvoked`. Its children with custom ids count as spawned.
   const machineIds = [scene.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -252,8 +252,9 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
 }
 
 /**
- * Twins are found by their state, but the ids of those of the root have nothing but the id of the
- * machine, which may have changed. An unknown id is taken for that, unless another state may be it.
+ * Assigns a child with an unknown state id to the root state, unless another state could own it.
+ * Duplicate invokes are matched by their state, but at the root their ids contain only the machine
+ * id, which may have changed.
  */
 function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -266,9 +267,9 @@ function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Ch
   return isOfRoot ? { ...child, byId: { ...byId, node: root } } : child;
 }
 
-/** XState lets an id be a number, and a record has it as a key. */
+/** XState allows numeric ids, while a record uses them as string keys. */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// An id without a path that the machine does not know may be the old id of the machine.
+// An unknown id without a path may be the machine's previous id, and so matches the root state.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, place: Invocation) =>
@@ -293,14 +294,14 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     const child = all.find((each) => !isTaken && isSame(each, place));
     if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
   }
-  // Work under way chooses first.
+  // Running children are matched first.
   const movable = all
     .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
-  // The state invokes another actor now. Work under way goes on with the old one, which `setup`
-  // must still have. When that is gone, ended work may be the same under a new name.
+  // The state may invoke another actor now. A running child continues with the old logic, which
+  // `setup` must still have. An ended child whose logic is gone may just have been renamed.
   const keepsPlace = (child: Child) =>
     isRunning(child)
       ? child.byId === null || scene.removedWork === 'continues'
@@ -310,8 +311,8 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
 }
 
 /**
- * Whether an `invoke` of a state that is not present suits the child as well, as when its state was
- * split into several that use the same actor. The result must not go to the other one.
+ * Whether an `invoke` of an inactive state suits the child equally well, as when its state was
+ * split into several that use the same actor. The result must not go to the wrong one.
  */
 function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): boolean {
   const has = (around: StateNode | null | undefined, isRival: (id: string) => boolean) =>
@@ -329,10 +330,11 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
 }
 
 /**
- * Work may have been divided among states anywhere in the machine, so each other `invoke` of its
- * actor may be the one that should get its result. The program's word for a place, which is the id
- * or a migration, counts until the stored input points to a rival. Without that word, the input
- * has to prove the place. An unchanged machine has that word, and so is not doubted at each load.
+ * Reports a running child that may belong to another `invoke`. A new version may have split work
+ * among states anywhere in the machine, so every other `invoke` of the same actor is a candidate
+ * for the result. A slot that the application has declared, by its id or in a migration, is trusted
+ * unless the stored input points to another candidate. Otherwise the input has to confirm the slot.
+ * In an unchanged machine the ids match, so ordinary loads report nothing.
  */
 function tellOfRivals(
   scene: Scene,
@@ -350,12 +352,12 @@ function tellOfRivals(
   const state = wantsDoubts || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // Two invokes without an input are no sign of a division when one of them gets an input.
+  // A child stored without an input is no sign of a split: its invoke may have gained an input.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.placeOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // `pairTwins` tells of those without ids in the stored state.
+  // `pairDuplicates` reports the invokes without ids in the stored state.
   const isTwin = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const rivals = all.filter((each) => !served.includes(each.definition) && !isTwin(each));
@@ -364,7 +366,7 @@ function tellOfRivals(
   const fitsHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const rival = likely[0] ?? rivals[0];
   if (fitsHere || rival === undefined) return;
-  // A function may give another input today than it did, and the stored id is the program's word.
+  // An input function may return something else by now, and a matching id is authoritative.
   const isSure = hasStayed
     ? scene.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -375,7 +377,7 @@ function tellOfRivals(
   scene.tell(misfit(src, id, pathText(node), pathText(rival.node)));
 }
 
-/** Whether the last migration leads a state that this very actor was in to the node. */
+/** Whether the last migration maps one of this actor's stored states to the node. */
 function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
   return Object.entries(stages.at(-1)?.names.states ?? {}).some(
     ([from, to]) =>
@@ -384,7 +386,7 @@ function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
   );
 }
 
-/** Invocations of one actor in one state, which have no ids, are known by inputs and order. */
+/** Pairs duplicates (invokes of one actor in one state, without ids) by input and order. */
 function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invocation>): void {
   const open = all.filter((child) => !child.inline && !pairs.placeOf.has(child));
   for (const first of open) {
@@ -399,14 +401,14 @@ function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invo
     if (matching) pairInOrder(twins, matching, pairs);
     const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
     if (!scene.isActive || !matters || matching?.length === 1) continue;
-    // Within one version, `stopChild` may have made the numbers differ.
+    // Without a version change, the counts may differ merely because of `stopChild`.
     const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
     const misfit = isChanged ? misfits.unknownTwin : misfits.twinsByOrder;
     scene.tell(misfit(src, id, pathText(byId.node)));
   }
 }
 
-/** A fixed input goes before the order, which a new version may have changed. */
+/** A constant input takes precedence over the order, which a new version may have changed. */
 function pairInOrder(
   twins: readonly Child[],
   places: readonly Invocation[],
@@ -417,7 +419,7 @@ function pairInOrder(
     const place = places[at];
     if (place && suits(twin, place)) pairs.pair(twin, place);
   }
-  // Where the input in the old place is a function, an equal input elsewhere may be chance.
+  // If the old slot's input is a function, an equal input elsewhere may be a coincidence.
   const moved = twins.filter((twin, at) => places[at] && suits(twin, places[at]) === false);
   pairs.pairSingle(moved, (twin, place) => places.includes(place) && suits(twin, place) === true);
   const free = places.filter((place) => pairs.free.has(place));
@@ -441,7 +443,7 @@ function logicOf({ machine }: Scene, src: string): AnyActorLogic | undefined {
 
 const isRunning = ({ snapshot }: Child) => snapshot.status === 'active';
 
-/** Null for a child that does not fit, or that has ended and is of no more use. */
+/** Null for a child that is incompatible, or that has ended and is no longer needed. */
 function fitChild(scene: Scene, child: Child, place: Invocation | undefined): FittedChild | null {
   const { id, stored, snapshot, stages } = child;
   const { definition } = place ?? {};
@@ -463,7 +465,7 @@ function fitChild(scene: Scene, child: Child, place: Invocation | undefined): Fi
       systemId: definition.systemId,
       syncSnapshot: definition.onSnapshot !== undefined,
     };
-    // XState would claim the `systemId` of an ended child, which another one may have by now.
+    // XState would register an ended child's `systemId`, which another actor may have by now.
     const ended = !isRunning(child) && { systemId: undefined };
     const fitted = { ...stored, ...listening, ...ended, src, snapshot };
     return { storedId: id, id: place ? idAt(place) : id, child: fitted, logic, stages };
@@ -471,9 +473,9 @@ function fitChild(scene: Scene, child: Child, place: Invocation | undefined): Fi
   return null;
 }
 
-/** Machines have states, code has a key, and `fromTransition` has neither. */
+/** Compares the type of logic: machines have states, code a key, and `fromTransition` neither. */
 function isSameSort(snapshot: StoredActor, logic: AnyActorLogic): boolean {
-  // An actor that has failed at its start has nothing but its error.
+  // An actor that failed at its start has only an error, so its type is unknown.
   if (snapshot.status === 'error' && snapshot.value === undefined) return true;
   if (isMachine(logic)) return snapshot.value !== undefined;
   return snapshot.value === undefined && 'key' in snapshot === (logic.start !== undefined);

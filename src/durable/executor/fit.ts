@@ -1,7 +1,8 @@
 /**
- * Migrates a record, and matches all its parts against the present machine. Loading an entity,
- * `check` and `migrateAll` all go through `fitRecord`, so they cannot disagree. Of the program it
- * runs only the functions of migrations, and those of inputs where invokes could be confused.
+ * Migrates a record, and reconciles all its parts with the current machine. Loading an entity,
+ * `check` and `migrateAll` all call `reconcileRecord`, so they cannot disagree. The only
+ * application code that runs is migration functions, and input functions where invokes could be
+ * confused.
  */
 
 import type { AnyActorLogic } from 'xstate';
@@ -58,13 +59,16 @@ export interface Start {
 }
 
 export interface Fit {
-  /** Under the present names. With a misfit that halts, it is only good for being shown. */
+  /** The record with current names. After a halting incompatibility it is only fit for display. */
   readonly record: EntityRecord;
   readonly misfits: readonly Placed[];
   readonly starts: readonly Start[];
 }
 
-/** `version`: of the machine that has written the record. See `Scene` for `wantsDoubts`. */
+/**
+ * `version` is the machine version that wrote the record. `reportsAmbiguities` also searches for
+ * ambiguous invocations that would not halt the entity.
+ */
 export function fitRecord(
   record: EntityRecord,
   version: number,
@@ -74,30 +78,30 @@ export function fitRecord(
   return new Fitting(record, version, kind, wantsDoubts).run();
 }
 
-/** Where a mending migration of a record of this version belongs. */
+/** The entry of `migrate` in which a fix for a record of this version belongs. */
 export function entryFor(version: number, kind: FittedKind): Entry {
   const last = kind.version + Math.sign(version - kind.version);
   const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
   return { version: isNew ? kind.version : last, isNew };
 }
 
-/** Where an actor is in the record, and where it will be. */
+/** An actor's path in the stored record, and its path after the migration. */
 interface Spot {
   readonly stored: ActorPath;
   readonly path: ActorPath;
-  /** See `Placed`. */
+  /** The names of the child machines on the path from the root. */
   readonly inside: readonly string[];
   readonly stages: readonly Stage[];
 }
 
 interface FittedActor extends Spot {
-  /** See `FittedDelays`. */
+  /** Maps the stored event type of each `after` to its current type. */
   readonly types: ReadonlyMap<string, string>;
-  /** Null where the transitions do not tell which events are of use to the actor. */
+  /** Null if the chart does not show which events the actor handles. */
   readonly chart: Chart | null;
 }
 
-/** Earlier releases have stored the id of a child as a number, if the program gave one. */
+/** Normalises a path. Earlier releases stored a child's id as a number if it was given as one. */
 const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path.map(String)));
 
 class Fitting {
@@ -105,13 +109,13 @@ class Fitting {
   readonly #version: number;
   readonly #kind: FittedKind;
   readonly #wantsDoubts: boolean;
-  /** By their words, since thousands of delayed events or children may have the same misfit. */
+  /** Deduplicated by message, since thousands of delayed events or children may have the same. */
   readonly #misfits = new Map<string, Placed>();
   readonly #starts: Start[] = [];
   readonly #spent: SpentDelay[] = [];
-  /** By their stored paths. An actor that is missing here was dropped. */
+  /** The reconciled actors by stored path. An actor that is missing here was dropped. */
   readonly #actors = new Map<string, FittedActor>();
-  /** Some actor was dropped, or has got another id. */
+  /** Some actor was dropped or has a new id, so the placeholders in values need an update. */
   #hasMoved = false;
 
   constructor(record: EntityRecord, version: number, kind: FittedKind, wantsDoubts: boolean) {
@@ -173,7 +177,8 @@ class Fitting {
     const tell = (misfit: Misfit) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // A migration by function leaves work behind in states, too, and that work does not fit.
+    // A function migration can also leave work in states that it exits. That work must be reported
+    // as incompatible, so no state counts as hidden.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -194,12 +199,12 @@ class Fitting {
     if (!chart || !states) return migrated;
     const final = isActive && unfinishedIn(nodes);
     if (final) tell(notFinished(pathText(final)));
-    // Nothing enters a history state of a finished machine.
+    // A finished machine never enters a history state, so its history needs no reports.
     const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
     return { ...migrated, value: states.value, historyValue, children };
   }
 
-  /** Returns the children. */
+  /** Reconciles the actor's delays and children, and returns the children. */
   #fitWork(stored: StoredActor, scene: Scene, spot: Spot): Record<string, StoredChild> {
     const key = keyOf(spot.stored);
     const aftersIn = (delays: readonly (StoredDelay | SpentDelay)[]) =>
@@ -208,7 +213,7 @@ class Fitting {
     const delays = fitDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
     const { children, starts } = fitChildren(scene, stored.children ?? {});
     const { machine, nodes, isActive } = scene;
-    // Any event may set off an `always`.
+    // Any event can trigger an `always` transition, so none counts as unhandled then.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
     const chart = isActive && isPlain ? chartOf(machine) : null;
     this.#actors.set(key, { ...spot, types: delays.types, chart });
@@ -236,7 +241,7 @@ class Fitting {
     return this.#actors.get(keyOf(stored))?.path ?? null;
   }
 
-  /** A delayed event ends with its sender, or with its receiver. */
+  /** A delayed event is dropped together with its sender or its receiver. */
   #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
     const sender = this.#actors.get(keyOf(delay.from));
     const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
@@ -264,7 +269,7 @@ class Fitting {
     return { ...effect, name, context, at: actor?.path ?? null };
   }
 
-  /** Null for an action of an actor that a migration drops. */
+  /** The action's current name. Null if a migration drops its actor or the action is gone. */
   #nameOf({ name: stored }: StoredAction, stages: readonly Stage[]): string | null {
     const { name: kind, machine } = this.#kind;
     const moved = stages.reduce<string | null>(
@@ -281,7 +286,7 @@ class Fitting {
   }
 }
 
-/** The name of an action behind that of its kind, as `ActionNames` makes it, after a migration. */
+/** Migrates an action name from `ActionNames`, without the kind's prefix. Null if dropped. */
 function movedAction(name: string, names: Stage['names']): string | null {
   const move = (path: string) => movedPath(path.split('.'), names).join('.');
   const [, src, below] = /^\/([^/:.]+)(.*)$/s.exec(name) ?? [];

@@ -1,15 +1,19 @@
-/** What a program writes into `migrate`: its types, and the check of its shape. */
+/** The types of the `migrate` option, and its validation. */
 import type { AnyStateMachine, InputFrom, SnapshotFrom, StateSchemaFrom } from 'xstate';
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 
-/** Each state of a machine, as in `'charging' | 'charging.calling'`. */
+/**
+ * The union of a machine's state paths, such as `'charging'
+ *
+ * 'charging.calling'`.
+ */
 export type StatePath<TMachine> = TMachine extends AnyStateMachine
   ? PathsBelow<StateSchemaFrom<TMachine>>
   : never;
 
-/** Any text for a machine without `setup`, whose states XState's types do not know. */
+/** Falls back to `string` for a machine without `setup`, whose states XState's types omit. */
 type PathsBelow<TState> = 0 extends 1 & TState
   ? string
   : TState extends { readonly states: infer TInner }
@@ -20,7 +24,7 @@ type PathsBelow<TState> = 0 extends 1 & TState
       ? string
       : never;
 
-/** A part of `setup`, which the types of a machine show only as the argument of `provide`. */
+/** Extracts a part of `setup`, which a machine's type exposes only as the argument of `provide`. */
 type InSetup<TMachine, TPart extends string> = TMachine extends {
   provide(implementations: infer TParts): unknown;
 }
@@ -32,36 +36,38 @@ type ActorName<TMachine> = keyof Actors<TMachine> & string;
 type DelayName<TMachine> = keyof InSetup<TMachine, 'delays'> & string;
 type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T : never;
 
-/** The way from a version to the next. It runs no action, and what it does not name stays. */
+/**
+ * Migrates from one version to the next. It runs no actions, and keeps whatever it does not name.
+ */
 export interface Migration<TMachine = AnyStateMachine> {
-  /** Old path to new path. Inner states, history states, delays and invocations follow. */
+  /** Maps old paths to new paths. Child states, history states, delays and invocations follow. */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
-  /** Old name in `setup` to new name; null drops the work. Running work keeps its key. */
+  /** Maps old names in `setup` to new names; null drops the work. Running work keeps its key. */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
-  /** Old name in `setup`, or old number, to new name; null drops the delay. Deadlines stay. */
+  /** Maps old names in `setup`, or old numbers, to new names; null drops. Deadlines are kept. */
   readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
-  /** Annotate `old` with the type of the old context. */
+  /** Converts the context. Annotate `old` with the type of the old context. */
   readonly context?: (old: never) => Context<TMachine>;
-  /** By new name: the input of running promises and steps. */
+  /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
   readonly inputs?: {
     readonly [TName in ActorName<TMachine> as Actors<TMachine>[TName] extends AnyStateMachine
       ? never
       : TName]?: (old: never) => InputFrom<Actors<TMachine>[TName]>;
   };
-  /** By new name: for invoked and spawned machines. */
+  /** The migrations of invoked and spawned machines, keyed by the actor's new name. */
   readonly children?: {
     readonly [TName in ActorName<TMachine> as Actors<TMachine>[TName] extends AnyStateMachine
       ? TName
       : never]?: Migration<Actors<TMachine>[TName]>;
   };
-  /** New `after` and `invoke` that begin now for entities that are already in their state. */
+  /** New `after` and `invoke` entries to start now for entities that are already in their state. */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
     readonly actors?: readonly ActorName<TMachine>[];
   };
 }
 
-/** A `Migration` whose machine is gone, so that only `check` can test its names. */
+/** A `Migration` whose target machine no longer exists, so only `check` can verify its names. */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;
   readonly actors?: Readonly<Record<string, string | null>>;
@@ -72,10 +78,10 @@ export interface UntypedMigration {
   readonly start?: { readonly delays?: readonly string[]; readonly actors?: readonly string[] };
 }
 
-/** The state of a machine as a migration by function gets it. */
+/** The state that a migration function receives. */
 export interface OldState {
   readonly value: unknown;
-  /** Of `fromTransition`, this is the whole state, which need not be an object. */
+  /** With `fromTransition` logic this is the whole state, which need not be an object. */
   readonly context: Readonly<Record<string, unknown>>;
 }
 
@@ -84,12 +90,13 @@ export interface MigratedState {
   readonly context: unknown;
 }
 
-/** For what names cannot say, such as a state that depends on the context. */
+/** For changes that renaming cannot express, such as a state that depends on the context. */
 export type MigrationFunction = (old: OldState) => MigratedState;
 
 /**
- * By version: the way from there to the next version towards that of the machine. An entry of an
- * older version leads up; one of a newer version leads down, after a deploy was taken back.
+ * Migrations keyed by the version that they start from. Each moves one version towards that of the
+ * machine: an older version's entry upgrades, and a newer version's entry downgrades after a
+ * deployment was rolled back.
  */
 export type Migrations = Readonly<Record<number, UntypedMigration | MigrationFunction>>;
 
@@ -98,7 +105,11 @@ export type MigrationsTo<TMachine, TVersion extends number> = {
   readonly [TFrom in Beside<TVersion>]?: Migration<TMachine> | MigrationFunction;
 } & Migrations;
 
-/** `N - 1 | N + 1`. The compiler counts with the lengths of lists, and not much beyond 500. */
+/**
+ * `N - 1
+ *
+ * N + 1`. The compiler counts with tuple lengths, which works up to about 500.
+ */
 type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
   ? never
   : [...TBelow, 0]['length'] extends N
@@ -109,7 +120,7 @@ type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
 export function checkMigrations(migrate: unknown): void {
   if (migrate === undefined) return;
   const isEntry = (entry: unknown) => isFunction(entry) || isTable(entry);
-  // A list is an object with numbers as its keys, too.
+  // An array is accepted too, as an object with numeric keys.
   if (typeof migrate !== 'object' || !Object.values(migrate ?? {}).every(isEntry)) {
     const rule = 'an object with a function for each other version, or with a migration for it';
     throw wrong('migrate', rule, migrate);
@@ -125,7 +136,7 @@ export function checkMigrations(migrate: unknown): void {
 
 const PARTS = ['states', 'actors', 'delays', 'context', 'inputs', 'children', 'start'];
 
-/** `outer`: the migration of a machine that spawns itself may be its own child. */
+/** `outer` stops the recursion: the migration of a self-spawning machine may be its own child. */
 function checkMigration(migration: unknown, place: string, outer: readonly unknown[]): void {
   if (outer.includes(migration)) return;
   const parts = tableAt(place, migration, PARTS);
@@ -152,7 +163,7 @@ function checkMigration(migration: unknown, place: string, outer: readonly unkno
 
 type Table = Readonly<Record<string, unknown>>;
 
-/** An empty table for undefined. */
+/** Validates a plain object, whose keys must be among `known`. Returns `{}` for undefined. */
 function tableAt(place: string, value: unknown, known?: readonly string[]): Table {
   if (value === undefined) return {};
   if (!isTable(value)) throw wrong(place, 'a plain object', value);
@@ -161,7 +172,7 @@ function tableAt(place: string, value: unknown, known?: readonly string[]): Tabl
   return value;
 }
 
-/** A `Map` or a promise would pass as a table without entries. */
+/** Checks the tag, since a `Map` or a promise would otherwise pass as an empty object. */
 function isTable(value: unknown): value is Table {
   return ['[object Object]', '[object Module]'].includes(Object.prototype.toString.call(value));
 }

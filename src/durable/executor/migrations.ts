@@ -1,4 +1,4 @@
-/** Leads stored names and values from version to version. It knows no machine. */
+/** Applies migrations to stored names and values, version by version, without using the machine. */
 import { fieldsOf } from '../../fields.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
@@ -8,12 +8,12 @@ import { failedMigration, MisfitError, noMigration } from './misfits.ts';
 /** The migration of one actor from a version to the next. */
 export interface Stage {
   readonly from: number;
-  /** Empty for a migration by function. */
+  /** The declarative migration. Empty if the migration is a function. */
   readonly names: UntypedMigration;
   readonly change: MigrationFunction | null;
 }
 
-/** @throws MisfitError when a migration is missing */
+/** @throws IncompatibilityError when a migration is missing */
 export function stagesOf(migrations: Migrations, stored: number, present: number): Stage[] {
   const stages: Stage[] = [];
   for (let from = stored; from !== present; from += Math.sign(present - stored)) {
@@ -25,7 +25,7 @@ export function stagesOf(migrations: Migrations, stored: number, present: number
   return stages;
 }
 
-/** A state or an actor may be called `constructor`. */
+/** Reads only own properties, since a state or an actor may be called `constructor`. */
 export function own<T>(table: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
   return table && Object.hasOwn(table, key) ? table[key] : undefined;
 }
@@ -41,7 +41,7 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
   return present;
 }
 
-/** The present names of what the stages start. */
+/** The current names of the actors or delays that the stages start. */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
     (names.start?.[part] ?? []).flatMap((name) => renamed(part, name, stages.slice(at + 1)) ?? []),
@@ -51,7 +51,7 @@ export function started(part: 'actors' | 'delays', stages: readonly Stage[]): re
 /** The keys from the root of a machine to a state. */
 export type Path = readonly string[];
 
-/** The longest old path in `states` decides, and the states inside it follow. */
+/** Migrates a state path. The longest matching prefix in `states` wins, and descendants follow. */
 export function movedPath(path: Path, { states }: UntypedMigration): Path {
   for (let length = states ? path.length : 0; length > 0; length -= 1) {
     const target = own(states, path.slice(0, length).join('.'));
@@ -60,14 +60,14 @@ export function movedPath(path: Path, { states }: UntypedMigration): Path {
   return path;
 }
 
-/** An innermost state that an actor is in. */
+/** An active state without active child states. */
 export interface Leaf {
   readonly path: Path;
-  /** Its path before the last stage. */
+  /** The path before the last stage. */
   readonly before: Path;
 }
 
-/** @throws MisfitError when a function of a migration fails */
+/** @throws IncompatibilityError when a migration function fails */
 export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
   let { value, context } = stored;
   let leaves = leavesOf(value);
@@ -90,12 +90,12 @@ export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
   return { value, context, leaves };
 }
 
-/** By the migrations that are objects. @throws MisfitError */
+/** Applies the `context` functions of the declarative migrations. @throws IncompatibilityError */
 export function migratedContext(context: unknown, stages: readonly Stage[]): unknown {
   return stages.reduce((old, { from, names }) => rewritten(from, names.context, old), context);
 }
 
-/** A child after the stages, with its own stages; null when it is dropped. @throws MisfitError */
+/** Returns the migrated child with its own stages; null if dropped. @throws IncompatibilityError */
 export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
   let [src, snapshot] = [name, stored];
   const inner: Stage[] = [];
@@ -113,7 +113,7 @@ function rewritten(from: number, change: ((old: never) => unknown) | undefined, 
   if (change === undefined) return old;
   const next = guarded(from, old, () => change(old as never));
   if (next instanceof Promise) {
-    // Its rejection would end the process.
+    // An unhandled rejection would crash the process.
     next.catch(() => {});
     throw new MisfitError(failedMigration(from, 'has an async function'));
   }
@@ -148,7 +148,7 @@ function pathsIn(value: unknown): readonly Path[] {
   return entries.flatMap(([key, inner]) => pathsIn(inner).map((path) => [key, ...path]));
 }
 
-/** For a later migration by function, which gets the value as XState writes it. */
+/** Rebuilds an XState state value, which a later migration function expects. */
 function stateValueOf(paths: readonly Path[]): unknown {
   const keys = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
   if (keys.length === 1 && paths.every(({ length }) => length <= 1)) return keys[0];

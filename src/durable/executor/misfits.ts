@@ -1,10 +1,10 @@
-/** What a record has and the present machine lacks, or the other way round: the words for each. */
+/** The incompatibilities between a stored record and the current machine, with their messages. */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { thrownText } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 
-/** With these an entity stands still. */
+/** The incompatibilities that halt an entity. */
 export type HaltingReason =
   | 'no_migration'
   | 'threw'
@@ -13,7 +13,7 @@ export type HaltingReason =
   | 'unknown_delay'
   | 'unknown_action';
 
-/** With these it goes on. */
+/** The incompatibilities with which an entity continues. */
 export type WarningReason =
   | 'missing_field'
   | 'dropped'
@@ -23,26 +23,26 @@ export type WarningReason =
 
 export interface Misfit {
   readonly reason: HaltingReason | WarningReason | 'not_started';
-  /** The version, state, actor, delay, action or field. */
+  /** The name of the affected version, state, actor, delay, action or field. */
   readonly name: string;
-  /** About one entity, for its error. */
+  /** The message about one entity, used in its error. */
   readonly ofOne: string;
-  /** About many, behind their number and their state. */
+  /** The message about many entities. It follows their count and state, and starts with a verb. */
   readonly ofMany: string;
-  /** What to do, in words. */
+  /** The remedy, in prose. */
   readonly advice?: string;
-  /** The part of a migration that would mend it. */
+  /** The code to add to a migration as a fix. */
   readonly part?: string;
-  /** The path of the state that it belongs to. */
+  /** The path of the affected state. */
   readonly state?: string | null;
   readonly cause?: unknown;
-  /** A load tells of it, though nothing is dropped. */
+  /** Loading the entity reports this incompatibility, although nothing is dropped. */
   readonly isTold?: boolean;
 }
 
-/** A misfit with its place in the entity. */
+/** An incompatibility with its location in the entity and its complete remedy. */
 export interface Placed extends Misfit {
-  /** The names of the child machines on the way from the root. */
+  /** The names of the child machines on the path from the root. */
   readonly inside: readonly string[];
   readonly remedy: string;
 }
@@ -60,7 +60,7 @@ export function halts({ reason }: Pick<Misfit, 'reason'>): boolean {
   return !GOING_ON.includes(reason);
 }
 
-/** Where a part of a migration belongs: into the entry of this version, which may be a new one. */
+/** The entry of `migrate` in which a fix belongs. `isNew`: the entry has to be created. */
 export interface Entry {
   readonly version: number;
   readonly isNew: boolean;
@@ -77,7 +77,7 @@ export function placed(misfit: Misfit, inside: readonly string[], entry: Entry):
   return { ...misfit, inside, remedy: `${advice ? `${advice} ` : ''}${migration}${dropping}` };
 }
 
-/** The error with which an entity stands still. `id` is `kind/key`. */
+/** The error that halts an incompatible entity. `id` is `kind/key`. */
 export function unreadable(id: string | null, misfits: readonly Placed[]): UnreadableRecordError {
   const texts = misfits.map((each) => `${faultOf(each)}: ${each.remedy}`);
   const { cause } = misfits.find((each) => 'cause' in each) ?? {};
@@ -85,7 +85,7 @@ export function unreadable(id: string | null, misfits: readonly Placed[]): Unrea
   return new UnreadableRecordError(reason, cause === undefined ? undefined : { cause });
 }
 
-/** The error that tells of something that an entity has lost, and goes on without. */
+/** The warning for an entity that has lost something and continues without it. */
 export function loss(misfit: Placed): NotDurableError {
   return new NotDurableError(faultOf(misfit), `If that is not meant, ${misfit.remedy}.`);
 }
@@ -94,7 +94,7 @@ function faultOf({ inside, ofOne }: Placed): string {
   return inside.length === 0 ? ofOne : `in the child '${inside.join('/')}', ${ofOne}`;
 }
 
-// ---- each misfit --------------------------------------------------------------------------------
+// ---- one constructor per incompatibility --------------------------------------------------------
 
 export function noMigration(stored: number, present: number, from: number): Misfit {
   const way = `from version ${from} to ${from + Math.sign(present - stored)}`;
@@ -107,7 +107,7 @@ export function noMigration(stored: number, present: number, from: number): Misf
   };
 }
 
-/** `what` goes on after "the migration from version 1". */
+/** `what` completes the sentence "the migration from version 1 ...". */
 export function failedMigration(from: number, what: string, cause?: unknown): Misfit {
   const failure = `the migration from version ${from} ${what}`;
   return {
@@ -120,7 +120,7 @@ export function failedMigration(from: number, what: string, cause?: unknown): Mi
   };
 }
 
-/** A record that fits by all its names, and still cannot be restored or stored again. */
+/** All names in the record match the machine, but it cannot be restored or stored again. */
 export function failedRestore(version: number, cause: unknown): Misfit {
   return {
     reason: 'threw',
@@ -143,7 +143,7 @@ export function unreadableBytes(cause: unknown): Misfit {
   };
 }
 
-/** `before`: the path that the last migration has got, and would have to name. */
+/** `before` is the path that the last migration received, and would have to list in `states`. */
 export function unknownState(path: string, before: string, isRemembered: boolean): Misfit {
   return {
     reason: 'unknown_state',
@@ -216,7 +216,7 @@ export function unknownInvocation(src: string, id: string, state: string | null)
 const whichOf = (id: string, state: string, rival: string) =>
   `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
-/** The `invoke` in `state` would take the result, and that in `rival` has the stored input. */
+/** The `invoke` in `state` would get the result, but the stored input matches `candidate`. */
 export function movedInvocation(src: string, id: string, state: string, rival: string): Misfit {
   return {
     reason: 'unknown_actor',
@@ -301,7 +301,7 @@ export function droppedDelay(name: string, state: string | null): Misfit {
   };
 }
 
-/** For a delayed `raise` or `sendTo`. It cannot halt, since the machine may never have taken it. */
+/** For a delayed `raise` or `sendTo`. Only a warning: the machine may never have handled it. */
 export function untakenEvent(type: string): Misfit {
   return {
     reason: 'dropped',
@@ -338,7 +338,7 @@ export function forgottenWork(
   };
 }
 
-/** `stored` has the way to the machine of the action, and `name` does not. */
+/** `stored` includes the path to the action's machine; `name` does not. */
 export function unknownAction(stored: string, name: string): Misfit {
   return {
     reason: 'unknown_action',
@@ -381,7 +381,7 @@ export function noIndexValue(name: string): Misfit {
   };
 }
 
-/** Ends the matching of an actor, whose further parts cannot be judged. */
+/** Aborts the reconciliation of an actor whose remaining parts cannot be checked. */
 export class MisfitError extends Error {
   readonly misfits: readonly Misfit[];
 

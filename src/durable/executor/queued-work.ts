@@ -1,8 +1,10 @@
-/** What a stored record says about the work that its last owner can have been running. */
+/** Determines from a stored record what work its last owner may have been running. */
 import type { EntityRecord, StoredActor } from '../record/entity-record.ts';
 import { needsNoProcess } from './logic/invoked-state.ts';
 
-/** Whether all unfinished work of the record, up to that date, was steps that had not started. */
+/**
+ * Whether all unfinished work before the wall-clock time `until` was steps that had not started.
+ */
 export function hasOnlyQueuedSteps(record: EntityRecord, until: number): boolean {
   const { effects, messages, delays, root } = record;
   const hasOtherWork =

@@ -1,6 +1,6 @@
 /**
- * Writes and reads what entities store: records, the events of their messages, and answers, each
- * with the references in its values.
+ * Encodes and decodes what entities store: records, the events of messages, and replies, including
+ * the references inside their values.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -26,22 +26,22 @@ import { ActorPlace, endedPlace, withActors } from './logic/places.ts';
 import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
-/** The first part of a stored reference. */
+/** The type tag, which is the first element of a stored reference. */
 const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
 
-/** The references of one entity. */
+/** Resolves the references of one entity: its actors and its `replyTo` objects. */
 export interface Places {
-  /** Null for an actor that never belonged to the entity. */
+  /** The actor's path, which is null if it has ended. Null for an actor of another system. */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
   replyTo(question: StoredQuestion): object;
 }
 
-/** For people, who see the id of a question. */
+/** For decoding without a running machine: each `replyTo` becomes `{ id }`. */
 const NO_PLACES: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) };
 
 export interface Unwritten
   extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'carried' | 'messages'> {
-  /** Called last. `held` has the questions whose `replyTo` is in the other fields. */
+  /** Called last. `held` lists the requests whose `replyTo` was found in the other fields. */
   asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'carried'>;
 }
 
@@ -54,7 +54,7 @@ type AskParts = readonly [
   back: unknown,
 ];
 
-/** Format 2 has three values. Only the first one is the state of the user. */
+/** A format 2 record consists of three values. Only the first is the application's state. */
 type RecordParts = readonly [
   Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent'>>,
   EntityRecord['effects'],
@@ -69,26 +69,26 @@ type RecordParts = readonly [
   ],
 ];
 
-/** Format 1 has a single value. */
+/** A format 1 record is a single value. */
 interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'> {
   readonly asks: readonly (Omit<StoredAsk, 'answer' | 'back'> & { answer: Answer | null })[];
 }
 
-/** One for all entities of a node, since each has buffers of its own. */
+/** All entities of a node share one instance, since each instance allocates its own buffers. */
 export class RecordForm {
-  /** The answer `undefined`. */
+  /** The reply `undefined`. */
   readonly nothing: Reply;
-  /** For values that leave their entity, whose own actors they do not hold. */
+  /** The codec for values that leave their entity, and so contain none of its actors. */
   readonly outside: RecordCodec;
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
-  /** Of the entity whose values are read or written at this moment. */
+  /** The references of the entity whose values are being read or written. */
   #places = NO_PLACES;
-  /** Of the value that is read at this moment. */
+  /** The placeholders of the value that is being read. */
   readonly #actors = new Map<string, ActorPlace>();
-  /** Hears of each `replyTo` that is written, and returns what is stored for it. */
+  /** Called for each `replyTo` that is written. Returns the request to store for it. */
   #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
-  /** Numbers the ended actors of the record that is written, since they may have had one id. */
+  /** Numbers the ended actors of the record being written, since several may have the same id. */
   #ended: Map<AnyActorRef, number> | null = null;
 
   constructor(foreign: Foreign) {
@@ -103,10 +103,11 @@ export class RecordForm {
   }
 
   /**
-   * The bytes are for the envelope of the record: they share their memory with other records.
-   * `storedBytes`: a state that an earlier release has stored may stay beyond the limit.
+   * Encodes a record. The result shares its memory with other records, and is only meant to be put
+   * into the envelope. `storedBytes` is the size of the previous record: a state that an earlier
+   * release stored above the size limit may keep that size.
    *
-   * @throws NotStorableError for a state that no record can hold
+   * @throws NotStorableError if no record can hold the state
    */
   write(record: Unwritten, places: Places, storedBytes = 0): Uint8Array {
     const isLarger = storedBytes > RECORD_LIMITS.maxBytes;
@@ -150,7 +151,7 @@ export class RecordForm {
     };
     const parts = [
       { value: () => (spent?.length ? { root, delays, spent } : { root, delays }), limits },
-      // An action may have a copy of the context from the time of its step.
+      // Effects get twice the limits: an action may hold a copy of its transition's context.
       {
         value: storedEffects,
         limits: { maxBytes: 2 * limits.maxBytes, maxValues: 2 * limits.maxValues },
@@ -165,7 +166,7 @@ export class RecordForm {
     }
   }
 
-  /** Actors of the entity are `ActorPlace` until they have been restored. @throws MalformedError */
+  /** Decodes a record. The entity's actors become `ActorPlaceholder`s. @throws MalformedError */
   read(bytes: Uint8Array, places = NO_PLACES): EntityRecord {
     this.#beginRead(places);
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
@@ -196,13 +197,13 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // The table of answers has these already.
+      // Completed requests with a payload hash are already in the table of answers.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
   }
 
-  /** The state of a stored entity for other nodes. An object with its id stands for each actor. */
+  /** The state of a stored entity as other nodes see it. Each actor becomes `{ id }`. */
   state(root: StoredActor): Readonly<Record<string, unknown>> {
     const { status, value, context, output, error } = root;
     const shown = withActors({ status, value, context, output, error }, ({ id }) => ({ id }));
@@ -210,7 +211,7 @@ export class RecordForm {
     return { ...Object.fromEntries(parts), ...openWorkOf(root) };
   }
 
-  /** A value of a running entity, as `state` would show it. @throws NotStorableError */
+  /** Converts a value of a running entity as `state` would. @throws NotStorableError */
   shown(value: unknown, places: Places): unknown {
     this.#places = places;
     this.#met = (question) => question;
@@ -219,7 +220,8 @@ export class RecordForm {
   }
 
   /**
-   * The event of a message. `passed` turns each question in it into the one that the receiver gets.
+   * Encodes the event of a message. `forward` maps each request in it to the one that the receiver
+   * gets.
    *
    * @throws NotStorableError
    */
@@ -240,7 +242,7 @@ export class RecordForm {
     if (this.#actors.size > 0) this.#actors.clear();
   }
 
-  /** An answer that cannot be stored fails its own question only. */
+  /** Encodes a reply. One that cannot be stored becomes a refusal, which fails only its request. */
   reply(answer: Answer): Reply {
     if ('value' in answer && answer.value === undefined && !answer.isUnrun) return this.nothing;
     try {
@@ -251,7 +253,7 @@ export class RecordForm {
     }
   }
 
-  /** The answers of an erased entity are empty. @throws MalformedError */
+  /** Decodes a reply. The replies of an erased entity are empty. @throws MalformedError */
   readReply(bytes: Uint8Array): Reply {
     if (bytes.length === 0) return this.nothing;
     return { answer: this.outside.read(bytes) as Answer, bytes };
@@ -292,7 +294,7 @@ export class RecordForm {
     return this.#same(new ActorPlace(path, path.at(-1) ?? ''));
   }
 
-  /** One object for each actor of a record, so that a migration can compare references. */
+  /** Returns one placeholder per actor of a record, so that a migration can compare references. */
   #same(place: ActorPlace | undefined): ActorPlace | undefined {
     const name = place?.path ? JSON.stringify(place.path) : place?.identity;
     if (!place || !name) return place;

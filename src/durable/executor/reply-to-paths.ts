@@ -1,13 +1,13 @@
-/** Finds where a machine keeps its questions, for the errors of asks that get no answer. */
+/** Finds where a machine holds each `replyTo`, for the error of a request that gets no reply. */
 import type { AnyActorRef } from 'xstate';
 import { isPlain } from '../../fields.ts';
 import { join, stepTo } from '../../wire/payload/payload-fault.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 
-/** The search runs after each write that leaves a question open, so it must stay short. */
+/** The search runs after each write that leaves a request pending, so it must stay short. */
 const MAX_VALUES = 2_000;
 
-/** By the id of the question, such as `context.asker` or `children.work.input.replyTo`. */
+/** Returns a path per request id, such as `context.asker` or `children.work.input.replyTo`. */
 export function replyToPaths(root: AnyActorRef): ReadonlyMap<string, string> {
   const paths = new Map<string, string>();
   const found: (readonly [path: string, value: unknown])[] = [];
@@ -19,11 +19,11 @@ export function replyToPaths(root: AnyActorRef): ReadonlyMap<string, string> {
     }
   };
   addActor('', root);
-  // The loop also meets what it adds.
+  // Breadth-first search: the loop also visits the entries that it appends.
   for (const [path, value] of found) {
     if (value instanceof EntityReplyTo) paths.set(value.question.id, path);
     else if (Array.isArray(value)) {
-      // New questions are mostly at the end.
+      // Search backwards, since new requests are usually at the end.
       for (let at = value.length - 1; at >= 0 && found.length < MAX_VALUES; at -= 1) {
         found.push([`${path}[${at}]`, value[at]]);
       }

@@ -31,7 +31,8 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
-    // The actor has ended. XState persists its own snapshot, so the mark stays in later records.
+    // The actor has ended. XState persists its internal snapshot rather than this view, so the
+    // marker stays in later records.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -40,7 +41,7 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // A changed machine may have given the child another id.
+    // Restore the id's original type, unless a changed machine has given the child another id.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -64,7 +65,7 @@ export function restoredSpent({ spent }: EntityRecord, tree: ActorTree): readonl
   });
 }
 
-/** Begins the new work of a migration, as the entry of its state would have. */
+/** Starts the work that a migration adds, as entering its state would have. */
 export function startWork({ at, delays, invocations }: Start, tree: ActorTree, host: EffectHost) {
   const self = tree.find(at);
   if (self === undefined) return;
@@ -95,11 +96,11 @@ interface Repeating {
   readonly host: EffectHost;
   readonly actions: ActionNames;
   readonly tree: ActorTree;
-  /** The starts of all invocations that the record has as running. */
+  /** The start effects of all invocations that were running according to the record. */
   readonly held: readonly Effect[];
 }
 
-/** The effect of a stored form. Null when its actor has ended. */
+/** Rebuilds an effect from its stored form. Null if its actor has ended. */
 export function effectOf(
   stored: StoredEffect,
   { host, actions, tree, held }: Repeating,
@@ -110,7 +111,7 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // Format 1 gives an invocation that has ended the path of the root.
+  // In format 1, an invocation that has ended has the path of the root.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {
@@ -120,7 +121,7 @@ export function effectOf(
   return { self, step: null, kind: 'other', run: () => self.send(event), store: () => stored };
 }
 
-/** A message for an actor outside. */
+/** The effect that sends a message to an actor outside the entity. */
 export function sendEffect(
   self: AnyActorRef,
   to: unknown,

@@ -1,26 +1,26 @@
-/** The steps and questions of a stored entity, for people and for `snapshot()`. */
+/** Lists the unfinished steps and requests of a stored entity, for operators and `snapshot()`. */
 import type { StepProgress, StoredActor, StoredStep } from '../record/entity-record.ts';
 
 interface Invoked {
-  /** Of the actor. The ids of the machines around it come first, with slashes. */
+  /** The actor's id, prefixed with the ids of the enclosing child machines and slashes. */
   readonly id: string;
-  /** In `setup({ actors })`. */
+  /** The actor's name in `setup({ actors })`. */
   readonly name: string;
 }
 
 /** A `step` that has not ended. */
 export interface OpenStep extends Invoked, StepProgress {
-  /** All its attempts have this key. */
+  /** The idempotency key, which is the same for all attempts. */
   readonly key: string;
 }
 
-/** An `askEntity` that has no answer yet. */
+/** An `askEntity` that has no reply yet. */
 export interface OpenQuestion extends Invoked {
-  /** The entity that is asked, as `kind/key`. */
+  /** The receiver of the request, as `kind/key`. */
   readonly entity: string;
 }
 
-/** A list that would be empty is missing. */
+/** The unfinished work of an entity. Empty lists are omitted. */
 export interface OpenWork {
   readonly steps?: readonly OpenStep[];
   readonly questions?: readonly OpenQuestion[];

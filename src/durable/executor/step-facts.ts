@@ -1,7 +1,7 @@
 /**
- * The event of a step and what it has emitted, as bytes. The result of an invocation may be
- * anything, and no entity may halt over its history. So what does not fit is left out, and the
- * entry says so.
+ * Encodes the event of a transition and the events that it emitted. An invocation's result can be
+ * any value, and an entity must never halt because of its history. Whatever cannot be stored is
+ * therefore omitted, and the entry says so.
  */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -18,13 +18,13 @@ export interface WrittenFacts extends Pick<Facts, 'omitted'> {
   readonly bytes: Uint8Array;
 }
 
-/** In place of a function, an instance of a class, or a cycle. */
+/** Replaces a function, a class instance or a cycle. */
 const NO_DATA = '[no data]';
-/** The types that remain of events which are too large, and the characters of each. */
+/** Oversized events are reduced to their types. These limit the number and length of the types. */
 const MAX_TYPES = 50;
 const MAX_TYPE_LENGTH = 200;
 
-/** For a history. */
+/** Encodes the events for the history, with secrets redacted. */
 export function hiddenFacts(
   event: EventObject,
   emitted: readonly unknown[],
@@ -33,7 +33,7 @@ export function hiddenFacts(
   return copiedFacts(withoutReplyTo(event), emitted, isSecret, HISTORY.maxEntryBytes);
 }
 
-/** For a feed. */
+/** Encodes the events for a feed, without redaction. */
 export function openFacts(event: EventObject, emitted: readonly unknown[]): WrittenFacts {
   const plain = withoutReplyTo(event);
   try {
@@ -49,7 +49,10 @@ function withoutReplyTo(event: EventObject): unknown {
   return others;
 }
 
-/** Gives up the fields of the event first, then those of the emitted events, and then both. */
+/**
+ * Copies and encodes the events. If that fails, it omits the fields of the event, then those of the
+ * emitted events instead, and finally both.
+ */
 function copiedFacts(
   event: unknown,
   emitted: readonly unknown[],
@@ -80,7 +83,7 @@ function copiedFacts(
     try {
       return attempt(facts);
     } catch {
-      // The other part is to blame.
+      // The part that was kept still fails, so try the next fallback.
     }
   }
   const omitted = `${ofEvent}, and ${ofEmitted}: ${why}`;
@@ -100,16 +103,17 @@ const TOO_LARGE = Symbol('too large');
 
 class Copier {
   omitted: string | undefined;
-  /** Null for a feed, which gets all secrets. */
+  /** Null for a feed, where nothing is redacted. */
   readonly #isSecret: IsSecret | null;
   readonly #walk: Walk;
 
   constructor(isSecret: IsSecret | null, maxBytes: number) {
     this.#isSecret = isSecret;
     this.#walk = new Walk({
-      // The entry, its list of events and a reference take some levels, too.
+      // The entry, its list of events and a reference each add a level.
       maxDepth: MAX_PAYLOAD_DEPTH - 3,
-      // Each value takes at least one byte. Shared parts could make a small object an endless copy.
+      // Each value takes at least one byte. Without this limit, shared parts could expand a small
+      // object into a huge copy.
       maxValues: Math.min(maxBytes, HISTORY.maxCopiedValues),
       cut: (_, limit) => {
         if (limit === 'size') throw TOO_LARGE;
@@ -119,7 +123,7 @@ class Copier {
     });
   }
 
-  /** An event may be an instance of a class, and keeps its `type` whatever names are secret. */
+  /** Copies an event, which may be a class instance. Its `type` is never redacted. */
   readonly event = (event: unknown): unknown => {
     if (typeof event !== 'object' || event === null) return this.#copy(event);
     const fields = this.#copy(isPlain(event) ? event : { ...event });
@@ -141,7 +145,7 @@ class Copier {
       return value;
     if (isPlain(value)) return enter(value, this.#withoutProto(value));
     if (isCollection(value)) return enter(value);
-    // The fields of an error may hold a whole request with its secrets.
+    // Copy an error as a plain object, so it is redacted too: it may hold a request with secrets.
     if (isError(value)) {
       return enter(
         value,
@@ -151,7 +155,7 @@ class Copier {
     return isReference(value) ? value : this.#leaveOut();
   };
 
-  /** The codec refuses a field of this name. */
+  /** Removes a `__proto__` field, which the codec rejects. */
   #withoutProto(fields: object): object {
     if (!Object.hasOwn(fields, '__proto__')) return fields;
     this.#leaveOut();

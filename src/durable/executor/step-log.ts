@@ -1,6 +1,6 @@
 /**
- * The steps of the root machine since the last record, for the history and the feeds. They have no
- * numbers yet: an execution that is spoiled takes its steps with it.
+ * Collects the root machine's transitions since the last record, for the history and the feeds.
+ * They are numbered only when written, since an invalid execution is discarded with its log.
  */
 import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -13,9 +13,9 @@ import { writeContext } from '../record/step-entry.ts';
 import type { RootState, StepWatch } from './logic/effects.ts';
 import { hiddenFacts, openFacts } from './step-facts.ts';
 
-/** Who gets the steps. */
+/** The consumers of the transitions: the history and the number of feeds. */
 export interface StepReaders {
-  /** Null without a history. */
+  /** Selects the fields to redact in the history. Null if there is no history. */
   readonly isSecret: IsSecret | null;
   readonly feeds: number;
 }
@@ -26,19 +26,19 @@ export interface Step {
   readonly by: string | null;
   readonly from: StateValue | null;
   readonly to: StateValue;
-  /** The facts for the history and for feeds; null without such a reader. */
+  /** The encoded events, redacted for the history and whole for feeds. Null if not needed. */
   readonly hidden: Uint8Array | null;
   readonly open: Uint8Array | null;
 }
 
-/** The steps of one write. */
+/** The transitions of one write. */
 export interface Steps {
   readonly list: readonly Step[];
-  /** After the last step. Null without feeds. */
+  /** The encoded context after the last transition. Null without feeds. */
   readonly context: Uint8Array | null;
 }
 
-/** A step with its values still as the machine has them. */
+/** A transition whose events are not encoded yet. */
 export interface Draft extends Pick<Step, 'at' | 'by' | 'from' | 'to'> {
   readonly event: EventObject;
   readonly emitted: readonly unknown[];
@@ -50,11 +50,13 @@ export class StepLog implements StepWatch {
   readonly #warn: (error: unknown) => void;
   #steps: Step[] = [];
   #bytes = 0;
-  /** XState emits behind the transition, so the last step stays open until the next one. */
+  /**
+   * XState emits events after the transition returns, so the last one stays open until the next.
+   */
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
   #hasEdges = false;
-  /** The event from outside that is about to run. */
+  /** The external event that is about to run, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
 
   constructor(readers: StepReaders, clock: Pick<Clock, 'wallNow'>, warn: (error: unknown) => void) {
@@ -63,12 +65,12 @@ export class StepLog implements StepWatch {
     this.#warn = warn;
   }
 
-  /** Only the step of this very event is by that sender, and none that follows from it. */
+  /** Attributes the transition of this event to `by`, but not the transitions that it causes. */
   expect(event: EventObject, by: string | null): void {
     this.#sent = { event, by };
   }
 
-  /** Names who has begun the entity. */
+  /** Attributes the initial transition to whoever created the entity. */
   begunBy(by: string | null): void {
     this.#close();
     const [first] = this.#steps;
@@ -98,13 +100,17 @@ export class StepLog implements StepWatch {
     return true;
   }
 
-  /** Whether the next write should take no further event. Each row of a feed has the context. */
+  /** Whether the next write should take no more events. Each feed row includes the context. */
   isFull(recordBytes: number): boolean {
     this.#close();
     return this.#bytesWith(recordBytes) >= HISTORY.fullBytes;
   }
 
-  /** For the next record. @throws NotStorableError when no write has room for the steps */
+  /**
+   * Removes the transitions for the next record.
+   *
+   * @throws NotStorableError if they exceed a write
+   */
   take(context: unknown): Steps | undefined {
     this.#close();
     const list = this.#steps;
@@ -128,7 +134,7 @@ export class StepLog implements StepWatch {
     const draft = this.#draft;
     if (draft === null) return;
     this.#draft = null;
-    // Beyond the limit `take` throws, and the values would only fill the memory.
+    // Above the limit `take` will throw, so encoding more events would only waste memory.
     const readers = this.#bytes > HISTORY.maxWriteBytes ? NO_READERS : this.#readers;
     const step = stepOf(draft, readers, this.#warn);
     this.#steps.push(step);
@@ -138,7 +144,7 @@ export class StepLog implements StepWatch {
 
 const NO_READERS: StepReaders = { isSecret: null, feeds: 0 };
 
-/** `warn` hears when a feed misses something: a program may depend on it. */
+/** Encodes a draft. `warn` is called if a feed loses data, since the application may need it. */
 export function stepOf(
   { event, emitted, ...step }: Draft,
   { isSecret, feeds }: StepReaders,

@@ -1,8 +1,8 @@
 /**
- * What a record does with values that it cannot hold. The state is stored whole or refused:
- * contexts, inputs, delayed events and the entity's output. Results of children and the events of
- * actions are seldom read again, and must not stop an entity. They are stored without their
- * unstorable parts, and with a mark, so that it is told when one is read after all.
+ * Handles values that a record cannot hold. State is stored whole or refused: contexts, inputs,
+ * delayed events and the entity's output. The results of children and the events of actions are
+ * seldom read again, and must not halt an entity. They are stored without their unstorable parts
+ * and with a marker, so that reading one later causes a warning.
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -19,9 +19,9 @@ import { isActor } from './logic/outward.ts';
 import { type EndedState, keptStateOf } from './logic/places.ts';
 import { marked, withMarks } from './logic/trimmed.ts';
 
-/** Values in one trimmed copy. A connection or a subscription can lead to very many. */
+/** Maximum of values in a trimmed copy. A connection or a subscription can reach very many. */
 const MAX_VALUES = 10_000;
-/** So many characters or bytes count as one value. */
+/** This many characters or bytes count as one value. */
 const BYTES_PER_VALUE = 100;
 const MAX_DEPTH = 32;
 
@@ -29,11 +29,11 @@ const MAX_DEPTH = 32;
 export interface Storage {
   /** Why the value cannot be written; null if it can. */
   faultOf(value: unknown): string | null;
-  /** Whether the object is a reference that a record holds as it is. */
+  /** Whether the object is a reference that a record can store unchanged. */
   isKnown(value: object): boolean;
 }
 
-/** The actor with trimmed outputs and errors of all actors below it. */
+/** Returns the actor with the outputs and errors of all its descendants trimmed. */
 export function trimmedChildren(actor: StoredActor, storage: Storage): StoredActor {
   const children = Object.entries(actor.children ?? {}).map(([id, child]) => {
     const snapshot = trimmedChildren(child.snapshot, storage);
@@ -43,7 +43,7 @@ export function trimmedChildren(actor: StoredActor, storage: Storage): StoredAct
   return actor.children ? { ...actor, children: Object.fromEntries(children) } : actor;
 }
 
-/** The effect runs with its whole values. Only a repetition after a crash gets the trimmed ones. */
+/** Trims the stored form of an effect. Only a rerun after a crash sees the trimmed values. */
 export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEffect {
   const fields = Object.entries(effect);
   const faults = fields.map(([key, value]) => storage.faultOf({ [key]: value }));
@@ -57,7 +57,7 @@ export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEff
 
 const PLAIN_CODEC = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
 const ENDED_LIMITS = { maxValues: MAX_VALUES, maxBytes: MAX_VALUES * BYTES_PER_VALUE };
-/** Without references, an ended actor leads to no cycle, and keeps no question open. */
+/** Ended actors are stored without references, so they form no cycle and hold no `replyTo`. */
 const PLAIN_DATA: Storage = {
   faultOf: (value) => PLAIN_CODEC.faultOf(value, ENDED_LIMITS),
   isKnown: () => false,
@@ -75,7 +75,8 @@ export function endedStateOf(actor: AnyActorRef): EndedState {
   const fields = Object.entries({ value, tags, context, output, error, sources })
     .filter(([, field]) => field !== undefined)
     .map(([key, field]) => [key, kept(field, PLAIN_DATA)]);
-  // XState leaves the children of a failed actor running, but no other process starts them again.
+  // An active actor is stored as stopped. XState leaves the children of a failed actor running, but
+  // no other process would restart them.
   const state = { status: status === 'active' ? 'stopped' : status, ...Object.fromEntries(fields) };
   endedStates.set(snapshot, state);
   return state;
@@ -111,7 +112,7 @@ function firstParts(container: object, count: number): object {
   if (Array.isArray(container)) return container.slice(0, count);
   if (isSet(container)) return new Set([...container].slice(0, count));
   if (isMap(container)) return new Map([...container].slice(0, count));
-  // `onSnapshot` events hold whole snapshots.
+  // Skip the live fields of snapshots, which `onSnapshot` events contain whole.
   const skipped = ['__proto__', ...liveFieldsOf(container)];
   const fields = Object.entries(container).filter(
     ([key, each]) => !skipped.includes(key) && typeof each !== 'function',

@@ -1,4 +1,4 @@
-/** The references of a node, for `check` and `migrateAll`, which have no node to use them on. */
+/** Unusable references for `check` and `migrateAll`, which run without a node. */
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { type RefHost, refCodec } from '../../actors/refs/ref.ts';
 import { NodeId } from '../../membership/node-id.ts';
@@ -7,7 +7,7 @@ import { storedReferences } from '../record/stored-references.ts';
 export const NO_NODE_ID = NodeId.create('migration', 'localhost', 1);
 
 export class InertReferences implements RefHost {
-  /** The machine may catch the error, so it is kept, too. */
+  /** The last error thrown. It is kept because the machine may catch it. */
   #refusal: Error | null = null;
 
   readonly refTo = (kind: string, key: string) => new EntityRef(this, kind, key);
@@ -35,7 +35,7 @@ export class InertReferences implements RefHost {
     return this.#refuse();
   }
 
-  /** The error of a reference that was used since the last call, or null. */
+  /** Returns and clears the error of a reference that was used since the last call, or null. */
   takeRefusal(): Error | null {
     const refusal = this.#refusal;
     this.#refusal = null;

@@ -1,6 +1,4 @@
-/**
- * What `migrateAll` has to know of the nodes: which of them own the shards, and what they serve.
- */
+/** Finds out for `migrateAll` which nodes own the shards, and which versions they serve. */
 import { EntityError } from '../../errors/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { leaseOf } from '../ownership/lease.ts';
@@ -8,9 +6,9 @@ import { isOld, versionOf } from '../ownership/ranks.ts';
 import { pause } from '../ownership/waits.ts';
 import type { Life, LifeRow, ShardRow, StoreSession } from '../store/entity-store.ts';
 
-/** No life has this number, so its renewal only reads the others. */
+/** No lease has this id, so renewing it only reads the other leases. */
 const NOBODY: Life = 0;
-/** Between two looks at the beat of a node that may have died. */
+/** The interval for polling the renewal count of a node that may have died. */
 const LOOK_MS = 250;
 
 export class Owners {
@@ -18,7 +16,7 @@ export class Owners {
   readonly #kind: { readonly name: string; readonly version: number };
   readonly #clock: Clock;
   #shards = new Map<number, ShardRow>();
-  /** Lives whose beat has stood still at this number. Without other nodes nobody ends them. */
+  /** The renewal counts of leases that have expired. Only another node would end these leases. */
   readonly #silent = new Map<Life, number>();
 
   constructor(session: StoreSession, kind: { name: string; version: number }, clock: Clock) {
@@ -27,12 +25,16 @@ export class Owners {
     this.#clock = clock;
   }
 
-  /** The last owner of the shard, living or not. */
+  /** The lease id of the shard's last owner, whether or not that lease is still active. */
   lifeOf(shard: number): Life {
     return this.#shards.get(shard)?.life ?? NOBODY;
   }
 
-  /** @throws EntityError while a node runs that could not read the new records; StoreError */
+  /**
+   * Reloads the shard owners, and waits until the leases of incompatible nodes have expired.
+   *
+   * @throws EntityError if a running node could not read the new records; StoreError
+   */
   async look(): Promise<void> {
     const rows = (await this.#session.shards()).filter(({ kind }) => kind === this.#kind.name);
     this.#shards = new Map(rows.map((row) => [row.shard, row]));
@@ -60,7 +62,7 @@ export class Owners {
     const { name, version } = this.#kind;
     // A rank of 0 takes no shards.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // The first write marks all shards of its life, also those of other kinds.
+    // A lease's first write marks all of its shards, including those of other kinds.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -1,6 +1,6 @@
 /**
- * Loads stored entities as a node does, but without one: no timer rings, and no effect runs, since
- * nobody calls `act`.
+ * A dry run that loads stored entities as a node does, but without a node. No timer fires, and no
+ * effect runs because `act` is never called.
  */
 import { createEmptyActor } from 'xstate';
 import type { IndexValueError } from '../../errors/durable.ts';
@@ -32,13 +32,13 @@ import type { Fields } from '../store/search.ts';
 import { InertReferences, NO_NODE_ID } from './inert-references.ts';
 import type { Verdict } from './report.ts';
 
-/** The next record of an entity under the present machine. */
+/** The result of a dry run for one entity, with its next record under the current machine. */
 export interface Rehearsed extends Verdict {
-  /** Null for an entity that does not fit. */
+  /** Null if the entity is incompatible. */
   readonly next: { readonly written: Written; readonly life: string } | null;
 }
 
-/** A step that a migration starts waits for a node, and uses up no attempt here. */
+/** Grants no permits, so a step that a migration starts waits for a node and uses no attempt. */
 class NoTurns extends NodeTurns {
   override of(): Turns {
     return new Turns(0);
@@ -51,7 +51,7 @@ export class Rehearsal {
   readonly envelopes = new EnvelopeCodec();
   readonly #kind: EntityKind;
   readonly #host: Omit<ExecutionHost, 'id' | 'self' | 'steps'>;
-  /** Of the context of a new entity. Null until the first stored one needs them. */
+  /** The context fields of a new entity. Null until they are first needed. */
   #fields: readonly string[] | null = null;
 
   constructor(kind: EntityKind, clock: Clock, random: Random) {
@@ -76,7 +76,7 @@ export class Rehearsal {
     };
   }
 
-  /** Null for bytes that this release cannot read. */
+  /** The machine version that wrote the record. Null if this release cannot read the bytes. */
   versionOf(body: Uint8Array): number | null {
     try {
       return this.envelopes.read(body).version;
@@ -110,7 +110,7 @@ export class Rehearsal {
     return { isOutdated, misfits, next };
   }
 
-  /** Adds to `misfits`, also when it throws. */
+  /** Appends to `incompatibilities`, even when it throws. */
   #load(key: string, { record, version }: Envelope, misfits: Placed[]): Rehearsed['next'] {
     const kind = this.#kind;
     const fit = (stored: EntityRecord) => {
@@ -122,8 +122,8 @@ export class Rehearsal {
       );
       return fitted;
     };
-    // A child that a migration starts may send to its parent, and the row may name a feed.
-    // Only the nodes know their `secretNames`, so the history gets no field of such an event.
+    // Always log transitions: a child that a migration starts may send to its parent, and the row
+    // may name a feed. Only nodes know their `secretNames`, so the history redacts every field.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -135,7 +135,7 @@ export class Rehearsal {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // An earlier record may have failed in the middle of its call.
+    // Clear any refusal left by an earlier record that failed midway.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, fit });
     try {
@@ -143,7 +143,7 @@ export class Rehearsal {
       const written = execution.record();
       const refusal = this.#references.takeRefusal();
       if (refusal) throw refusal;
-      // A question that nothing holds any more ends with `undefined`.
+      // A request whose `replyTo` is no longer held gets the reply `undefined`.
       const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
       if (
         execution.carried.hasDropped ||
@@ -165,8 +165,8 @@ export class Rehearsal {
 }
 
 /**
- * The fields that have a value in the context of a new entity. Without `input`, an empty object
- * stands for the input, which many machines take. None when the context cannot be computed so.
+ * The context fields that have a value in a new entity. A kind without an `input` function gets
+ * `{}` as input, which many machines accept. Empty if the context cannot be computed that way.
  */
 function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
   try {

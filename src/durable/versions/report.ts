@@ -1,34 +1,34 @@
-/** Counts the misfits of many entities, in memory that does not grow with their number. */
+/** Aggregates the incompatibilities of many entities in bounded memory. */
 import { type HaltingReason, halts, type Placed, type WarningReason } from '../executor/misfits.ts';
 
 interface Counted<TReason> {
   readonly reason: TReason;
-  /** The version, state, actor, delay, action or field. */
+  /** The name of the affected version, state, actor, delay, action or field. */
   readonly name: string;
-  /** Of entities. */
+  /** The number of affected entities. */
   readonly count: number;
-  /** Up to ten. */
+  /** The keys of up to ten affected entities. */
   readonly keys: readonly string[];
-  /** A sentence for people, such as "312 in `charging` wait for ...". */
+  /** A readable summary, such as "312 in `charging` wait for ...". */
   readonly text: string;
   readonly remedy: string;
 }
 
-/** Entities that will stand still, or with `not_started` go on without new work. */
+/** Entities that will halt or, with `not_started`, continue without the new work. */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 
-/** Entities that go on, but perhaps not as it is meant. */
+/** Entities that will continue, but perhaps not as intended. */
 export type Warning = Counted<WarningReason>;
 
 export interface Report {
   /** False if there are `otherClusters`, or any finding other than `not_started`. */
   readonly ok: boolean;
   readonly total: number;
-  /** Written by another version or without a value of `index`, when they were read. */
+  /** The entities that, when read, were written by another version or lacked an `index` value. */
   readonly outdated: number;
-  /** Those of them that `migrateAll` has written. */
+  /** The outdated entities that `migrateAll` has rewritten. */
   readonly migrated: number;
-  /** Those that halt come first, and the frequent before the rare. */
+  /** Halting findings come first, then the more frequent ones. */
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
   /**
@@ -40,7 +40,7 @@ export interface Report {
 
 export type Progress = Pick<Report, 'total' | 'outdated' | 'migrated'>;
 
-/** What was found of one entity. */
+/** The result for one entity. */
 export interface Verdict {
   readonly isOutdated: boolean;
   readonly isMigrated?: boolean;
@@ -48,9 +48,9 @@ export interface Verdict {
 }
 
 const MAX_KEYS = 10;
-/** States that one sentence names. */
+/** Maximum of states listed in one summary. */
 const MAX_STATES = 5;
-/** A migration may make up a name for each entity. Further names are counted as one. */
+/** Maximum of groups, since a migration may generate a name per entity. The rest are merged. */
 const MAX_NAMES = 1_000;
 const OTHERS = { name: '…', ofMany: 'have further findings of this sort', inside: [], state: null };
 
@@ -74,7 +74,7 @@ export class Tally {
     if (isOutdated) this.#progress.outdated += 1;
     if (isMigrated) this.#progress.migrated += 1;
     const groups = new Set<Group>();
-    // An entity that stands still misses nothing else.
+    // If the entity halts, its other incompatibilities do not matter.
     for (const misfit of misfits.some(halts) ? misfits.filter(halts) : misfits) {
       const group = this.#groupOf(misfit);
       if (group.states.size <= MAX_STATES) group.states.add(misfit.state || null);
@@ -119,7 +119,7 @@ function counted({ first, keys, states, count }: Group): Counted<Placed['reason'
   return { reason, name, count, keys, text, remedy };
 }
 
-/** Each text about many begins with its verb. */
+/** Converts a plural message to the singular. Each plural message starts with its verb. */
 function inSingular(text: string): string {
   const irregular: Record<string, string> = {
     are: 'is',

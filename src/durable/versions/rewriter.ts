@@ -1,7 +1,7 @@
 /**
- * Writes migrated records beside running nodes. It writes in the name of the owner of each shard,
- * and names the tag that it has read. So either this write or one of the node comes first, and the
- * other side reads again, as after a late write of an earlier owner.
+ * Writes migrated records while nodes are running. Each write uses the lease of the shard's owner
+ * and the compare-and-swap tag that was read. Either this write or the node's wins, and the loser
+ * reads again, as it would after a late write by a previous owner.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -17,11 +17,13 @@ import { Owners } from './owners.ts';
 import type { Rehearsal } from './rehearsal.ts';
 import type { Verdict } from './report.ts';
 
-/** For one page. With their pauses they outlast a hand-over, or a restart of the store. */
+/**
+ * Maximum of retries per page. With backoff, they outlast a hand-over or a restart of the store.
+ */
 const MAX_ROUNDS = 20;
-/** After a write without a reply, the store has so long to tell what became of it. */
+/** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
-/** A node looks for due entities each minute, and finds those of the next two. */
+/** Nodes poll for due entities every minute, two minutes ahead, so may miss a nearer deadline. */
 const UNSEEN_MS = 120_000;
 
 export class Rewriter {
@@ -48,7 +50,7 @@ export class Rewriter {
       posted: () => {},
       refused: () => {},
       rewound: () => {},
-      // The report has what the functions of the index have failed at.
+      // Failures of index functions are already in the report.
       troubled: () => {},
     };
   }
@@ -58,7 +60,11 @@ export class Rewriter {
     return this.#owners.look();
   }
 
-  /** By key. An entity that was forgotten meanwhile is missing. @throws EntityError, StoreError */
+  /**
+   * Returns verdicts by key, omitting entities deleted meanwhile.
+   *
+   * @throws EntityError, StoreError
+   */
   async page(records: readonly ScannedRecord[]): Promise<ReadonlyMap<string, Verdict>> {
     const { name, version } = this.#kind;
     const verdicts = new Map<string, Verdict>();
@@ -85,7 +91,7 @@ export class Rewriter {
     return verdicts;
   }
 
-  /** Returns the errors by key. */
+  /** Tries to rewrite each key once, and returns the errors by key. */
   async #round(keys: readonly string[], verdicts: Map<string, Verdict>) {
     try {
       await this.#owners.look();
@@ -115,7 +121,7 @@ export class Rewriter {
     const { written, life } = next;
     const { due, receipts } = written;
     const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
-    // An answer to no question only wakes the entity, and nodes find messages sooner than delays.
+    // A reply to no request only wakes the entity. Nodes notice messages sooner than new delays.
     const nobody = { kind: kind.name, key, life: '-', id: '-' };
     const isSoon = isNews && due < clock.wallNow() + UNSEEN_MS;
     const messages = [

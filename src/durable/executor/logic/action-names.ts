@@ -1,7 +1,8 @@
 /**
- * Names for the actions of a machine, so that another process finds the function of a stored
- * effect. A name begins with the way from the root to its machine. Actions of `setup` keep their
- * names behind that; an inline one is named by its place and its text.
+ * Names the actions of a machine, so that another process can find the function of a stored effect.
+ * A name starts with the path from the root machine to the action's machine. An action from `setup`
+ * continues with its own name; an inline action with its state, its index there and a hash of its
+ * source code.
  */
 import { types } from 'node:util';
 import type {
@@ -37,16 +38,16 @@ interface Call {
   readonly step: number;
   readonly info: Info;
   readonly params: unknown;
-  /** Of a stored effect that runs again. */
+  /** The original key, when a stored effect runs again. */
   readonly key?: string | undefined;
 }
 
-/** Enough of the text of a function to find it in a file. */
+/** Enough of a function's source code to find it in a file. */
 const SHOWN_CHARS = 80;
-/** Places of one kind that are warned of. More would only repeat the advice. */
+/** Maximum of distinct warnings per kind. More would only repeat the advice. */
 const MAX_WARNINGS = 100;
 
-/** The actions of one kind of entities. */
+/** Maps between the action functions of one kind and their stored names. */
 export class ActionNames {
   readonly #root: AnyActorLogic;
   readonly #rootName: string;
@@ -58,15 +59,15 @@ export class ActionNames {
     this.#rootName = name;
   }
 
-  /** `name` is the way to the machine. */
+  /** Registers the actions of a machine. `name` is the machine's path from the root machine. */
   add(machine: AnyStateMachine, name: string): void {
     for (const [end, action] of functionsOf(machine)) this.#names.set(action, name + end);
   }
 
   /**
-   * The call of a stored action.
+   * Rebuilds the effect of a stored action, so that it can run again.
    *
-   * @throws UnreadableRecordError when the machine has no action of the name
+   * @throws UnreadableRecordError when the machine has no action with that name
    */
   again(
     stored: StoredAction,
@@ -95,7 +96,7 @@ export class ActionNames {
     return this.#find(name, this.#root, this.#rootName) !== undefined;
   }
 
-  /** Follows the way in the name, so that each way to a shared or recursive machine is valid. */
+  /** Follows the path in the name, so that every path to a shared or recursive machine resolves. */
   #find(name: string, logic: AnyActorLogic, way: string): Exec | undefined {
     if (!isMachine(logic) || !name.startsWith(way)) return undefined;
     let found = functionsOf(logic).get(name.slice(way.length));
@@ -105,7 +106,7 @@ export class ActionNames {
     return found;
   }
 
-  /** The call of an action, to run once the record is stored. */
+  /** Wraps a call of an action as an effect, which runs once the record is stored. */
   effect(exec: Exec, { host, self, step, info, params, key = host.nextKey() }: Call): Effect {
     const name = this.#names.get(exec);
     if (name === undefined) this.#warnOfNoName(host, exec);
@@ -114,10 +115,10 @@ export class ActionNames {
       const look = () => {
         if (hasChanged?.()) this.warnOfChange(host, `The action ${labelOf(exec, name)}`);
       };
-      // `key` is documented for actions of entities, and unknown to the types of XState.
+      // `key` is a documented argument of entity actions, but XState's types do not declare it.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
       look();
-      // Other objects with `then`, such as query builders, would begin their work at this call.
+      // Only native promises count: calling `then` on a query builder would start its query.
       if (!types.isPromise(result)) return;
       this.#warnOfPromise(host, labelOf(exec, name));
       result.then(look, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
@@ -133,7 +134,7 @@ export class ActionNames {
     return { self, step, kind: 'other', run, store };
   }
 
-  /** `who` has changed a context in place. */
+  /** Warns that code has mutated a context. `who` names that code in the message. */
   warnOfChange(host: EffectHost, who: string): void {
     this.#warnOnce(
       host,
@@ -142,7 +143,7 @@ export class ActionNames {
     );
   }
 
-  /** A function that was made while an action ran cannot be found in another process. */
+  /** A function created inside another action has no name, so another process cannot find it. */
   #warnOfNoName(host: EffectHost, exec: Exec): void {
     this.#warnOnce(
       host,
@@ -172,7 +173,7 @@ function labelOf(exec: Exec, name: string | undefined): string {
 }
 
 interface Child {
-  /** What the child adds to the way of its parent. */
+  /** The segment that the child appends to its parent's path. */
   readonly step: string;
   readonly isGetter: boolean;
   read(): AnyActorLogic;
@@ -203,7 +204,7 @@ export function actionsOf(state: StateNode): readonly unknown[] {
 
 const functions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Exec>>();
 
-/** The functions of a machine, by the ends of their names. */
+/** The action functions of a machine, keyed by the part of the name after the machine's path. */
 function functionsOf(machine: AnyStateMachine): ReadonlyMap<string, Exec> {
   const known = functions.get(machine);
   if (known) return known;
@@ -225,7 +226,10 @@ function isExec(action: unknown): action is Exec {
   return typeof action === 'function';
 }
 
-/** A changed function gets another name, so that no release runs its own in place of an old one. */
+/**
+ * Hashes the source code. An edited function gets a new name, so a new version of the application
+ * never runs its code in place of the stored action.
+ */
 function digest(action: Exec): string {
   let sum = 7;
   for (const char of String(action)) sum = (Math.imul(sum, 31) + (char.codePointAt(0) ?? 0)) | 0;

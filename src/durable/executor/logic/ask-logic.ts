@@ -1,6 +1,7 @@
 /**
- * An `askEntity` in an entity. Its question is a stored message, which leaves with the write that
- * has the invocation. The answer is a row in the inbox of the asker, which may sleep until then.
+ * Runs an `askEntity` invocation inside an entity. The request is a stored message, written
+ * together with the record that contains the invocation. The reply arrives as a row in the caller's
+ * inbox, so the caller may sleep while it waits.
  */
 import type { AnyActorLogic, AnyActorRef, AnyActorScope } from 'xstate';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
@@ -18,12 +19,12 @@ import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, tellSelf, without } from './invoked-state.ts';
 
 /**
- * A deadline is a delayed event of this type, with a refusal as its answer. So it is stored like
- * any delay, and a release without `timeoutMs` keeps it, too.
+ * The event that delivers a reply. A timeout is a delayed event of this type that carries a
+ * refusal. It is therefore stored like any delay, and releases without `timeoutMs` keep it too.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
-/** Begins the id of the question, and that of no other question. */
+/** Prefix of the request ids of `askEntity`. No other request id starts with it. */
 const ID_PREFIX = '?';
 
 const wrapped = new WeakSet<AnyActorLogic>();
@@ -39,7 +40,7 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     const to = new EntityRef({ entities: null }, kind, String(key));
     const host = hostOf(scope);
     host.ask(to, { ...fieldsOf(payload), type }, questionOf(state));
-    // After a repair the question is asked anew, and the first one may have left its deadline.
+    // A repair sends the request again, and the first request's timeout may still be scheduled.
     host.cancel(scope.self, DEADLINE_ID);
     if (timeoutMs !== undefined) {
       const refused = `${to.id} has not answered within ${timeoutMs} ms, and may still run the event`;
@@ -56,7 +57,7 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // The record has a promise in this place, or a migration has added the invocation.
+      // The record had a promise under this id, or a migration has added the invocation.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else tellSelf(scope, { type: GO_ON });
     },
@@ -83,19 +84,20 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // Otherwise the receiver has taken the event, and then failed to answer or passed it on.
+  // A refusal by anyone but the receiver means that the receiver accepted the event, and then
+  // failed to reply or forwarded it.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);
   return { error: new EntityError(asked, reason, delivered, { cause }) };
 }
 
-/** The number at the end of the key is unique in one life of the entity. */
+/** Derives the request id from the number that ends the key, which is unique per generation. */
 function questionOf({ key }: CodeState): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);
 }
 
-/** Whether an invocation has asked the question, and no program. */
+/** Whether the request was sent by an `askEntity` invocation rather than by the application. */
 export function isOfInvocation(id: string): boolean {
   return id.startsWith(ID_PREFIX);
 }
@@ -105,7 +107,7 @@ export function isAsking(actor: AnyActorRef): boolean {
   return logic !== undefined && wrapped.has(logic);
 }
 
-/** Whether the actor is the invocation that has asked the question. */
+/** Whether the actor is the invocation that sent the request with this id. */
 export function awaitsAnswer(actor: AnyActorRef, id: string): boolean {
   return isAsking(actor) && questionOf(actor.getSnapshot()) === id;
 }

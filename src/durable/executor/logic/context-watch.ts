@@ -1,8 +1,8 @@
-/** Finds code that changes a context in place, by the bytes of the context before and after it. */
+/** Detects code that mutates a context, by comparing the encoded context before and after it. */
 import { Writer } from '../../../wire/payload/writer.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
-/** A larger context is not watched, since each step and each action would write it twice. */
+/** Larger contexts are not checked, since each transition and action would encode them twice. */
 const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
 
 const writer = new Writer(ANY_REFERENCE, true);
@@ -21,7 +21,7 @@ function bytesOf(context: unknown): Buffer | null {
   try {
     return writer.stored(context, WATCHED) === null ? writer.finishCopy(0) : null;
   } catch {
-    // The write of the record tells of a context that cannot be stored.
+    // A context that cannot be stored is reported when the record is written.
     return null;
   }
 }

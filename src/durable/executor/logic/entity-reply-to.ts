@@ -1,11 +1,11 @@
 import { type Asker, ReplyTo } from '../../../actors/association/reply-to.ts';
 import type { StoredQuestion } from '../../record/entity-record.ts';
 
-/** Takes the answers of an entity. */
+/** Receives the replies that are sent to an entity's `replyTo` objects. */
 export interface AnswerHost {
-  /** `isLent`: the answer may come from an actor outside. */
+  /** `isDelegated`: the reply may come from an actor outside the entity. */
   answer(question: StoredQuestion, value: unknown, isLent: boolean): void;
-  /** False when the question has its answer. */
+  /** Delegates the request to an outside actor. False if the request already has a reply. */
   lend(replyTo: EntityReplyTo): boolean;
 }
 
@@ -22,7 +22,7 @@ export class EntityReplyTo extends ReplyTo {
     this.#host = host;
   }
 
-  /** An actor that is no entity gets a reference to it. */
+  /** Called when the reference is handed to an actor that is not an entity. */
   override lend(onClosed: () => void): boolean {
     if (this.isDone || !this.#host.lend(this)) return false;
     this.#isLent = true;

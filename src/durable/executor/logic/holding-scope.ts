@@ -1,4 +1,4 @@
-/** Holds the effects of XState's machines until the state is stored. */
+/** An XState actor scope that holds back a machine's effects until its state is stored. */
 import {
   type AnyActorRef,
   type AnyActorScope,
@@ -33,22 +33,22 @@ import { keptStateOf } from './places.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 
-/** The scope in which the logic of one actor computes. */
+/** The scope in which one actor's logic computes its transitions. */
 export class HoldingScope {
   readonly hosted: HostedSystem;
   readonly #scope: AnyActorScope;
-  /** Of the machine, for errors. */
+  /** The machine's name, for error messages. */
   readonly #name: string;
   readonly #names: ActionNames;
-  /** Null where the transitions do not tell which events are of use to the actor. */
+  /** Null if the chart does not show which events the actor handles (wrapped or other logic). */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
   #step = 0;
-  /** Children of `spawnChild` without an id, in this transition. */
+  /** The children that `spawnChild` has created without an id during this transition. */
   #unnamed: AnyActorRef[] = [];
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
-  /** What a transition that may be refused has asked for so far. Null in all others. */
+  /** The calls buffered by a transition that may be refused. Null during other transitions. */
   #waiting: (() => void)[] | null = null;
 
   constructor(
@@ -75,7 +75,7 @@ export class HoldingScope {
     };
   }
 
-  /** For one transition. With `mayBeRefused`, nothing leaves the scope before `release`. */
+  /** Starts a transition. With `mayBeRefused`, all its calls are buffered until `release`. */
   begin(mayBeRefused: boolean): AnyActorScope {
     this.#step = this.hosted.host.step;
     this.#waiting = mayBeRefused ? [] : null;
@@ -89,12 +89,12 @@ export class HoldingScope {
     if (waiting) for (const run of waiting) run();
   }
 
-  /** Leaves nothing of the transition. */
+  /** Drops the buffered calls of a refused transition. */
   discard(): void {
     this.#waiting = null;
   }
 
-  /** The snapshot with all its children. */
+  /** Returns the snapshot with each unnamed child listed under its generated id. */
   finish(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
     if (this.#unnamed.length === 0) return snapshot;
     const { undefined: _last, ...children }: Record<string, AnyActorRef> = snapshot.children;
@@ -104,8 +104,8 @@ export class HoldingScope {
   }
 
   /**
-   * XState lets a child run on when it has lost its place among the children, but a record has only
-   * those. `made`: all children that the transition has made.
+   * Warns about children that still run but are missing from `children`. XState keeps them running,
+   * but a record stores only the listed ones. `made`: all children that the transition created.
    */
   warnOfLost(
     before: AnyMachineSnapshot | null,
@@ -147,11 +147,11 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
-    // The stand-in of an ended child has no parent, so XState would refuse to stop it.
+    // The stub of an ended child has no parent, so XState would refuse to stop it.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
-      // The rest of the transition may look for the `systemId`, or give it to another actor.
+      // Stop it now: the rest of the transition may look up the `systemId` or reuse it.
       this.hosted.noteEffect();
       this.#scope.actionExecutor(held);
     } else this.#inOrder(() => this.#scope.actionExecutor(held));
@@ -185,7 +185,7 @@ export class HoldingScope {
       if (!(replyTo instanceof ActorRefBase)) return undefined;
       if (replyTo instanceof EntityRef) return this.#answerEntity(replyTo, answer(info));
       if (replyTo instanceof EntityReplyTo) {
-        // The answer is part of the record, and leaves after the write.
+        // Compute the reply now, since it is part of the record. It is sent after the write.
         const value = answer(info);
         return () => sendTo(replyTo, value);
       }
@@ -194,19 +194,22 @@ export class HoldingScope {
     return () => host.hold(this.#names.effect(exec, call));
   }
 
-  /** XState takes the machine itself for a missing target, and leaves no sign of that. */
+  /**
+   * Warns about a `sendTo` to the machine itself that no state handles. XState silently uses the
+   * machine itself when the target is undefined.
+   */
   #checkOwn({ type }: EventObject): void {
     if (this.#machine === null || !ignoresEverywhere(this.#machine, type)) return;
     const what = `sendTo in '${this.#name}' sends ${preview(type)} to the machine itself, as it does when its target is undefined, and no state takes that event`;
     this.#defer(() => {
-      // Any event may set off an `always`.
+      // Any event can trigger an `always` transition, so this one may be intended.
       const next = getNextTransitions(this.#scope.self.getSnapshot());
       if (next.some(({ eventType }) => eventType === '')) return;
       this.hosted.host.warn(new NotDurableError(what, 'Give it a target, or add a transition.'));
     });
   }
 
-  /** The answer is a stored message, like one of `sendTo`. */
+  /** Replies to another entity with a stored message, as `sendTo` would. */
   #answerEntity(to: EntityRef, answer: unknown): Exec {
     const { host } = this.hosted;
     if (isEvent(answer)) return () => this.#defer(() => host.sendOut(this.#scope.self, to, answer));

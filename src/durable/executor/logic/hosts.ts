@@ -1,6 +1,7 @@
 /**
- * Which execution runs the actors of a system, and what these actors do at this moment. XState
- * tells inspectors of each new actor, event and microstep: logic has no other way to learn of them.
+ * Links an XState actor system to the execution that runs it, and tracks what its actors are doing.
+ * It listens to inspection events, the only way in which XState reports new actors, events and
+ * microsteps.
  */
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
@@ -11,25 +12,25 @@ import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';
 import type { System } from '../../../xstate/systems.ts';
 import type { EffectHost } from './effects.ts';
 
-/** The logic of an actor that computes: a machine, or a function of `fromTransition`. */
+/** Actor logic that only computes transitions: a machine, or a `fromTransition` function. */
 export interface Computing {
   readonly name: string;
   /** False for logic without microsteps, and for a machine with a `maxIterations` of its own. */
   readonly countsMicrosteps: boolean;
-  /** Wraps the logic of a child that XState is making. */
+  /** Wraps the logic of a child that XState is creating. */
   adopt(child: AnyActorRef): void;
 }
 
 export class HostedSystem {
   readonly host: EffectHost;
-  /** The actor that computes or is being restored, and its logic. */
+  /** The actor that is computing a transition or being restored, and its logic. */
   #self: AnyActorRef | null = null;
   #logic: Computing | null = null;
-  /** Takes the children that XState makes for that actor. */
+  /** Collects the children that XState creates for `#self`. */
   #made: AnyActorRef[] | null = null;
-  /** Above 0, an event comes from another event, and not from a caller, a delay or running code. */
+  /** Above 0, events are caused by another event rather than a caller, a delay or running code. */
   #depth = 0;
-  /** The steps that have followed from the last event that came from no other. */
+  /** The transitions since the last external event, counted to detect endless loops. */
   #steps = 0;
   #untouched: EventObject | null = null;
 
@@ -39,23 +40,23 @@ export class HostedSystem {
       this.#hear(told);
       tell?.(told);
     });
-    // XState calls this when an actor ends, behind the last step and what that step has planned.
+    // XState calls this when an actor ends, after its last transition and the deferred work.
     system.scheduler.cancelAll = (actor) => {
       if (!host.isRestoring) host.cancelAll(actor);
     };
   }
 
-  /** True for an event of `send`, until it has led to a new actor or to another event. */
+  /** True for an event from `send` until it has created an actor or caused another event. */
   isUntouched(event: EventObject): boolean {
     return this.#untouched === event;
   }
 
-  /** The event has had an effect that cannot be taken back. */
+  /** Notes that the event has had an effect that cannot be rolled back. */
   noteEffect(): void {
     this.#untouched = null;
   }
 
-  /** Runs code of an actor's logic, in which XState may make children for the actor: `made`. */
+  /** Runs an actor's logic. The children that XState creates meanwhile are appended to `made`. */
   compute<T>(self: AnyActorRef, logic: Computing, run: () => T, made?: AnyActorRef[]): T {
     const outerSelf = this.#self;
     const outerLogic = this.#logic;
@@ -72,7 +73,7 @@ export class HostedSystem {
     }
   }
 
-  /** Runs what follows from a step, such as its `sendTo`. */
+  /** Runs a consequence of a transition, such as its `sendTo`, so its events count as internal. */
   follow<T>(run: () => T): T {
     this.#depth += 1;
     try {
@@ -100,7 +101,7 @@ export class HostedSystem {
       if (isFirst) this.#steps = 0;
       this.#untouched = isFirst && told.sourceRef === undefined ? told.event : null;
     } else if (told.type === '@xstate.actor' && parentOf(told.actorRef) === this.#self) {
-      // A child that is refused has had no effect.
+      // Adopt first: a child that `adopt` refuses must not count as an effect.
       const child = told.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);
@@ -110,7 +111,7 @@ export class HostedSystem {
 }
 
 const systems = new WeakMap<System, HostedSystem>();
-/** While a root actor is made: its logic runs before its system is known outside. */
+/** The host of the root actor being created. Its logic runs before its system is registered. */
 let opening: EffectHost | null = null;
 
 export function createRoot(host: EffectHost, create: () => AnyActorRef): AnyActorRef {
@@ -138,7 +139,10 @@ export function hostOf(scope: Pick<AnyActorScope, 'system'>): EffectHost {
   return hostedOf(scope).host;
 }
 
-/** XState's ids of unnamed children repeat in a later process, where they would replace others. */
+/**
+ * Gives an unnamed child a durable id. The ids that XState generates repeat in a later process,
+ * where a new child would replace a stored one.
+ */
 export function nameActor(scope: AnyActorScope): void {
   if (isUnnamed(scope)) rename(scope, hostOf(scope).nextActorId());
 }

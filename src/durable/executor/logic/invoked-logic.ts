@@ -1,6 +1,6 @@
 /**
- * Promises, callbacks and observables: their state changes at once; their code starts, stops and
- * hears events when the record is stored.
+ * Wraps promises, callbacks and observables. Their state changes immediately, but their code
+ * starts, stops and receives events only after the record is stored.
  */
 import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
@@ -16,14 +16,15 @@ import { withoutKeptReplyTo } from './whole-events.ts';
 const keys = new WeakMap<AnyActorRef, string>();
 
 /**
- * The key of an invocation, which stays the same when a crash repeats the invocation. Pass the key
- * to a payment provider, say, to have the work done once. Undefined outside of entities.
+ * Returns the idempotency key of an invocation, which stays the same when a crash repeats the
+ * invocation. Pass it to a payment provider, for example, so that the work is done only once.
+ * Undefined outside an entity.
  */
 export function invocationKey(self: AnyActorRef): string | undefined {
   return keys.get(self);
 }
 
-/** Whether the actor is a promise, a callback, an observable, or a step outside of its pauses. */
+/** Whether the actor is a promise, a callback, an observable, or a step that is not in backoff. */
 export function isInvokedCode(actor: AnyActorRef): boolean {
   const state = actor.getSnapshot();
   return 'key' in state && !needsNoProcess(state);
@@ -32,17 +33,18 @@ export function isInvokedCode(actor: AnyActorRef): boolean {
 const promises = new WeakSet<AnyActorRef>();
 
 /**
- * Promises end by themselves, while callbacks and observables may run for as long as the entity.
+ * Whether the actor is a promise or a running step. These end by themselves, while callbacks and
+ * observables may run as long as the entity does.
  */
 export function isInvokedPromise(actor: AnyActorRef): boolean {
   return promises.has(actor) || actor.getSnapshot().step?.status === 'running';
 }
 
-/** Events of code that runs, in the order in which they were sent. */
+/** The events that invoked code sends before its `start` has returned, in order. */
 type Early = (() => void)[];
 
 export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
-  // These marks are the same in every copy and build of XState 5.
+  // Detect the type by features that are the same in every copy and build of XState 5.
   const isCallback = hasReceivers(logic);
   const isPromise = !isCallback && endsByValue(logic);
   if (!isCallback && !isPromise && !endsByCompletion(logic)) {
@@ -50,7 +52,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       `'${name}' is logic of its own kind: use fromPromise, fromCallback, fromObservable, fromTransition or a machine`,
     );
   }
-  /** The scope that the code of an actor was started with. */
+  /** The scope with which each actor's code was started. */
   const running = new WeakMap<AnyActorRef, AnyActorScope>();
 
   const start = (scope: AnyActorScope): void => {
@@ -59,14 +61,14 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
     // The actor may have ended before its start was stored.
     if (state.status !== 'active') return;
     keepListeners(scope);
-    // XState cannot take events of an observable before `start` has returned.
+    // XState cannot accept events from an observable before `start` has returned.
     let early: Early | null = [];
     const host = hostOf(scope);
     const inside = {
       ...scope,
       system: withRelay(system, (...message) => {
         if (early) early.push(() => relay(inside.system, ...message));
-        // Code that is about to be stopped is not heard any more.
+        // Drop events from code that is about to be stopped.
         else if (!host.isDeaf && self.getSnapshot().status === 'active') relay(system, ...message);
       }),
     };

@@ -1,11 +1,11 @@
-/** The snapshot of a step or an `askEntity`, which the executor runs by itself. */
+/** The snapshot of a step or an `askEntity`. The executor implements the logic of both itself. */
 import type { AnyActorScope, AnyEventObject } from 'xstate';
 import { relay } from '../../../xstate/systems.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { hostOf, nameActor } from './hosts.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
-/** Lets the actor begin, or go on after a pause. Events from outside cannot have this prefix. */
+/** Starts the actor, or resumes it after a backoff. External events cannot have this prefix. */
 export const GO_ON = 'xstate.step.next';
 
 export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked'> & {
@@ -30,7 +30,7 @@ export function ended(
   return { status, output: undefined, error: undefined, input: undefined, key, ...result };
 }
 
-/** A new version may have other logic in the place of a stored actor, with other fields. */
+/** Removes the fields of other logic: a new version may have changed a stored actor's logic. */
 export function without(stored: object, ...fields: readonly ('step' | 'asked')[]): object {
   const isKept = (name: string) => !fields.some((field) => field === name);
   return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
@@ -40,7 +40,7 @@ export function tellSelf({ self, system }: AnyActorScope, event: AnyEventObject)
   relay(system, self, self, event);
 }
 
-/** A step in a pause, and a question, need no process: the store wakes their entity. */
+/** A step in backoff and a pending request need no process: the store wakes their entity. */
 export function needsNoProcess({ step, asked }: Pick<StoredActor, 'step' | 'asked'>): boolean {
   return step?.status === 'paused' || asked !== undefined;
 }

@@ -1,4 +1,4 @@
-/** Refuses machines that would not run as in XState, and says what to write in their place. */
+/** Rejects machines that would behave differently than in plain XState, and names the fix. */
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -56,7 +56,7 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
   }
 }
 
-/** The context that a function makes is only known when an entity starts. */
+/** Checks a literal context. The result of a context function is unknown until an entity starts. */
 function checkContext({ config }: AnyStateMachine, name: string): void {
   const { context } = config;
   if (typeof context === 'function') return;
@@ -81,7 +81,7 @@ export function notInSetup(what: string): UnstorableMachineError {
   return new UnstorableMachineError(`${what}, and its setup({ actors }) has no logic of that name`);
 }
 
-/** Another process finds the logic of a stored child by its name alone. */
+/** Spawned logic needs a name, since another process finds a stored child's logic by name alone. */
 export function unnamedLogic(who: string): UnstorableMachineError {
   return new UnstorableMachineError(
     `${who} spawns logic that is not in setup({ actors }): write setup({ actors: { worker: logic } }) for this machine, spawn 'worker', and pass what differs as \`input\``,
@@ -89,8 +89,8 @@ export function unnamedLogic(who: string): UnstorableMachineError {
 }
 
 /**
- * For a machine with wrapped transitions: XState restores no field that a wrapper adds to a
- * snapshot. The check that is returned throws an `UnstorableMachineError` for such a field.
+ * Returns a check for a machine whose transition function is wrapped. XState does not restore
+ * fields that a wrapper adds to a snapshot, so the check throws `UnstorableMachineError` for them.
  */
 export function fieldCheckOf(
   machine: AnyStateMachine,

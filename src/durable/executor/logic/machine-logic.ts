@@ -1,6 +1,6 @@
 /**
- * Wraps logic that computes: a machine, or a function of `fromTransition`. The logic itself runs
- * unchanged, as in a plain actor, and its effects go to the execution of the entity.
+ * Wraps a machine or a `fromTransition` function. The logic itself runs unchanged, as in a plain
+ * actor, but its effects are handed to the entity's execution.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -32,14 +32,14 @@ import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
 import { invokerOf } from './new-invocations.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
-/** What all logic of one kind of entities shares. */
+/** The state shared by all actor logic of one kind. */
 export interface Kind {
   readonly actions: ActionNames;
-  /** `name` counts only the first time that the logic is wrapped. */
+  /** `name` is used only the first time that the logic is wrapped. */
   wrap(logic: AnyActorLogic, name: string): AnyActorLogic;
 }
 
-/** Stands for the context while XState writes and reads snapshots. Records hold the real one. */
+/** Replaces the context while XState persists and restores snapshots. Records have the real one. */
 const NO_CONTEXT = {};
 
 const adopted = new WeakSet<AnyActorLogic>();
@@ -65,7 +65,9 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     return created;
   };
 
-  /** Runs one transition in a scope that holds the effects. `before` is null for the first one. */
+  /**
+   * Runs one transition in a scope that holds its effects. `before` is null for the initial one.
+   */
   const compute = (
     scope: AnyActorScope,
     before: AnyMachineSnapshot | null,
@@ -109,7 +111,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       host.moved();
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
-    // XState repeats the old snapshot when an event changes nothing.
+    // XState returns the same snapshot object when an event changes nothing.
     if (snapshot !== before || machine === null || isStep) host.touch();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -135,7 +137,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     },
     transition: (snapshot, event, scope) => {
       const { host } = hostedOf(scope);
-      // A restored child repeats its snapshot to its parent, which has it already.
+      // A restored child sends its snapshot to its parent again, which has already processed it.
       if (host.isRestoring) return snapshot;
       throwIfFailed(event);
       const invoke = invokerOf(event);
@@ -145,14 +147,15 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
   };
 }
 
-/** The execution has events of its own: to stop a machine, and to start what a migration adds. */
+/** False for the execution's own events, which stop a machine or start what a migration adds. */
 function isForMachine(event: EventObject): boolean {
   return event.type !== STOP_EVENT && invokerOf(event) === null;
 }
 
 /**
- * XState starts the children of a first state before the `sendTo` of its entry, and once more in
- * their proper place. A question waits for the second start, so that it overtakes no message.
+ * Hides the `askEntity` children from the first start. XState starts the children of the initial
+ * state twice: before the `sendTo` actions of its entry, and again in the proper order. A request
+ * waits for the second start, so that it does not overtake those messages.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});
@@ -161,7 +164,7 @@ function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   return Object.assign({}, snapshot, { children: Object.fromEntries(others) });
 }
 
-/** Children are wrapped as XState makes them, so a machine may spawn itself, or `spawn(logic)`. */
+/** Wraps a child as XState creates it, so a machine may spawn itself or call `spawn(logic)`. */
 function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string, kind: Kind): void {
   const logic = logicOf(child);
   if (logic === undefined) throw unsupported('an actor without logic');
@@ -172,7 +175,7 @@ function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string,
   replaceLogic(child, wrapped, src);
 }
 
-/** A child with its own logic would act before its state is stored. */
+/** Throws for a child with unwrapped logic, which would run effects before its state is stored. */
 function checkAdopted({ children }: AnyMachineSnapshot): void {
   for (const child of Object.values<AnyActorRef | undefined>(children ?? {})) {
     const logic = child && logicOf(child);
@@ -180,7 +183,10 @@ function checkAdopted({ children }: AnyMachineSnapshot): void {
   }
 }
 
-/** The execution puts the stored values back: they may hold references to actors of the entity. */
+/**
+ * Restores without the context. The execution fills in the stored values afterwards, because they
+ * may refer to actors of the entity.
+ */
 function restorerOf(machine: AnyStateMachine): AnyStateMachine['restoreSnapshot'] {
   return (stored, scope) =>
     machine.restoreSnapshot(

@@ -1,4 +1,4 @@
-/** Starts an `invoke` of a state that its machine is in already. XState does so only on entry. */
+/** Starts an `invoke` of a state that is already active. XState starts them only on entry. */
 import {
   type AnyActorLogic,
   type AnyActorScope,
@@ -7,7 +7,7 @@ import {
   type EventObject,
 } from 'xstate';
 
-/** The event that the delays and inputs of work get when a migration starts it. */
+/** The event that delay and input functions receive when a migration starts their work. */
 export const MIGRATE_EVENT = 'chartmesh.migrate';
 
 export interface NewInvocation {
@@ -19,17 +19,17 @@ export interface NewInvocation {
   readonly syncSnapshot: boolean;
 }
 
-/** Only events in this table count, so that no event from outside can pose as one. */
+/** The events created by `invoking`. Matching by identity stops forged events. */
 const invocations = new WeakMap<EventObject, readonly NewInvocation[]>();
 
-/** The event for a machine of an entity that makes it start these. */
+/** Creates the event that makes a machine of an entity start these invocations. */
 export function invoking(all: readonly NewInvocation[]): EventObject {
   const event = { type: MIGRATE_EVENT };
   invocations.set(event, all);
   return event;
 }
 
-/** What takes the place of the transition for an event of `invoking`; null for other events. */
+/** Returns the function that replaces the transition for an `invoking` event; otherwise null. */
 export function invokerOf(event: EventObject) {
   const all = event.type === MIGRATE_EVENT ? invocations.get(event) : undefined;
   if (all === undefined) return null;

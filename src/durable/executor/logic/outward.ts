@@ -1,4 +1,4 @@
-/** Converts messages and answers of an entity, whose actors have no addresses outside. */
+/** Prepares messages and replies to leave an entity, whose actors have no external addresses. */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { NotStorableError } from '../../../errors/durable.ts';
@@ -7,9 +7,9 @@ import type { Foreign } from '../../../wire/payload/foreign.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
- * The value with the reference of the entity in place of its own machine.
+ * Copies the value, replacing the root actor with the entity's reference.
  *
- * @throws NotStorableError for a child of the entity
+ * @throws NotStorableError if the value contains a child actor of the entity
  */
 export function outward<T>(value: T, root: AnyActorRef, self: object): T {
   const path: (string | number)[] = [];
@@ -42,7 +42,7 @@ function refusal(path: readonly (string | number)[], reason: string): NotStorabl
   return new NotStorableError(steps.join('').replace(/^\./, ''), reason);
 }
 
-/** True for an actor of XState; references to actors elsewhere have the same methods. */
+/** True for a local XState actor. References have the same methods, so they are excluded. */
 export function isActor(value: object): value is AnyActorRef {
   return 'sessionId' in value && 'send' in value && !(value instanceof ActorRefBase);
 }
@@ -52,7 +52,10 @@ export function isOutside(value: unknown): value is ActorRefBase {
   return value instanceof ActorRefBase && !(value instanceof EntityReplyTo);
 }
 
-/** For checks that write a value and drop the bytes: which references fit depends on the node. */
+/**
+ * Accepts every reference. Used by checks that encode a value and discard the bytes, since only a
+ * node knows which references it can store.
+ */
 export const ANY_REFERENCE: Foreign = {
   toParts: (value) => (isActor(value) || value instanceof ActorRefBase ? [value.id] : null),
   fromParts: () => undefined,

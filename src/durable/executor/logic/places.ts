@@ -17,24 +17,22 @@ export interface EndedState {
   readonly status: string;
   readonly value?: StateValue;
   readonly tags?: ReadonlySet<string>;
-  /**
-   * Of a machine: the `src` of each actor on the way from the root. It is no part of a snapshot.
-   */
+  /** Machines only: the `src` of each actor on the path from the root. Not part of the snapshot. */
   readonly sources?: readonly string[];
 }
 
-/** Records of format 1 keep nothing of an ended actor but its id. */
+/** The state of an ended actor in a format 1 record, which stores only the id. */
 const STOPPED: EndedState = { status: 'stopped' };
 
-/** An actor of the entity in a stored value, until the actor itself has been restored. */
+/** Represents an actor of the entity in a stored value, until that actor has been restored. */
 export class ActorPlace {
   /** Null for an actor that had ended when the record was written. */
   readonly path: ActorPath | null;
-  /** As the program gave it. */
+  /** The id as the application gave it, which may be a number. */
   readonly givenId: ActorId;
-  /** For the stand-in, if the actor has ended. */
+  /** The last snapshot, from which a stub is built if the actor has ended. */
   readonly state: EndedState;
-  /** Places of one record with the same identity are one actor. Null: the record does not say. */
+  /** Placeholders in one record with the same identity are the same actor. Null if unknown. */
   readonly identity: string | null;
 
   constructor(
@@ -54,11 +52,11 @@ export class ActorPlace {
   }
 }
 
-/** The place of the stored parts `[id]` or `[id, state, number]`; undefined for other parts. */
+/** Decodes an ended actor from `[id]` or `[id, state, number]`. Undefined for other input. */
 export function endedPlace([id, state, number]: readonly unknown[]): ActorPlace | undefined {
   if (!isActorId(id)) return undefined;
   const isState = typeof state === 'object' && state !== null && 'status' in state;
-  // Nothing but the id tells the ended actors of format 1 apart.
+  // In format 1, only the id distinguishes ended actors.
   if (!isState) return new ActorPlace(null, id, STOPPED, `id ${id}`);
   const identity = typeof number === 'number' ? `number ${number}` : null;
   return new ActorPlace(null, id, state as EndedState, identity);
@@ -66,7 +64,7 @@ export function endedPlace([id, state, number]: readonly unknown[]): ActorPlace 
 
 const ended = new WeakMap<object, EndedState>();
 
-/** A stand-in for an actor that has ended, with its last snapshot. It drops all events. */
+/** Creates a stub for an actor that has ended. It has the last snapshot and drops all events. */
 export function endedActor(place: ActorPlace, root: AnyActorRef, warn: Warn): AnyActorRef {
   const { id, givenId, state } = place;
   const actor: AnyActorRef = createEmptyActor();
@@ -75,7 +73,7 @@ export function endedActor(place: ActorPlace, root: AnyActorRef, warn: Warn): An
   actor.stop();
   const { sources = [], ...fields } = state;
   const { value, tags } = state;
-  /** The snapshot under the present code, which may have lost the machine or its state. */
+  /** Resolves the snapshot with the current code. Undefined if the machine or state is gone. */
   const resolved = (method: string, value: StateValue): AnyMachineSnapshot | undefined => {
     try {
       const machine = machineAt(root.getSnapshot().machine, sources);
@@ -104,7 +102,7 @@ export function endedActor(place: ActorPlace, root: AnyActorRef, warn: Warn): An
   return actor;
 }
 
-/** The stored state of a stand-in; undefined for a real actor. */
+/** The stored state of a stub; undefined for a real actor. */
 export function keptStateOf(actor: object): EndedState | undefined {
   return ended.get(actor);
 }
@@ -112,8 +110,8 @@ export function keptStateOf(actor: object): EndedState | undefined {
 type ActorAt = (place: ActorPlace) => unknown;
 
 /**
- * Puts actors in their places. Returns the same value if the value holds no place. `warn` hears
- * when the machine reads a field that a stored error has lost.
+ * Replaces each placeholder with its actor, and returns the same value if it contains none. `warn`
+ * is called when the machine reads a field that a stored error has lost.
  */
 export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
   return replaced(value, actorAt, warn) as T;
@@ -132,7 +130,7 @@ function replaced(value: unknown, actorAt: ActorAt, warn: Warn | undefined): unk
   if (value instanceof Map) {
     return new Map([...value].map(([key, part]) => [inside(key), inside(part)]));
   }
-  // `Object.groupBy` makes objects without a prototype.
+  // Objects without a prototype count as plain, since `Object.groupBy` creates them.
   if ((Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype) return value;
   const entries = Object.entries(value);
   const parts = entries.map(([, part]) => inside(part));

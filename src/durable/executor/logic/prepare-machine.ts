@@ -14,13 +14,13 @@ export { isMachine };
 
 /** Logic whose effects wait until the record is stored, and its actions by name. */
 export interface PreparedMachine {
-  /** As the user has given it. */
+  /** The original logic, as the application passed it. */
   readonly source: AnyActorLogic;
   readonly logic: AnyActorLogic;
   readonly actions: ActionNames;
 }
 
-/** @throws UnstorableMachineError for what is known to be impossible to store */
+/** @throws UnstorableMachineError if the machine is known in advance to be unstorable */
 export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMachine {
   checkRelease(machine, name);
   if (!isMachine(machine) && machine.start !== undefined) {
@@ -39,7 +39,8 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     const wrapped = isCode ? wrapCode(logic, place) : wrapComputing(logic, place, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
-    // A getter may make a new machine each time, without end: its logic waits for its first child.
+    // A getter may return a new machine on every read, so this recursion would never end. Its logic
+    // is wrapped when the first child is created.
     for (const { step, isGetter, read } of childrenOf(logic)) {
       if (!isGetter) kind.wrap(read(), place + step);
     }

@@ -11,7 +11,9 @@ import type { Turn } from '../../machine/turns.ts';
 import type { EffectHost } from './effects.ts';
 import { tellSelf } from './invoked-state.ts';
 
-/** The events of a step's actor. As `GO_ON`, they have a prefix that no external event may have. */
+/**
+ * The events of a step's actor. Like `GO_ON`, they have a prefix that external events cannot use.
+ */
 export const STEP_EVENT = {
   admitted: 'xstate.step.admitted',
   reported: 'xstate.step.reported',
@@ -36,7 +38,7 @@ export class StepAttempt implements Turn {
   #started: { readonly key: string; readonly attempt: number; readonly at: number } | null = null;
   #abort: ((cause: AbortCause) => void) | null = null;
   #leaveGate: (() => void) | null = null;
-  /** The last report that the state of the step does not have yet. */
+  /** The latest encoded progress report, until it is copied into the step's state. */
   #report: Uint8Array | null = null;
   #reportTimer: Timer = null;
   #watchTimer: Timer = null;
@@ -61,7 +63,7 @@ export class StepAttempt implements Turn {
     if (this.request()) this.begin();
   };
 
-  /** The attempt has got its permit. */
+  /** Called when the attempt gets its permit. */
   begin(): void {
     const { gate, clock } = this.#host;
     clock.clearTimeout(this.#watchTimer);
@@ -76,12 +78,13 @@ export class StepAttempt implements Turn {
   runOnceStored(args: AttemptArgs): void {
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
-      // The machine may have left the state, or the shard begun to move, during the write.
+      // During the write, the machine may have left the state or the shard may have started to
+      // move.
       if (!this.#isActive || this.#leaveGate === null) return;
       if (this.#host.gate.isClosed) this.#send(STEP_EVENT.handedOver);
       else this.#run(args);
     });
-    // If the record is never stored, only the effects of the kind `stop` run.
+    // Clean up if the record is never stored: only `stop` effects run in that case.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -106,7 +109,7 @@ export class StepAttempt implements Turn {
     );
   }
 
-  /** The attempt has an outcome, which the next record stores. */
+  /** Closes the attempt once the next record, which contains its outcome, is stored. */
   closeOnceStored(): void {
     this.#hold('stop', () => this.#close());
   }
@@ -126,7 +129,9 @@ export class StepAttempt implements Turn {
     return this.#started !== null;
   }
 
-  /** Removes the report that waits for its write, and returns it. */
+  /**
+   * Removes and returns the progress report that is waiting to be stored; null if there is none.
+   */
   takeReport(): { readonly progress: unknown } | null {
     const bytes = this.#report;
     this.#dropReport();
@@ -186,7 +191,10 @@ export class StepAttempt implements Turn {
     if (!this.#host.isDeaf && this.#isActive) tellSelf(this.#scope, { type, data });
   }
 
-  /** An attempt that ignores its signal may keep its permit for good. Those that wait report it. */
+  /**
+   * Runs while this attempt waits for a permit, and reports overdue permit holders. An attempt that
+   * ignores its abort signal could keep its permit forever.
+   */
   #watchPermits(): void {
     const { clock, turns } = this.#host;
     const check = () => {

@@ -25,7 +25,7 @@ import { STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
 const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
-  /** The latest attempt of each actor. Missing until a restored step has been queued again. */
+  /** The latest attempt of each actor. A restored step has none until it is queued again. */
   const attempts = new WeakMap<object, StepAttempt>();
 
   const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
@@ -83,7 +83,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     return { ...state, step: { ...step, status: 'paused', lastError, retryAt } };
   };
 
-  /** An orderly hand-over uses up no retry, and an attempt that never started keeps its number. */
+  /** A graceful hand-over uses up no retry, and an attempt that never started frees its number. */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);
     if (attempt === undefined) return state;
@@ -151,7 +151,7 @@ function withUncounted(step: StoredStep): StoredStep {
   return { ...step, uncounted: (step.uncounted ?? 0) + 1 };
 }
 
-/** A running attempt becomes the first one that counts. */
+/** Resets the retry budget. A running attempt becomes the first one that counts. */
 function withAllRetries(step: StoredStep): StoredStep {
   return { ...step, uncounted: step.attempt - (step.status === 'running' ? 1 : 0) };
 }

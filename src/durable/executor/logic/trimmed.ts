@@ -1,4 +1,4 @@
-/** Values that were stored without some of their parts: whoever reads one later is told so. */
+/** Marks values that were stored without their unstorable parts, and warns when one is read. */
 import { NotDurableError } from '../../../errors/machines.ts';
 import { leftOutFields } from '../../../wire/payload/error-fields.ts';
 
@@ -23,12 +23,12 @@ export function isMarked(value: unknown): value is Marked {
 
 const originals = new WeakMap<object, object>();
 
-/** The snapshot behind a result of `unmarked`, which can be read without a warning. */
+/** Returns the original snapshot behind a result of `unmarked`. Reading it causes no warning. */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
 }
 
-/** The snapshot for the machine's code: a marked field gives its trimmed value, and warns. */
+/** Returns a view for application code, in which a marked field warns and returns its value. */
 export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn): T {
   const view = { ...snapshot };
   for (const [key, field] of Object.entries(snapshot)) {
@@ -40,7 +40,7 @@ export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn):
   return view;
 }
 
-/** Makes a restored error and its causes warn when a field is read that was no plain data. */
+/** Makes a restored error and its causes warn on reads of fields that could not be stored. */
 export function watchLeftOut(error: Error, warn: Warn): void {
   for (const key of leftOutFields.get(error) ?? []) {
     const what = `The field '${key}' of a stored ${error.name} is read, but it was no plain data and is gone`;
@@ -55,7 +55,7 @@ export function watchLeftOut(error: Error, warn: Warn): void {
   if (error.cause instanceof Error) watchLeftOut(error.cause, warn);
 }
 
-/** `fault` says why the values of the effect were trimmed. */
+/** The warning for an effect that runs again with trimmed values. `fault` says why they were. */
 export function repeatedWithout(effect: string, fault: string): NotDurableError {
   const what = `${effect} is repeated after a crash, but only a part of its values was stored (${fault})`;
   return new NotDurableError(what, REMEDY);

@@ -1,7 +1,8 @@
 /**
- * Tells a machine that keeps a question from one that keeps an event, as `input: ({ event }) =>
- * event` does. The event gets a mark that spreads copy. In contexts and inputs, objects with the
- * mark lose their `replyTo`, so only a `replyTo` that was taken by name keeps its ask open.
+ * Distinguishes a machine that deliberately keeps a `replyTo` from one that keeps a whole event, as
+ * `input: ({ event }) => event` does. The event gets a marker that object spread copies. In
+ * contexts and inputs, marked objects lose their `replyTo`, so only a `replyTo` that was copied by
+ * name keeps its request pending.
  */
 import type { EventObject } from 'xstate';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -9,7 +10,7 @@ import { FIXED } from '../../../limits.ts';
 import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
-/** Its value is the `replyTo`, since a copy may get another one under that name. */
+/** The marker. Its value is the original `replyTo`, since a copy may overwrite that field. */
 const WHOLE = Symbol('event');
 
 type Fields = Readonly<Record<PropertyKey, unknown>>;
@@ -20,14 +21,14 @@ export function markedAsWhole(event: EventObject): EventObject {
 }
 
 /**
- * The value without marks and their `replyTo`; the same object if it has none. `before` has none,
- * so the parts that it shares with the value need no search.
+ * Returns the value without markers and their `replyTo`, or the same object if it has none.
+ * `before` is known to have none, so parts shared with it are not searched.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;
 }
 
-/** An event that is passed on keeps its own `replyTo`. Whole events in its fields lose theirs. */
+/** A forwarded event keeps its own `replyTo`, but whole events nested in it lose theirs. */
 export function withoutInnerReplyTo(event: EventObject): EventObject {
   if (!isPlain(event)) return event;
   return withoutKeptReplyTo(Object.assign({}, event, { [WHOLE]: null }));
@@ -44,7 +45,7 @@ const WALK = {
 
 class Search {
   readonly #walk = new Walk(WALK);
-  /** The results for objects that the value holds more than once. */
+  /** Caches the result per object, since the value may contain an object more than once. */
   readonly #seen = new Map<object, unknown>();
 
   cleaned(value: unknown, before: unknown): unknown {

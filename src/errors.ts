@@ -170,7 +170,7 @@ export const isConnectReason = reasonIn(CONNECT_ADVICE);
 const CONNECT_REASONS = Object.keys(CONNECT_ADVICE.hints).filter(isConnectReason);
 
 /** Picks the reason that is most informative to an operator. */
-export function mostTelling(reasons: readonly ConnectReason[]): ConnectReason | undefined {
+export function mostInformative(reasons: readonly ConnectReason[]): ConnectReason | undefined {
   return CONNECT_REASONS.find((reason) => reasons.includes(reason));
 }
 

@@ -215,7 +215,7 @@ export const FIXED = {
   /** How long a guest waits for links to all nodes. Even slow hosts answer a dial by then. */
   guestLinksMs: 1_000,
   /** How long a guest skips waiting for nodes that it could not reach within `guestLinksMs`. */
-  guestPatienceMs: 30_000,
+  guestSkipMissingMs: 30_000,
   /** How long a parked handshake waits for the competing handshake that has precedence. */
   maxParkMs: 1_000,
   /**
@@ -635,8 +635,8 @@ export const FEEDS = {
   /**
    * Failed deliveries that a node reports per feed and window. The lag counts them all.
    */
-  maxTold: 10,
-  toldWithinMs: 60_000,
+  maxReported: 10,
+  reportWindowMs: 60_000,
   /**
    * Transitions that have waited this long without a consumer are reported. A deploy is quicker.
    */

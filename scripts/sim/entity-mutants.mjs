@@ -14,7 +14,7 @@ const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false
 /** The owner is judged when a write leaves. Until it arrives, the shard may have another owner. */
 const UNLOCKED_WRITES = edit(
   SESSION,
-  "return this.run('write', (tables) => tables.write(storable), timeLimitMs(bytes, rows));",
+  "return this.run('write', (tables) => tables.write(storable), timeoutForSizeMs(bytes, rows));",
   `const { isMine } = this.#tables.read({ ...storable, was: null, once: [] });
    return this.run('write', (tables) => isMine && tables.write(storable));`,
 );
@@ -186,15 +186,15 @@ const OWNERSHIP = [
       ),
       edit(
         TABLES,
-        'renew(life: Life): Renewal {',
+        'renew(life: LeaseId): Renewal {',
         `readonly #dates = new Map();
          expire(own, now) {
            this.#dates.set(own, now);
-           for (const { life, beat } of [...this.#lives.values()]) {
+           for (const { life, beat } of [...this.#leases.values()]) {
              if (now - (this.#dates.get(life) ?? now) > 4_000) this.end(life, beat);
            }
          }
-         renew(life: Life): Renewal {`,
+         renew(life: LeaseId): Renewal {`,
       ),
     ],
   },

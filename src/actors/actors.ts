@@ -7,7 +7,7 @@ import type { DeadLetter } from '../inspect/dead-letter.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import { isNodeId, type NodeId } from '../membership/node-id.ts';
-import type { Standing } from '../membership/standing.ts';
+import type { MembershipStatus } from '../membership/standing.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
 import type { ClusterStore } from '../ports.ts';
 import { ActorNode, type ActorNodeOwner } from './actor-node.ts';
@@ -58,8 +58,8 @@ export interface Serving {
 export type ShardAttribute = { readonly entity: string } | { readonly service: string };
 
 /** This node among the nodes of its store. */
-export interface StoreStanding {
-  readonly standing: Standing;
+export interface StoreMembership {
+  readonly status: MembershipStatus;
   /** Why a node is apart, or why a guest has no link, with the remedy. */
   readonly problem: Error | null;
 }
@@ -84,9 +84,9 @@ export class Actors implements ActorNodeOwner {
   /** Set by the cluster object: the option `store` of the last start. */
   store: ClusterStore | null = null;
   /** Set by the cluster object. Null without a store. */
-  listed: StoreStanding | null = null;
+  listed: StoreMembership | null = null;
   /** Called after each change of `listed.standing`. */
-  readonly standingChanges = new Listeners<void>();
+  readonly membershipChanges = new Listeners<void>();
   /** Called with each new life of this node. */
   readonly lives = new Listeners<Life>();
   /** Awaited before the node says goodbye. */

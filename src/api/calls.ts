@@ -5,7 +5,7 @@ import {
   ClusterNotStartedError,
   ConnectError,
   InvalidClusterConfigError,
-  mostTelling,
+  mostInformative,
   preview,
 } from '../errors.ts';
 import { parseSeed, type Seed, withPort } from '../membership/address.ts';
@@ -230,6 +230,6 @@ function reachTarget(
 }
 
 function failed(target: string, { details, failures }: Reached): ConnectError {
-  const reason = mostTelling(failures) ?? 'unreachable';
+  const reason = mostInformative(failures) ?? 'unreachable';
   return new ConnectError(target, reason, details.length > 0 ? details.join('; ') : undefined);
 }

@@ -5,7 +5,7 @@ import {
   ConnectError,
   type ConnectReason,
   InvalidClusterConfigError,
-  mostTelling,
+  mostInformative,
 } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
@@ -65,7 +65,7 @@ export async function joinAsGuest(
   const refusal = () => {
     const listed = inside.actors.listed?.problem;
     if (failures.size === 0 && listed instanceof ConnectError) return listed;
-    const reason = mostTelling([...failures.keys()]) ?? 'timeout';
+    const reason = mostInformative([...failures.keys()]) ?? 'timeout';
     return new ConnectError(String(config.seeds), reason, failures.get(reason));
   };
   const watched = cluster.events$.subscribe((event) => {

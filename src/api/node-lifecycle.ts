@@ -160,7 +160,7 @@ export class NodeLifecycle {
     };
     const listing = new Listing(store, config, clock, {
       settled: () => this.chart.send({ type: 'seed.settled', seed: STORE_SEED }),
-      changed: () => actors.standingChanges.notify(),
+      changed: () => actors.membershipChanges.notify(),
       refused,
       warn: (warnings) => this.#reports.warn(warnings),
     });

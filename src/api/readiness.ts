@@ -36,7 +36,7 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   if (isBroken) return unready('broken', DETAILS.broken);
   if (isLeaving) return unready('stopping', DETAILS.stopping);
   if (status !== 'running') return unready(status, DETAILS[status]);
-  const standing = listed?.standing;
+  const standing = listed?.status;
   if (standing === 'joining') return unready('starting', 'the node tries the nodes of its store');
   if (standing === 'apart')
     return unready('alone', 'living nodes of the store have no link to this node');

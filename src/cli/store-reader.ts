@@ -11,7 +11,7 @@ import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
 import { listOldestFirst } from '../durable/lists/oldest-first.ts';
 import { isCut, valueIn } from '../durable/lists/stored-states.ts';
-import { TroubleCount } from '../durable/mesh/kind-trouble.ts';
+import { KindHealth } from '../durable/mesh/kind-trouble.ts';
 import { delayIn, invocationsIn } from '../durable/mesh/stored-kind.ts';
 import { EnvelopeCodec } from '../durable/record/envelope.ts';
 import type { StoreSession } from '../durable/store/entity-store.ts';
@@ -58,7 +58,7 @@ export class StoreReader implements Reader {
       const { states: rows, halted } = await this.#store.count(name);
       // Only a machine knows its present version. With version 1, none counts as old.
       const kind = { name, version: 1, feeds: [] };
-      const trouble = await new TroubleCount(kind, this.#store, systemClock).get();
+      const trouble = await new KindHealth(kind, this.#store, systemClock).get();
       const states: Record<string, MachineTotal['states'][string]> = {};
       for (const { state, count, since } of rows) {
         const id = isCut(state) ? LONG_STATE : `${name}.${textOf(state)}`;

@@ -8,7 +8,7 @@ import { systemRandom } from '../system/random.ts';
 import { type AnyKind, definitionOf, isKind } from './kind.ts';
 import { pause } from './ownership/waits.ts';
 import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
-import { Rehearsal } from './versions/rehearsal.ts';
+import { DryRun } from './versions/rehearsal.ts';
 import { type Progress, type Report, Tally, type Verdict } from './versions/report.ts';
 import { Rewriter } from './versions/rewriter.ts';
 
@@ -62,7 +62,7 @@ class Scan {
   readonly cluster: string;
   readonly clock;
   readonly random;
-  readonly rehearsal: Rehearsal;
+  readonly rehearsal: DryRun;
   readonly #call: string;
   readonly #kind: string;
   readonly #options: ScanOptions;
@@ -74,7 +74,7 @@ class Scan {
     this.cluster = options.clusterName ?? 'default';
     this.clock = simulation?.clock ?? systemClock;
     this.random = simulation?.random ?? systemRandom;
-    this.rehearsal = new Rehearsal(definitionOf(kind), this.clock, this.random);
+    this.rehearsal = new DryRun(definitionOf(kind), this.clock, this.random);
     this.#call = call;
     this.#kind = kind.name;
     this.#options = options;

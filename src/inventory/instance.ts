@@ -2,7 +2,7 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyTransitionDefinition } from 'xstate';
 import { placeOf } from './chart.ts';
 import type { MachineRecord, Position } from './machine-record.ts';
-import { Stay } from './stays.ts';
+import { Visit } from './stays.ts';
 import { Steps, type Taken } from './steps.ts';
 import type { Recorder } from './tap.ts';
 
@@ -18,7 +18,7 @@ export interface Restored {
 }
 
 /** In nested and parallel machines an instance is in several states. */
-class FurtherVisit extends Stay {
+class FurtherVisit extends Visit {
   readonly instance: Instance;
 
   constructor(instance: Instance) {
@@ -28,7 +28,7 @@ class FurtherVisit extends Stay {
 }
 
 /** The instance itself is one of its visits, which saves an object for each simple machine. */
-export class Instance extends Stay implements Recorder {
+export class Instance extends Visit implements Recorder {
   tell: Recorder['tell'] = null;
   readonly actor: AnyActorRef;
   readonly machine: MachineRecord;
@@ -61,7 +61,7 @@ export class Instance extends Stay implements Recorder {
     return this.#restored === null && this.steps?.isCut !== true;
   }
 
-  get stays(): readonly Stay[] {
+  get visits(): readonly Visit[] {
     return this.state ? [this, ...this.#further] : this.#further;
   }
 
@@ -129,7 +129,7 @@ export class Instance extends Stay implements Recorder {
 
   #leave(now: number | null): boolean {
     if (this.position === null) return false;
-    for (const visit of this.stays) visit.state?.leave(visit, now);
+    for (const visit of this.visits) visit.state?.leave(visit, now);
     this.#further = NONE;
     this.position = null;
     this.machine.running -= 1;
@@ -151,10 +151,10 @@ export class Instance extends Stay implements Recorder {
       this.state?.leave(this, now);
       return first.enter(this, now);
     }
-    for (const visit of this.stays) {
+    for (const visit of this.visits) {
       if (visit.state && !next.states.includes(visit.state)) visit.state.leave(visit, now);
     }
-    const kept = this.stays.map(({ state }) => state);
+    const kept = this.visits.map(({ state }) => state);
     const free = [this, ...this.#further].filter(({ state }) => state === null);
     for (const state of next.states) {
       if (!kept.includes(state)) state.enter(free.shift() ?? this.#furtherVisit(), now);
@@ -162,7 +162,7 @@ export class Instance extends Stay implements Recorder {
     this.#further = this.#further.filter(({ state }) => state !== null);
   }
 
-  #furtherVisit(): Stay {
+  #furtherVisit(): Visit {
     const visit = new FurtherVisit(this);
     this.#further = [...this.#further, visit];
     return visit;
@@ -171,7 +171,7 @@ export class Instance extends Stay implements Recorder {
 
 const NONE: readonly never[] = [];
 
-export function instanceOf(visit: Stay): Instance | null {
+export function instanceOf(visit: Visit): Instance | null {
   if (visit instanceof Instance) return visit;
   return visit instanceof FurtherVisit ? visit.instance : null;
 }
@@ -190,8 +190,8 @@ export function searchInstance(machine: MachineRecord, key: string): Instance | 
   return null;
 }
 
-function indexOf(machine: MachineRecord): Map<string, Stay> {
-  const index = new Map<string, Stay>();
+function indexOf(machine: MachineRecord): Map<string, Visit> {
+  const index = new Map<string, Visit>();
   for (const instance of instancesOf(machine)) index.set(String(instance.key), instance);
   return index;
 }

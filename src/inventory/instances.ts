@@ -2,7 +2,7 @@
 import { plannedBy } from '../xstate/systems.ts';
 import { type Instance, instanceOf } from './instance.ts';
 import type { MachineRecord } from './machine-record.ts';
-import type { StateRecord, Stay } from './stays.ts';
+import type { StateRecord, Visit } from './stays.ts';
 
 export interface InstanceFilter {
   /** The id of a state, or the end of it; null: any. */
@@ -90,7 +90,7 @@ export function rowOf(instance: Instance, node: string, since: number): Instance
 }
 
 /** The visits to these states after the cursor `from`, oldest first. */
-function* byAge(states: readonly StateRecord[], from: number): Generator<Stay> {
+function* byAge(states: readonly StateRecord[], from: number): Generator<Visit> {
   const next = states.flatMap((state) => state.after(from) ?? []);
   while (next.length > 0) {
     let first = 0;

@@ -223,7 +223,7 @@ export class Inventory implements RecordHost {
   }
 
   #countsOf(state: StateRecord, isEntity: boolean): StateCounts {
-    const { count, oldest, usualMs, patience } = state;
+    const { count, oldest, usualMs, stuckRule: patience } = state;
     const { declaredMs } = patience;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
@@ -234,7 +234,7 @@ export class Inventory implements RecordHost {
   }
 }
 
-function stuckIn({ oldest, patience }: StateRecord, before: number): number {
+function stuckIn({ oldest, stuckRule: patience }: StateRecord, before: number): number {
   const mayWait = patience.declaredMs === null && !patience.isWorking;
   let stuck = 0;
   for (let visit = oldest; visit && visit.since < before; visit = visit.newer) {

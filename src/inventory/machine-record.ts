@@ -4,8 +4,8 @@ import { type Chart, chartOf } from './chart.ts';
 import { FailingSteps } from './failing-steps.ts';
 import { logicName } from './labels.ts';
 import { OWN } from './machine-id.ts';
-import { patienceOf } from './patience.ts';
-import { StateRecord, type Stay } from './stays.ts';
+import { stuckRuleOf } from './patience.ts';
+import { StateRecord, type Visit } from './stays.ts';
 
 /** States that are active together. All instances in them share the object. */
 export interface Position {
@@ -35,7 +35,7 @@ export class MachineRecord {
   running = 0;
   ended = 0;
   /** Instances by key. Null until somebody asks for one, as the index takes memory. */
-  index: Map<string, Stay> | null = null;
+  index: Map<string, Visit> | null = null;
   readonly #host: RecordHost;
   readonly #machine: AnyStateMachine;
   readonly #positions = new Map<string, Position>();
@@ -89,7 +89,7 @@ export class MachineRecord {
   #stateAt(node: Node): StateRecord {
     const { id, states } = node;
     const isInnermost = Object.keys(states).length === 0;
-    const state = this.states.get(id) ?? new StateRecord(id, isInnermost, patienceOf(node));
+    const state = this.states.get(id) ?? new StateRecord(id, isInnermost, stuckRuleOf(node));
     this.states.set(id, state);
     return state;
   }

@@ -16,7 +16,7 @@ export function stuckAfterMs(usualMs: number | null, declaredMs: number | null =
 }
 
 /** What the machine's definition says about how long an instance may be in a state. */
-export interface Patience {
+export interface StuckRule {
   /** `meta.stuckAfterMs` of the state, or null. */
   readonly declaredMs: number | null;
   /**
@@ -29,7 +29,7 @@ export interface Patience {
   readonly isTimed: boolean;
 }
 
-export function patienceOf(node: AnyStateNode): Patience {
+export function stuckRuleOf(node: AnyStateNode): StuckRule {
   const declared = fieldsOf(node.meta).stuckAfterMs;
   const inner = withInner(node);
   const isWorking = inner.some(({ invoke }) => invoke.length > 0);

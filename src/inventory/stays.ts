@@ -1,20 +1,20 @@
 /** Tracks which instances are in a state, and since when. */
-import type { Patience } from './patience.ts';
-import { UsualStay } from './usual-stay.ts';
+import type { StuckRule } from './patience.ts';
+import { UsualDuration } from './usual-stay.ts';
 
 /**
  * One visit of an instance to a state. A state's visits form a linked list ordered by start time,
  * so that finding the oldest ones needs no full scan.
  */
-export abstract class Stay {
+export abstract class Visit {
   /** Null while the object is not in use. */
   state: StateRecord | null = null;
   /** When the visit started, in whole milliseconds of the monotonic clock. */
   since = 0;
   /** A sequence number across all visits in this process, used as the pagination cursor. */
   number = 0;
-  older: Stay | null = null;
-  newer: Stay | null = null;
+  older: Visit | null = null;
+  newer: Visit | null = null;
 }
 
 let last = 0;
@@ -24,33 +24,33 @@ export class StateRecord {
   readonly id: string;
   /** Whether this is a leaf state. */
   readonly isInnermost: boolean;
-  readonly patience: Patience;
+  readonly stuckRule: StuckRule;
   count = 0;
-  #oldest: Stay | null = null;
-  #newest: Stay | null = null;
+  #oldest: Visit | null = null;
+  #newest: Visit | null = null;
   /** The list is out of order, because a restored visit started earlier than its predecessor. */
   #isUnsorted = false;
   /** The cached cursor position: this visit and all before it have numbers up to `passed`. */
-  #cursor: { visit: Stay | null; readonly passed: number } | null = null;
-  #usual: UsualStay | null = null;
+  #cursor: { visit: Visit | null; readonly passed: number } | null = null;
+  #usual: UsualDuration | null = null;
 
-  constructor(id: string, isInnermost: boolean, patience: Patience) {
+  constructor(id: string, isInnermost: boolean, patience: StuckRule) {
     this.id = id;
     this.isInnermost = isInnermost;
-    this.patience = patience;
+    this.stuckRule = patience;
   }
 
   get usualMs(): number | null {
     return this.#usual?.ms ?? null;
   }
 
-  get oldest(): Stay | null {
+  get oldest(): Visit | null {
     if (this.#isUnsorted) this.#sort();
     return this.#oldest;
   }
 
   /** Returns the oldest visit with a higher number. Consecutive pages traverse no visit twice. */
-  after(number: number): Stay | null {
+  after(number: number): Visit | null {
     const first = this.oldest;
     const mark = this.#cursor && this.#cursor.passed <= number ? this.#cursor.visit : null;
     let passed = mark;
@@ -63,7 +63,7 @@ export class StateRecord {
     return next;
   }
 
-  enter(visit: Stay, since: number): void {
+  enter(visit: Visit, since: number): void {
     visit.state = this;
     visit.since = since;
     last += 1;
@@ -79,7 +79,7 @@ export class StateRecord {
   }
 
   /** Ends a visit. Pass null for `now` if its duration should not count towards the usual time. */
-  leave(visit: Stay, now: number | null): void {
+  leave(visit: Visit, now: number | null): void {
     const { older, newer } = visit;
     if (older) older.newer = newer;
     else this.#oldest = newer;
@@ -89,13 +89,13 @@ export class StateRecord {
     visit.state = null;
     this.count -= 1;
     if (now === null) return;
-    this.#usual ??= new UsualStay();
+    this.#usual ??= new UsualDuration();
     this.#usual.add(now - visit.since);
   }
 
   /** Sorts the list lazily, on the next read, so that thousands of entities can load quickly. */
   #sort(): void {
-    const visits: Stay[] = [];
+    const visits: Visit[] = [];
     for (let visit = this.#oldest; visit; visit = visit.newer) visits.push(visit);
     // Pagination uses the numbers as cursors, so reassign them in the new order.
     const numbers = visits.map(({ number }) => number).sort((a, b) => a - b);

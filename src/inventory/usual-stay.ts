@@ -9,7 +9,7 @@ const SHARE = 0.9;
 /** At this count all earlier visits are weighted by half, so that recent ones matter most. */
 const MOST = 4_096;
 
-export class UsualStay {
+export class UsualDuration {
   readonly #counts = new Uint16Array(STEPS);
   #total = 0;
 

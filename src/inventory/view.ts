@@ -110,7 +110,7 @@ export function viewOf(instance: Instance, { node, offset, isSecret }: ViewHost)
   };
 }
 
-export function statesOf({ stays }: Instance, offset: number): InstanceView['states'] {
+export function statesOf({ visits: stays }: Instance, offset: number): InstanceView['states'] {
   const times = stays.map(({ state, since }) => [state?.id ?? '', Math.round(since + offset)]);
   return Object.fromEntries(times);
 }

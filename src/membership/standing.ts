@@ -9,7 +9,7 @@ import { LISTING } from '../limits.ts';
 import type { ListedNode } from '../ports.ts';
 
 /** `joining` means that there is no link yet to a higher-ranked node, which may be dead. */
-export type Standing = 'joining' | 'member' | 'apart';
+export type MembershipStatus = 'joining' | 'member' | 'apart';
 
 type Rank = Pick<ListedNode, 'founded' | 'links' | 'since' | 'uid'>;
 
@@ -37,13 +37,13 @@ interface Watched {
    */
   isAlive: boolean;
   /** When the node was first seen to outrank this one. Null while it does not. */
-  rivalSinceMs: number | null;
+  outranksSinceMs: number | null;
 }
 
-export class StandingJudge {
-  standing: Standing = 'joining';
+export class SplitBrainResolver {
+  status: MembershipStatus = 'joining';
   /** The higher-ranked nodes that have no link to this node and may be alive. */
-  rivals: readonly ListedNode[] = [];
+  outrankingNodes: readonly ListedNode[] = [];
   readonly #graceMs: number;
   #watched: ReadonlyMap<string, Watched> = new Map();
   #readAtMs: number | null = null;
@@ -61,7 +61,9 @@ export class StandingJudge {
    */
   get yields(): boolean {
     const isAlive = ({ uid }: ListedNode) => this.#watched.get(uid)?.isAlive === true;
-    return this.standing === 'member' ? this.rivals.some(isAlive) : this.rivals.length > 0;
+    return this.status === 'member'
+      ? this.outrankingNodes.some(isAlive)
+      : this.outrankingNodes.length > 0;
   }
 
   /** Records a successful read of the store. */
@@ -73,33 +75,33 @@ export class StandingJudge {
   judge({ self, unlinked, refuses }: Situation, nowMs: number): void {
     const isCurrent = this.#isCurrent(nowMs);
     // After a store outage, all entries look stale until their nodes have renewed them.
-    const isAgeReliable = this.standing !== 'apart' || nowMs - this.#resumedAtMs >= LISTING.deadMs;
+    const isAgeReliable = this.status !== 'apart' || nowMs - this.#resumedAtMs >= LISTING.deadMs;
     const watched = new Map<string, Watched>();
     const rivals: ListedNode[] = [];
     let isOverdue = false;
     let areAllRefusing = true;
     for (const node of unlinked) {
       const { seen, uid, ageMs } = node;
-      const watch = this.#watched.get(uid) ?? { seen, isAlive: false, rivalSinceMs: null };
+      const watch = this.#watched.get(uid) ?? { seen, isAlive: false, outranksSinceMs: null };
       watched.set(uid, watch);
       watch.isAlive ||= seen !== watch.seen;
       const mayLive = watch.isAlive
         ? ageMs < LISTING.deadMs || !isAgeReliable
         : ageMs < LISTING.freshMs;
       if (!mayLive || node.yields || !outranks(node, self)) {
-        watch.rivalSinceMs = null;
+        watch.outranksSinceMs = null;
         continue;
       }
       rivals.push(node);
-      watch.rivalSinceMs ??= nowMs;
-      isOverdue ||= watch.isAlive && nowMs - watch.rivalSinceMs >= this.#graceMs;
+      watch.outranksSinceMs ??= nowMs;
+      isOverdue ||= watch.isAlive && nowMs - watch.outranksSinceMs >= this.#graceMs;
       areAllRefusing &&= watch.isAlive && refuses(node);
     }
     this.#watched = watched;
-    this.rivals = rivals;
-    const isRefused = this.standing === 'joining' && areAllRefusing;
-    if (rivals.length === 0) this.standing = 'member';
-    else if (isCurrent && (isOverdue || isRefused)) this.standing = 'apart';
+    this.outrankingNodes = rivals;
+    const isRefused = this.status === 'joining' && areAllRefusing;
+    if (rivals.length === 0) this.status = 'member';
+    else if (isCurrent && (isOverdue || isRefused)) this.status = 'apart';
   }
 
   #isCurrent(nowMs: number): boolean {

@@ -88,7 +88,7 @@ export class Directory extends Registry implements ServicePart {
   }
 
   resync(association: Association): void {
-    if (this.#peers.has(association)) this.#ownEntries.repeatAll(association);
+    if (this.#peers.has(association)) this.#ownEntries.resendAll(association);
   }
 
   lost(association: Association): void {

@@ -28,8 +28,8 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
     this.flush();
   }
 
-  repeatAll(association: Association): void {
-    this.#peers.get(association)?.repeatAll(this.#shared);
+  resendAll(association: Association): void {
+    this.#peers.get(association)?.resendAll(this.#shared);
     this.flush();
   }
 
@@ -120,7 +120,7 @@ export class DirectorySync {
   }
 
   /** Starts a full resync, after which the peer holds exactly these entries. */
-  repeatAll(own: ReadonlyMap<string, Entry>): void {
+  resendAll(own: ReadonlyMap<string, Entry>): void {
     this.#resync = 'to begin';
     for (const [key, entry] of own) this.put(key, entry);
   }

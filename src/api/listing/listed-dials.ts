@@ -1,5 +1,5 @@
 /** Dials the nodes that a store lists, and remembers why each dial has failed. */
-import { type ConnectReason, mostTelling } from '../../errors.ts';
+import { type ConnectReason, mostInformative } from '../../errors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { longestDelayMs } from '../../node/charts/lifecycle.ts';
 import { reachFirst } from '../../node/dialling/reach.ts';
@@ -84,7 +84,7 @@ export class ListedDials {
       isOwn: (address: SocketAddress) => dialling.isOwn(address),
     } as const;
     attempts.abort = reachFirst(dialling.reachPorts, dialAddresses.of(id), request, (reached) => {
-      const reason = mostTelling(reached.failures) ?? 'unreachable';
+      const reason = mostInformative(reached.failures) ?? 'unreachable';
       end(reached.met.length > 0 ? null : { reason, detail: reached.details[0] });
     });
   }

@@ -5,12 +5,12 @@
  * same moment, at least one sees the other. A guest only reads, and only while it has no link. An
  * entry proves nothing. It only leads to a dial, and no link ends for anything in the store.
  */
-import type { StoreStanding } from '../../actors/actors.ts';
+import type { StoreMembership } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { ClusterError, ConnectError, type ConnectReason, mostTelling } from '../../errors.ts';
+import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import { type Standing, StandingJudge } from '../../membership/standing.ts';
+import { type MembershipStatus, SplitBrainResolver } from '../../membership/standing.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
@@ -31,12 +31,12 @@ export interface ListingOwner {
   warn(warnings: readonly Warning[]): void;
 }
 
-export class Listing implements StoreStanding {
+export class Listing implements StoreMembership {
   readonly #store: ClusterStore;
   readonly #config: ResolvedConfig;
   readonly #clock: Clock;
   readonly #owner: ListingOwner;
-  readonly #judge: StandingJudge;
+  readonly #judge: SplitBrainResolver;
   #list: NodeList | null = null;
   #running: { readonly node: RunningNode; readonly dials: ListedDials } | null = null;
   /** The other entries at the last reading, the latest first. Null before the first reading. */
@@ -58,7 +58,7 @@ export class Listing implements StoreStanding {
     this.#clock = clock;
     this.#owner = owner;
     // The two ends of a silent link notice its loss up to a heartbeat apart.
-    this.#judge = new StandingJudge(config.heartbeatIntervalMs + LISTING.graceMs);
+    this.#judge = new SplitBrainResolver(config.heartbeatIntervalMs + LISTING.graceMs);
   }
 
   /** Opens the store, and tries a reading. Rejects with the error of the store. */
@@ -80,8 +80,8 @@ export class Listing implements StoreStanding {
     this.#work = this.#round(node, this.#list);
   }
 
-  get standing(): Standing {
-    return this.#config.isGuest ? 'member' : this.#judge.standing;
+  get status(): MembershipStatus {
+    return this.#config.isGuest ? 'member' : this.#judge.status;
   }
 
   get problem(): Error | null {
@@ -194,7 +194,8 @@ export class Listing implements StoreStanding {
   #whyAlone(): ConnectError {
     const targets = this.#guestTargets();
     const failures = targets.map((target) => this.#running?.dials.failureOf(target));
-    const reason = mostTelling(failures.flatMap((failure) => failure?.reason ?? [])) ?? 'timeout';
+    const reason =
+      mostInformative(failures.flatMap((failure) => failure?.reason ?? [])) ?? 'timeout';
     const at = Math.max(
       0,
       failures.findIndex((failure) => failure?.reason === reason),
@@ -219,9 +220,9 @@ export class Listing implements StoreStanding {
     this.#seniority = { since: this.#seniority.since, founded: Math.min(...ages) };
     const self = { ...this.#seniority, uid: nodes.self.uid, links: sessions.ofNodes.length };
     const refuses = (other: ListedNode) => !PASSING.has(dials.failureOf(other)?.reason ?? 'busy');
-    const before = this.#judge.standing;
+    const before = this.#judge.status;
     this.#judge.judge({ self, unlinked, refuses }, this.#clock.now());
-    const { standing, rivals } = this.#judge;
+    const { status: standing, outrankingNodes: rivals } = this.#judge;
     const rival = unlinked.find((other) => rivals.includes(other));
     this.#whyApart = null;
     if (standing === 'apart' && rival) {

@@ -1,7 +1,7 @@
 /** Where the rows of the two stores differ, and a digest that tells whether a table has arrived. */
 import { createHash } from 'node:crypto';
-import { storableCargo } from '../../durable/store/postgres/texts.ts';
-import { batchIn } from '../../durable/store/sqlite/sqlite-inbox.ts';
+import { storableRelayRow } from '../../durable/store/postgres/texts.ts';
+import { parseBatch } from '../../durable/store/sqlite/sqlite-inbox.ts';
 import type { SourceRow } from './source.ts';
 
 /** The row as PostgreSQL keeps it. */
@@ -9,7 +9,7 @@ export function translated(table: string, row: SourceRow): SourceRow {
   // A node that was killed has not ended its life. Its shards are free at once.
   if (table === 'chartmesh_life') return { ...row, gone: 1 };
   if (table === 'chartmesh_relay' && typeof row.cargo === 'string') {
-    const { rows, origin = null } = batchIn(row.cargo);
+    const { rows, origin = null } = parseBatch(row.cargo);
     const parts = rows.map(({ shard, key, once, body, event }) => {
       return [shard, key, once, body && Buffer.from(body).toString('base64'), event, origin];
     });
@@ -18,7 +18,7 @@ export function translated(table: string, row: SourceRow): SourceRow {
   const { event } = row;
   if (typeof event !== 'string' || !('body' in row)) return row;
   const body = row.body instanceof Uint8Array ? row.body : null;
-  const storable = storableCargo({ shard: 0, key: '', once: null, body, event });
+  const storable = storableRelayRow({ shard: 0, key: '', once: null, body, event });
   return { ...row, body: storable.body, event: storable.event };
 }
 

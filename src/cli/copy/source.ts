@@ -1,10 +1,10 @@
 /** The SQLite file of a stopped cluster, locked against nodes while it is read. */
-import { FIXED_LEASE_MS, leaseOf } from '../../durable/ownership/lease.ts';
+import { FIXED_LEASE_MS, leaseMsOf } from '../../durable/ownership/lease.ts';
 import { pause } from '../../durable/ownership/waits.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver.ts';
 import { openFailureOf } from '../../durable/store/sqlite/failure.ts';
-import { repeatWhileBusy } from '../../durable/store/sqlite/transactions.ts';
+import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { CopyError } from './copy-error.ts';
@@ -35,7 +35,7 @@ export class Source {
   /** Changes nothing in the file. @throws CopyError while a node runs; StoreError */
   static async open(path: string, clock: Clock): Promise<Source> {
     const driver = await loadDriver();
-    const patiently = <T>(work: () => T) => repeatWhileBusy(clock, work, DURABLE.openTimeoutMs);
+    const patiently = <T>(work: () => T) => retryWhileBusy(clock, work, DURABLE.openTimeoutMs);
     let opened: Connection | undefined;
     try {
       const connection = await patiently(() => Connection.open(driver, path));
@@ -51,7 +51,7 @@ export class Source {
       };
       // A node whose event loop is blocked gives no sign, and may go on until its lease expires.
       const leases = before.map(({ serves }) =>
-        serves === null ? FIXED_LEASE_MS : leaseOf({ serves: JSON.parse(serves) }),
+        serves === null ? FIXED_LEASE_MS : leaseMsOf({ serves: JSON.parse(serves) }),
       );
       for (let waited = 0; waited < Math.max(...leases); waited += LOOK_MS) {
         await pause(clock, LOOK_MS);

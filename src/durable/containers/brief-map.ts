@@ -7,7 +7,7 @@ const RENEW_AFTER = 64;
  * full garbage collection. So this class stores a single entry without a `Map`, and replaces its
  * `Map` before it gets old.
  */
-export class BriefMap<Key extends string | number | object, Value> {
+export class ExpiringMap<Key extends string | number | object, Value> {
   #firstKey: Key | undefined;
   #first: Value | undefined;
   #rest: Map<Key, Value> | null = null;

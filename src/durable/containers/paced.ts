@@ -9,7 +9,7 @@ const SHARE = 1 / 20;
 const MAX_CACHE_MS = 30_000;
 
 /** Caches the result of slow work for all callers. The slower the work, the longer it is kept. */
-export class Paced<T> {
+export class CachedResult<T> {
   readonly #clock: Clock;
   readonly #work: () => Promise<T>;
   readonly #minMs: number;

@@ -9,7 +9,7 @@ import type { Entity } from './entity.ts';
 /** A longer wait for a slot is reported. Short waits are the purpose of `maxAwake`. */
 const REPORT_AFTER_MS = 60_000;
 
-export class AwakePlaces {
+export class AwakeSlots {
   readonly #max: number;
   readonly #awake = new Set<Entity>();
   /** The entities that have become idle, longest idle first. Some may have work again. */

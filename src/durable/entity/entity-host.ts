@@ -7,12 +7,12 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
-import type { NodeTurns } from '../machine/turns.ts';
+import type { NodePermits } from '../machine/turns.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
-import type { Life, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
 import type { IdleCache } from './idle-cache.ts';
 import type { EntityKind } from './kind.ts';
-import type { Probation } from './probation.ts';
+import type { CrashIsolation } from './probation.ts';
 import type { Refusals } from './refusals.ts';
 
 /** An entity's identity, and the lease and epoch under which this node owns its shard. */
@@ -20,7 +20,7 @@ export interface EntityPlace {
   readonly kind: EntityKind;
   readonly key: string;
   readonly shard: number;
-  readonly life: Life;
+  readonly life: LeaseId;
   readonly epoch: number;
   /** When this node acquired the shard, in milliseconds since 1970. */
   readonly since: number;
@@ -35,8 +35,8 @@ export interface EntityHost {
   readonly counters: Counters;
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
-  readonly probation: Probation;
-  readonly turns: NodeTurns;
+  readonly crashIsolation: CrashIsolation;
+  readonly turns: NodePermits;
   readonly attempts: RunningAttempts;
   readonly idle: IdleCache;
   readonly refusals: Refusals;

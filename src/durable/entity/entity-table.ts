@@ -10,7 +10,7 @@ import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
 import { Alarm, atMost, pause } from '../ownership/waits.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 import { Alarms } from './alarms.ts';
-import { AwakePlaces } from './awake-places.ts';
+import { AwakeSlots } from './awake-places.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { Entity, type EntityOwner } from './entity.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
@@ -44,7 +44,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #kinds = new Map<string, EntityKind>();
   readonly #entities = new ByShard<Entity>();
   /** The slots of each kind that sets `maxAwake`. */
-  readonly #slots = new Map<EntityKind, AwakePlaces>();
+  readonly #slots = new Map<EntityKind, AwakeSlots>();
   readonly watchers: Watchers;
   readonly #gates: ShardGates;
   /** Wakes sleeping entities. There is one entry for each kind that this node has ever served. */
@@ -90,7 +90,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     if (Number.isFinite(kind.maxAwake)) {
       const report = (entity: Entity) =>
         this.#host.troubled(`${name}/${entity.place.key}`, new NoPlaceError(kind.maxAwake));
-      this.#slots.set(kind, new AwakePlaces(kind.maxAwake, this.#host.clock, report));
+      this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
     }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
     // Resume the shards that no other node has taken since an earlier `withdraw`.
@@ -234,7 +234,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     const ownership = this.#ownership();
     const shard = shardOf(key);
     if (kind === undefined || !ownership.isMine(name, shard)) return null;
-    const { life } = ownership;
+    const { leaseId: life } = ownership;
     const owned = this.#owned.get(idOf(name, shard));
     if (life === null || owned === undefined || this.#isStopped) return null;
     return { kind, key, shard, life, epoch: owned.epoch, since: owned.since };

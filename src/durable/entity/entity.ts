@@ -19,7 +19,7 @@ import { Batch } from './batch.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { requestIdOf } from './incoming.ts';
 import { launch } from './launch.ts';
-import { LentQuestions } from './lent-questions.ts';
+import { DelegatedRequests } from './lent-questions.ts';
 import { after, type Result, type State } from './life.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { answered, DONE, failed, MOVED, type Outcome } from './outcome.ts';
@@ -83,7 +83,7 @@ export class Entity {
   readonly #gate: AttemptGate;
   readonly #queue = new Queue();
   readonly #record: StoredEntity;
-  readonly #delegated = new LentQuestions();
+  readonly #delegated = new DelegatedRequests();
   readonly #crashes: Suspect;
   /** Triggers the write that records finished effects, and the check whether to sleep. */
   readonly #alarm: Alarm;
@@ -116,7 +116,7 @@ export class Entity {
       owner.changed(assignment, record),
     );
     this.#alarm = new Alarm(host.clock, () => this.#onAlarm());
-    this.#crashes = new Suspect(host.probation, host.clock, this.#wake);
+    this.#crashes = new Suspect(host.crashIsolation, host.clock, this.#wake);
     this.#usedAt = host.clock.now();
   }
 
@@ -187,7 +187,7 @@ export class Entity {
   #delayCause(): unknown {
     if (this.#state === 'waiting') return 'all places of `maxAwake` are taken';
     if (this.#state !== 'isolating') return this.#record.failure;
-    return 'processes have died or lost their lease during its work, so the entity waits to run on probation';
+    return 'processes have died or lost their lease during its work, so the entity waits in crash-loop isolation';
   }
 
   /** Aborts running code, which another node may run by now. It restarts when the store is back. */
@@ -531,7 +531,7 @@ export class Entity {
     const execution = this.#execution;
     if (execution?.spoiled && this.#record.exists)
       return this.#requestHalt('halted', execution.spoiled.cause);
-    execution?.deafen();
+    execution?.stopInput();
     execution?.handOverAttempts();
     if (execution?.isUnsettled) execution.touch();
     const result = this.#compute(0);
@@ -655,7 +655,7 @@ export class Entity {
     if ((failure || restarts) && !hasBegun && !repairOf(entry)) {
       entry.hasBegun = true;
       this.#startFailure = null;
-      if (restarts) this.#execution?.deafen();
+      if (restarts) this.#execution?.stopInput();
       return 'again';
     }
     this.#queue.take(1);
@@ -759,7 +759,7 @@ export class Entity {
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
       // Steps get `cancelled` only once it is certain that they do not run again.
-      this.#execution?.deafen();
+      this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.place, record, this.#host, isRequested);
       const receipt = {

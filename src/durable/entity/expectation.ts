@@ -6,7 +6,7 @@
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
 import type { Execution } from '../executor/execution.ts';
-import { eventPrint } from '../record/event-print.ts';
+import { eventHash } from '../record/event-print.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
 
 /** Every field that is present must match the entity's current state. */
@@ -44,7 +44,7 @@ export function holds(
   try {
     return (
       (status === undefined || status === snapshot.status) &&
-      (value === undefined || eventPrint([value], codec) === eventPrint([snapshot.value], codec)) &&
+      (value === undefined || eventHash([value], codec) === eventHash([snapshot.value], codec)) &&
       (wholeContext === undefined || isSame(wholeContext, snapshot.context)) &&
       Object.entries(context ?? {}).every(([name, seen]) =>
         isSame(seen, fieldsOf(snapshot.context)[name]),

@@ -6,7 +6,12 @@
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
-import type { InboxPlace, StoreSession, WaitingKind, WaitingPage } from '../store/entity-store.ts';
+import type {
+  InboxPosition,
+  StoreSession,
+  WaitingKind,
+  WaitingPage,
+} from '../store/entity-store.ts';
 import { shardOf } from './shard-of.ts';
 import type { Waking } from './waking.ts';
 
@@ -107,14 +112,14 @@ export class InboxPoll {
 
   async #pollKind({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
     const { store, wakingOf, shardsOf } = this.#host;
-    let after: InboxPlace | null = null;
+    let after: InboxPosition | null = null;
     do {
       const [waking, shards] = [wakingOf(kind), shardsOf(kind)];
       if (waking === undefined || shards.length === 0 || this.#isStopped) return;
       if (!waking.hasRoom) return void this.#pollWhenRoom(kind, waking.room(), isParked && isFresh);
       const query = { kind, isParked, shards, after, limit: PAGE };
       const page: WaitingPage = await this.#timed(store.waiting(query));
-      const stopped: InboxPlace[] = [];
+      const stopped: InboxPosition[] = [];
       for (const { shard, key, status } of page.keys) {
         if (shard === -1 && !shards.includes(shardOf(key))) continue;
         const isStopped = status === 'halted' || (status === 'unreadable' && !isFresh);
@@ -137,7 +142,7 @@ export class InboxPoll {
   }
 
   /** Parks the messages of halted entities, so that only the infrequent sweep reads them. */
-  async #park(kind: string, cursors: readonly InboxPlace[]): Promise<void> {
+  async #park(kind: string, cursors: readonly InboxPosition[]): Promise<void> {
     let parked: number = cursors.length === 0 ? 0 : DURABLE.maxCleaned;
     while (parked >= DURABLE.maxCleaned && !this.#isStopped) {
       parked = await this.#timed(this.#host.store.park(kind, cursors));

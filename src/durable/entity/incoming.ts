@@ -9,7 +9,7 @@ import type { Work } from '../../ports.ts';
 import type { Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal } from '../executor/execution.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
-import { eventPrint } from '../record/event-print.ts';
+import { eventHash } from '../record/event-print.ts';
 import { type EventMessage, readMessage } from '../record/message.ts';
 import { isOnce, onceId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
@@ -130,7 +130,7 @@ function fromMessage(
     event,
     isCreation,
     id,
-    hash: id !== null && isOnce(id) ? eventPrint(event, form.outside) : null,
+    hash: id !== null && isOnce(id) ? eventHash(event, form.outside) : null,
     callId: null,
     askId: back && idOf(back),
     by: message?.from ?? null,
@@ -159,7 +159,7 @@ function validated(event: EventObject, { schema }: EntityKind): EventObject {
 
 /** @throws NotStorableError */
 export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): string {
-  return eventPrint({ input }, form.outside);
+  return eventHash({ input }, form.outside);
 }
 
 /** The id under which the request may have run before. Plain SQL inserts a bare idempotency key. */

@@ -5,7 +5,7 @@ import { IndexValueError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { LISTS } from '../../limits.ts';
-import type { Life, RecordColumns, StoreSession, WriteRequest } from '../store/entity-store.ts';
+import type { LeaseId, RecordColumns, StoreSession, WriteRequest } from '../store/entity-store.ts';
 import { type Fields, type FieldValue, NAMES } from '../store/search.ts';
 import type { EntityKind } from './kind.ts';
 
@@ -82,7 +82,7 @@ function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
   );
 }
 
-const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<Life>>>();
+const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<LeaseId>>>();
 
 /**
  * Called after the store has lost commits, so that the next writes store the schema signature
@@ -96,10 +96,10 @@ export function forgetNotes(store: StoreSession): void {
  * The leases that have written a record of the kind through this session, and have therefore stored
  * the kind's schema signature.
  */
-export function livesWithNote(store: StoreSession, kind: EntityKind): Set<Life> {
+export function livesWithNote(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);
   if (known) return known;
-  const leases = new Set<Life>();
+  const leases = new Set<LeaseId>();
   signedLeases.set(store, (signedLeases.get(store) ?? new WeakMap()).set(kind, leases));
   return leases;
 }

@@ -1,12 +1,12 @@
 /** Restores an entity's machine from its record, or starts a new one. */
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
-import { fitRecord } from '../executor/fit.ts';
+import { reconcileRecord } from '../executor/fit.ts';
 import { StepLog } from '../executor/step-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
-import type { Repair } from './queue.ts';
 import { noteRepair, repaired, stampOf } from './repair.ts';
+import type { Repair } from './repair-request.ts';
 import { readersOf } from './step-rows.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
@@ -36,7 +36,7 @@ export function launch(
     fit: (record: EntityRecord) =>
       repair
         ? repaired(record, envelope.version, kind, repair).fit
-        : fitRecord(record, envelope.version, kind),
+        : reconcileRecord(record, envelope.version, kind),
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);

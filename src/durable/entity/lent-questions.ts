@@ -4,7 +4,7 @@ import type { ReplyTo } from '../../actors/association/reply-to.ts';
  * The requests that an entity has delegated to ordinary actors. Their `replyTo` references point to
  * this process, so the entity stays loaded until each is answered or has expired.
  */
-export class LentQuestions {
+export class DelegatedRequests {
   /**
    * Each request's expiry, in milliseconds since 1970. Created lazily, as most entities have none.
    */

@@ -11,7 +11,7 @@
  * A handler that throws has the result `failed`. All failures take that path: the machine is
  * dropped, the queue is kept, and after a backoff the entity continues from its stored record.
  */
-export const LIFE = {
+export const LIFECYCLE = {
   /** Nothing is in memory yet. */
   asleep: { woken: 'waiting' },
   /** Waits for a slot, if the kind sets `maxAwake`. */
@@ -61,13 +61,13 @@ export const LIFE = {
   gone: {},
 } as const;
 
-export type State = keyof typeof LIFE;
+export type State = keyof typeof LIFECYCLE;
 
 /** The results that the handler of a state can return. */
-export type Result<TState extends State> = keyof (typeof LIFE)[TState];
+export type Result<TState extends State> = keyof (typeof LIFECYCLE)[TState];
 
 export function after(state: State, result: string): State {
-  const transitions: Readonly<Record<string, State | undefined>> = LIFE[state];
+  const transitions: Readonly<Record<string, State | undefined>> = LIFECYCLE[state];
   const next = transitions[result];
   if (next === undefined) throw new Error(`an entity that is ${state} cannot be ${result}`);
   return next;

@@ -21,7 +21,7 @@ interface Slot {
 }
 
 /** A weighted semaphore that limits how many suspects of a node run at once. */
-export class Probation {
+export class CrashIsolation {
   /** The suspects that wait to run, in arrival order. */
   readonly #waiting = new Set<Slot>();
   /** The capacity in use, from 0 to 1. The shares are powers of two, so the sum is exact. */
@@ -75,7 +75,7 @@ export class Suspect {
   attempts = 0;
   /** The attempts during which the process died; 0 if the entity is not a suspect. */
   deaths = 0;
-  readonly #isolation: Probation;
+  readonly #isolation: CrashIsolation;
   readonly #clock: Clock;
   readonly #passed: () => void;
   /** The names of the postponed code whose start resumes the count. */
@@ -88,7 +88,7 @@ export class Suspect {
   #timer: Timer = null;
 
   /** `passed` is called when the process has survived an attempt long enough. */
-  constructor(isolation: Probation, clock: Clock, passed: () => void) {
+  constructor(isolation: CrashIsolation, clock: Clock, passed: () => void) {
     this.#isolation = isolation;
     this.#clock = clock;
     this.#passed = passed;

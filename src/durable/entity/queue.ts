@@ -2,16 +2,18 @@
  * The requests of one entity, in arrival order. An entry leaves the queue only when the store has
  * its result, so no failure can reorder them.
  */
+
 import type { EventObject } from 'xstate';
 import type { Delivered } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Work } from '../../ports.ts';
-import { BriefMap } from '../containers/brief-map.ts';
+import { ExpiringMap } from '../containers/brief-map.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Expectation } from './expectation.ts';
 import { failed, type Outcome } from './outcome.ts';
+import type { Repair } from './repair-request.ts';
 
 /** An `ask` or a `send` from the application. */
 export interface EventRequest {
@@ -49,27 +51,8 @@ export interface EventRequest {
   readonly acknowledged: readonly string[];
 }
 
-/** An operator's changes to a halted or unreadable entity, which `repair.ts` applies. */
-export interface Repair {
-  /** Changes to the context. Objects are merged, and any other value replaces the current one. */
-  readonly changes: Readonly<Record<string, unknown>>;
-  /**
-   * Changes to the inputs of unfinished invocations, merged likewise, by their names in the plan.
-   */
-  readonly inputs: Readonly<Record<string, unknown>>;
-  /** The names of the invocations that get a new idempotency key. */
-  readonly newKeys: readonly string[];
-  /**
-   * The stamp of the plan that the operator has seen. Null requests a plan, and changes nothing.
-   */
-  readonly stamp: string | null;
-  /** If true, the plan does not redact secret fields. */
-  readonly reveals?: boolean;
-  readonly by: string | null;
-}
-
 /** An administrative command for an entity, from the application or an operator. */
-export type Order =
+export type AdminCommand =
   | { readonly type: 'forget' }
   /** The reply says whether the retry had an effect. */
   | {
@@ -84,7 +67,7 @@ export type Order =
 export type Request =
   | EventRequest
   /** `id` is null if the sender's release does not give commands an id. */
-  | (Order & { readonly id: string | null })
+  | (AdminCommand & { readonly id: string | null })
   /** A message from the inbox. */
   | { readonly type: 'row'; readonly row: InboxRow }
   /** A placeholder for inbox rows that have not been read yet. */
@@ -153,7 +136,7 @@ export class Queue {
   /** Starts with an inbox placeholder, since a newly loaded entity reads its inbox first. */
   #entries: Entry[] = [new Entry(INBOX, null, 0)];
   /** The requests whose events are stored and that wait for the machine's reply, by request id. */
-  #open = new BriefMap<string, Entry[]>();
+  #open = new ExpiringMap<string, Entry[]>();
   /** True while an inbox read is queued and has not started. */
   #expectsRows = true;
   #last = 0;
@@ -273,7 +256,7 @@ export class Queue {
 
   #takeOpen(): readonly Entry[] {
     const entries = this.#open.values().flat();
-    this.#open = new BriefMap();
+    this.#open = new ExpiringMap();
     return entries;
   }
 

@@ -19,7 +19,7 @@ import { isPersistent } from '../record/request-id.ts';
 import { FORGET_EVENT, writeContext } from '../record/step-entry.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
-import { bornOf, type Parts, type StoredEntity } from './stored-entity.ts';
+import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts';
 
 const EMPTY = new Uint8Array();
 
@@ -55,7 +55,7 @@ export function removalOf(
   messages.push(
     ...lastEntries(assignment, stored, record && lastState(record), event, clock.wallNow()),
   );
-  const born = record ? bornOf(record.life) : (stored.row?.columns.born ?? 0);
+  const born = record ? generationOf(record.life) : (stored.row?.columns.born ?? 0);
   return { receipts, messages, erases: isErased ? born : undefined };
 }
 

@@ -8,7 +8,7 @@ import type { AnyStateMachine } from 'xstate';
 import { isPlain } from '../../fields.ts';
 import { coreOf, machineAt, statesOf } from '../../xstate/machines.ts';
 import type { StoredActor, StoredChild } from '../record/entity-record.ts';
-import type { Repair } from './queue.ts';
+import type { Repair } from './repair-request.ts';
 
 /**
  * Why an input cannot be recomputed. `event`: its function reads the event. `differs`: the old

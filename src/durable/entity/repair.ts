@@ -8,15 +8,15 @@ import { isPlain } from '../../fields.ts';
 import { HIDDEN, isSecretName, shown } from '../../inventory/redaction.ts';
 import { isMachine } from '../../xstate/machines.ts';
 import type { Execution } from '../executor/execution.ts';
-import { type Fit, fitRecord } from '../executor/fit.ts';
+import { type Reconciliation, reconcileRecord } from '../executor/fit.ts';
 import { halts } from '../executor/misfits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
-import { eventPrint } from '../record/event-print.ts';
+import { eventHash } from '../record/event-print.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
-import type { Repair } from './queue.ts';
 import { merged, type Work, withContext } from './repair-inputs.ts';
+import type { Repair } from './repair-request.ts';
 import { withWaiting } from './repair-waiting.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
@@ -74,7 +74,7 @@ export function stampOf(
   { version }: Pick<EntityKind, 'version'>,
   { form }: Pick<EntityHost, 'form'>,
 ): string {
-  return eventPrint({ body: row?.body, version }, form.outside);
+  return eventHash({ body: row?.body, version }, form.outside);
 }
 
 /** Replies to a repair with its plan, or `changed` if its stamp is stale. Null if it may start. */
@@ -115,7 +115,7 @@ export function repaired(
   kind: EntityKind,
   { changes, inputs, newKeys }: Repair,
 ) {
-  const first = fitRecord(record, version, kind);
+  const first = reconcileRecord(record, version, kind);
   const isCompatible = !first.misfits.some(halts);
   const before = isCompatible ? first.record : record;
   const { source } = kind.machine;
@@ -126,7 +126,9 @@ export function repaired(
   const waiting = withWaiting(before, actors, kind.name, decisions);
   const after = { ...waiting.record, counter };
   const work = [...actors.work, ...waiting.work];
-  const fit: Fit = isCompatible ? { ...first, record: after } : fitRecord(after, version, kind);
+  const fit: Reconciliation = isCompatible
+    ? { ...first, record: after }
+    : reconcileRecord(after, version, kind);
   const migrated = isCompatible || fit.misfits.some(halts) ? null : valuesOf(fit.record, kind);
   return { fit, from: before.root.context, to: context, work, migrated };
 }

@@ -1,5 +1,5 @@
 import { afterIn, isAfter } from '../../xstate/ids.ts';
-import { fitRecord } from '../executor/fit.ts';
+import { reconcileRecord } from '../executor/fit.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/misfits.ts';
 import type { StoredDelay } from '../record/entity-record.ts';
@@ -64,7 +64,7 @@ function readState(
   const { record, version } = envelopes.read(row.body);
   const stored = form.read(record);
   // A record keeps its old version until the next write, but callers expect the current one.
-  const reconciled = version === kind.version ? null : fitRecord(stored, version, kind);
+  const reconciled = version === kind.version ? null : reconcileRecord(stored, version, kind);
   const { root, delays } = reconciled?.record ?? stored;
   // Show an incompatible record anyway, so monitors keep working and operators see what to migrate.
   const incompatibilities = reconciled?.misfits.filter(halts) ?? [];

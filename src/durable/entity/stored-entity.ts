@@ -12,11 +12,11 @@ import type { Outgoing } from '../record/message.ts';
 import { isOnce, isPersistent, sortOfId } from '../record/request-id.ts';
 import {
   type HistoryRow,
-  type ReadAnswer,
+  type ReadResult,
   type RecordColumns,
   type RefusedRow,
   randomId,
-  type StoredAnswer,
+  type StoredReceipt,
   type Tag,
   type WriteRequest,
 } from '../store/entity-store.ts';
@@ -109,7 +109,7 @@ export class StoredEntity {
   /**
    * The receipts that the last read looked up, by id, updated by later writes. Null: no receipt.
    */
-  #answers: Map<string, StoredAnswer | null> | null = null;
+  #answers: Map<string, StoredReceipt | null> | null = null;
 
   /** `changed` is called for each new version of the row, except the first one that is read. */
   constructor(assignment: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
@@ -156,7 +156,7 @@ export class StoredEntity {
   }
 
   /** The stored receipt of a request. Null if there is none; undefined if it was not looked up. */
-  answerTo(id: string): StoredAnswer | null | undefined {
+  answerTo(id: string): StoredReceipt | null | undefined {
     const answer = this.#answers?.get(storedId(id));
     const isOver = answer && isOnce(id) && answer.until <= this.#host.clock.wallNow();
     return isOver ? null : answer;
@@ -167,7 +167,7 @@ export class StoredEntity {
    *
    * @throws MovedError, StoreError
    */
-  async read(ids: readonly string[] = [], inbox = 0): Promise<ReadAnswer> {
+  async read(ids: readonly string[] = [], inbox = 0): Promise<ReadResult> {
     const once = ids.map(storedId);
     const found = await this.#retried(() => this.#read(once, inbox));
     this.#answers = once.length === 0 ? null : new Map(once.map((id) => [id, null]));
@@ -219,7 +219,7 @@ export class StoredEntity {
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
     const working = isOver ? 'done' : 'active';
     const status = halted === null ? working : 'halted';
-    const born = (before && this.row?.columns.born) ?? bornOf(life);
+    const born = (before && this.row?.columns.born) ?? generationOf(life);
     const columns = {
       state,
       since,
@@ -430,7 +430,7 @@ export class StoredEntity {
     return this.#host.store.write({ ...request, ...rows, ...erased });
   }
 
-  async #read(once: readonly string[] = [], inbox = 0): Promise<ReadAnswer> {
+  async #read(once: readonly string[] = [], inbox = 0): Promise<ReadResult> {
     const { store } = this.#host;
     const { kind, key, shard, life } = this.#place;
     if (this.isClosed) throw new MovedError();
@@ -460,7 +460,7 @@ export class StoredEntity {
     });
   }
 
-  #storedAnswer({ id, print, until, answer }: Receipt): StoredAnswer {
+  #storedAnswer({ id, print, until, answer }: Receipt): StoredReceipt {
     const keptMs = isOnce(id) ? this.#place.kind.onceForMs : DURABLE.messageForMs;
     const kept = isPersistent(id) ? this.#host.clock.wallNow() + keptMs : until;
     return { id: storedId(id), print: print ?? '', answer, until: kept };
@@ -485,7 +485,7 @@ function storedId(id: string): string {
 }
 
 /** Converts an entity's generation id, 48 random bits, to the number in the column `born`. */
-export function bornOf(life: string): number {
+export function generationOf(life: string): number {
   return Buffer.from(life.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
 }
 

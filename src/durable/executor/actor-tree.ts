@@ -4,7 +4,7 @@ import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorPath } from '../record/entity-record.ts';
 import { hostOf } from './logic/hosts.ts';
 import { isInvokedCode, isInvokedPromise } from './logic/invoked-logic.ts';
-import { type ActorPlace, endedActor, keptStateOf, withActors } from './logic/places.ts';
+import { type ActorPlaceholder, endedActor, keptStateOf, withActors } from './logic/places.ts';
 
 /** The actors of one entity: its root machine and all descendants. */
 export class ActorTree {
@@ -23,10 +23,10 @@ export class ActorTree {
   }
 
   /** Resolves a placeholder. An actor that has ended gets a stub, which drops events. */
-  readonly at = (place: ActorPlace): AnyActorRef =>
+  readonly at = (place: ActorPlaceholder): AnyActorRef =>
     (place.path && this.find(place.path)) ?? this.#standIn(place);
 
-  #standIn(place: ActorPlace): AnyActorRef {
+  #standIn(place: ActorPlaceholder): AnyActorRef {
     const { identity } = place;
     if (identity === null) return endedActor(place, this.root, this.warn);
     this.#standIns ??= new Map();

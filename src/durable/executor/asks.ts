@@ -3,7 +3,7 @@
  * retry. A caller retries when a connection breaks or the entity moves, and the receipt keeps the
  * event from running twice.
  */
-import { BriefMap } from '../containers/brief-map.ts';
+import { ExpiringMap } from '../containers/brief-map.ts';
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
 import { isPersistent } from '../record/request-id.ts';
 
@@ -53,7 +53,7 @@ export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> 
 }
 
 export class Asks {
-  readonly #asks = new BriefMap<string, Ask>();
+  readonly #asks = new ExpiringMap<string, Ask>();
   readonly #nothing: Reply;
   #spilledUntil: number;
   #answered: Answered[] = [];
@@ -128,14 +128,14 @@ export class Asks {
    * holds its `replyTo`, and `output` when a finished machine holds it. A delegated request that
    * expired by `delegatedUntil` is abandoned, even if it has an idempotency key.
    */
-  store(held: Held, now: number, lentUntil: number, output: (() => Reply) | null): StoredAsks {
+  store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
     const receipts: Receipt[] = [];
     this.#ending = [];
     for (const ask of this.#asks.values()) {
       if (ask.answer === null) this.#settle(ask, held.get(ask.id), output);
       if (!isAnswered(ask)) {
-        if (!isAwaited(ask, now, lentUntil)) this.#asks.delete(ask.id);
+        if (!isAwaited(ask, now, delegatedUntil)) this.#asks.delete(ask.id);
       } else if (ask.back === null && !isPersistent(ask.id) && ask.until > now) closed.push(ask);
       else {
         this.#asks.delete(ask.id);
@@ -181,9 +181,9 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
  * Whether to keep a pending request. One with an idempotency key or from another entity does not
  * expire unless it is delegated: its first reply counts, however late the machine sends it.
  */
-function isAwaited({ id, until, isLent, back }: Ask, now: number, lentUntil: number): boolean {
+function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;
-  return !isLent || until > lentUntil;
+  return !isLent || until > delegatedUntil;
 }
 
 function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {

@@ -9,7 +9,7 @@ import type { EntityRecord, StoredQuestion } from '../record/entity-record.ts';
 import { type Held, HOLDER } from './asks.ts';
 import { isOfInvocation } from './logic/ask-logic.ts';
 
-export class CarriedQuestions {
+export class NestedRequests {
   /** True once a record of this execution has dropped a nested request. */
   hasDropped = false;
   /** The calling entities as `kind/key`, by request id. */

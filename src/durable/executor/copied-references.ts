@@ -5,7 +5,7 @@
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { fieldsOf } from '../../fields.ts';
-import { ActorPlace } from './logic/places.ts';
+import { ActorPlaceholder } from './logic/places.ts';
 
 /**
  * Records the references in a value before a migration can mutate it. The returned function checks
@@ -34,7 +34,7 @@ export function watchReferences(old: unknown): (result: unknown) => boolean {
 }
 
 function isReference(value: object): boolean {
-  return value instanceof ActorPlace || value instanceof ActorRefBase;
+  return value instanceof ActorPlaceholder || value instanceof ActorRefBase;
 }
 
 /** The fields that are not undefined, which both `structuredClone` and JSON keep. */

@@ -31,15 +31,15 @@ export class Delays {
   /** The `after` delays that have fired. Leaving a state cancels them like pending ones. */
   spent: readonly Spent[] = [];
   readonly #clock: Clock;
-  readonly #rang: () => void;
+  readonly #onDue: () => void;
   #list: Waiting[] = [];
   #timer: Timer = null;
   #isStopped = false;
 
   /** `onDue` is called when events become due. */
-  constructor(clock: Clock, rang: () => void) {
+  constructor(clock: Clock, onDue: () => void) {
     this.#clock = clock;
-    this.#rang = rang;
+    this.#onDue = onDue;
   }
 
   get all(): readonly Delay[] {
@@ -121,7 +121,7 @@ export class Delays {
         if (delay.at > now) break;
         delay.hasRung = true;
       }
-      if (this.areDue) this.#rang();
+      if (this.areDue) this.#onDue();
       else this.#arm();
     }, waitMs);
   }

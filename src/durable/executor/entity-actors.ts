@@ -19,7 +19,7 @@ import { unsupported } from '../../xstate/unsupported.ts';
 import type { Policies } from '../compat/policies.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
-import type { NodeTurns } from '../machine/turns.ts';
+import type { NodePermits } from '../machine/turns.ts';
 import type { ActorPath, EntityRecord, SpentDelay, StoredDelay } from '../record/entity-record.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
 import { ActorTree } from './actor-tree.ts';
@@ -42,7 +42,7 @@ export interface ActorsHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly form: RecordForm;
-  readonly turns: NodeTurns;
+  readonly turns: NodePermits;
   /** Absent when no node runs the entity, as in a dry run. */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
@@ -260,7 +260,7 @@ export class EntityActors implements EffectHost {
     return this.#host.clock;
   }
 
-  get turns(): NodeTurns {
+  get turns(): NodePermits {
     return this.#host.turns;
   }
 

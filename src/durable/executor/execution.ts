@@ -20,9 +20,9 @@ import type {
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
 import { type Answered, type Ask, Asks, type Reply, type StoredAsks } from './asks.ts';
-import { CarriedQuestions } from './carried-questions.ts';
+import { NestedRequests } from './carried-questions.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
-import type { Fit } from './fit.ts';
+import type { Reconciliation } from './fit.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isInvokedCode } from './logic/invoked-logic.ts';
@@ -66,7 +66,7 @@ export interface ExecutionHost extends ActorsHost {
 export interface LastRecord {
   readonly record: Uint8Array;
   /** Migrates the record from the machine version that wrote it to the current version. */
-  fit(record: EntityRecord): Fit;
+  fit(record: EntityRecord): Reconciliation;
 }
 
 /** A record with the messages and receipts that share its write. */
@@ -101,7 +101,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** The generation id, which distinguishes this entity from a deleted one with the same key. */
   readonly life: string;
   readonly asks: Asks;
-  readonly carried: CarriedQuestions;
+  readonly carried: NestedRequests;
   /**
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
    * cannot be stored; the execution must then be discarded.
@@ -144,7 +144,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     // often evicted would never drop any.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
-    this.carried = new CarriedQuestions(stored?.carried);
+    this.carried = new NestedRequests(stored?.carried);
     this.life = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
     this.#recordBytes = last?.record.length ?? 0;
     this.#actors = new EntityActors(machine, host, `${host.id}/${this.life}`, this, stored);
@@ -170,7 +170,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    * Starts the work that a migration adds, and warns of what it drops. Both mark the execution
    * dirty, so that the result is stored immediately and they happen only once.
    */
-  #follow({ starts, misfits }: Fit): void {
+  #follow({ starts, misfits }: Reconciliation): void {
     try {
       for (const start of starts) startWork(start, this.#actors.tree, this.#actors);
     } catch (error) {
@@ -428,7 +428,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /** Ignores delays and events from running code from now on. Called before the final record. */
-  deafen(): void {
+  stopInput(): void {
     this.#actors.delays.stop();
     this.#actors.isDeaf = true;
   }

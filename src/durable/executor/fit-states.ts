@@ -4,7 +4,13 @@ import { doneType, escapedId } from '../../xstate/ids.ts';
 import { coreOf, type StateNode, statesOf, takes } from '../../xstate/machines.ts';
 import type { StoredHistory } from '../record/entity-record.ts';
 import { type Leaf, movedPath, own, type Path, type Stage } from './migrations.ts';
-import { droppedHistory, type Misfit, MisfitError, twoStates, unknownState } from './misfits.ts';
+import {
+  droppedHistory,
+  type Incompatibility,
+  IncompatibilityError,
+  twoStates,
+  unknownState,
+} from './misfits.ts';
 
 /** The result of looking up a stored state id. */
 export interface Traced {
@@ -16,7 +22,7 @@ export interface Traced {
   readonly before: string;
 }
 
-export const pathText = ({ path }: { readonly path: Path }): string => path.join('.');
+export const pathString = ({ path }: { readonly path: Path }): string => path.join('.');
 
 const charts = new WeakMap<AnyStateMachine, Chart>();
 
@@ -43,7 +49,7 @@ export class Chart {
     const nodes = statesOf(root).map(([, node]) => node);
     this.#root = root;
     this.#byId = new Map(nodes.map((node) => [String(node.id), node]));
-    this.#byPath = new Map(nodes.map((node) => [pathText(node), node]));
+    this.#byPath = new Map(nodes.map((node) => [pathString(node), node]));
     this.#histories = nodes.filter(isHistory);
     this.#invokes = nodes.flatMap((node) =>
       node.invoke.map((definition, index) => ({ node, index, definition })),
@@ -142,7 +148,7 @@ export class Chart {
   resolve(leaves: readonly Leaf[]): { value: StateValue; nodes: readonly StateNode[] } {
     const chosen = new Map<StateNode, Set<StateNode>>();
     const misfits = leaves.flatMap((leaf) => this.#choose(leaf, chosen) ?? []);
-    if (misfits.length > 0) throw new MisfitError(...misfits);
+    if (misfits.length > 0) throw new IncompatibilityError(...misfits);
     const nodes: StateNode[] = [];
     const enter = (node: StateNode): StateValue => {
       nodes.push(node);
@@ -159,7 +165,7 @@ export class Chart {
     return { value: enter(this.#root), nodes };
   }
 
-  #choose({ path, before }: Leaf, chosen: Map<StateNode, Set<StateNode>>): Misfit | null {
+  #choose({ path, before }: Leaf, chosen: Map<StateNode, Set<StateNode>>): Incompatibility | null {
     let node = this.#root;
     for (const [depth, key] of path.entries()) {
       const child: StateNode | undefined = own(node.states, key);
@@ -173,7 +179,7 @@ export class Chart {
       // A state value from XState never lists a second sibling after an atomic state.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
-        return twoStates(pathText(other), pathText(child), old);
+        return twoStates(pathString(other), pathString(child), old);
       }
       chosen.set(node, siblings.add(child));
       node = child;
@@ -185,7 +191,11 @@ export class Chart {
    * Reconciles the stored history values, and reports the states that are missing. XState would
    * silently omit them, and later enter the initial state instead.
    */
-  history(stored: StoredHistory, stages: readonly Stage[], tell: (misfit: Misfit) => void) {
+  history(
+    stored: StoredHistory,
+    stages: readonly Stage[],
+    tell: (misfit: Incompatibility) => void,
+  ) {
     // XState allows numeric state ids.
     const ids = Object.entries(stored).map(
       ([id, states]) => [id, ...states.map((state) => String(state.id))] as const,
@@ -222,7 +232,7 @@ export class Chart {
   #heirOf({ path }: Traced, remembered: readonly Traced[], free: readonly StateNode[]) {
     const heirs = free.filter(({ parent }) =>
       path
-        ? parent !== undefined && pathText(parent) === path.slice(0, -1).join('.')
+        ? parent !== undefined && pathString(parent) === path.slice(0, -1).join('.')
         : remembered.every(({ node }) => node && isBelow(node, parent)),
     );
     return heirs.length === 1 ? heirs[0] : undefined;

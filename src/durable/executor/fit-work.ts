@@ -14,7 +14,7 @@ import {
 import type { Policies } from '../compat/policies.ts';
 import type { StoredActor, StoredChild } from '../record/entity-record.ts';
 import { givesInput, hasFixedInput } from './fit-inputs.ts';
-import { chartOf, pathText, type Traced } from './fit-states.ts';
+import { chartOf, pathString, type Traced } from './fit-states.ts';
 import {
   type Leaf,
   migratedChild,
@@ -46,7 +46,7 @@ export interface Scene {
   readonly isWayDown: boolean;
   /** True for `check`. A normal load skips the search for ambiguities that would not halt it. */
   readonly wantsDoubts: boolean;
-  tell(misfit: misfits.Misfit): void;
+  tell(misfit: misfits.Incompatibility): void;
 }
 
 /** Pairs stored work one-to-one with slots, which are the chart's `after` or `invoke` entries. */
@@ -98,7 +98,7 @@ interface FittedDelays {
 }
 
 /** `waiting` and `spent` are stored event types. `spent` is null if the record does not have it. */
-export function fitDelays(
+export function reconcileDelays(
   scene: Scene,
   waiting: readonly string[],
   spent: readonly string[] | null,
@@ -161,7 +161,7 @@ export function fitDelays(
   const over = fired.flatMap((delay) => pairs.placeOf.get(delay) ?? []);
   for (const place of idle) {
     if (spent === null && mayStay(place)) over.push(place);
-    else tell(misfits.notStarted('delays', place.name, pathText(place.node)));
+    else tell(misfits.notStarted('delays', place.name, pathString(place.node)));
   }
   return { types, spent: over.map(({ type }) => type), starts };
 }
@@ -200,7 +200,7 @@ export interface Invocation {
 }
 
 /** A stored child under its current names. Its own states and work are not reconciled yet. */
-export interface FittedChild {
+export interface ReconciledChild {
   readonly storedId: string;
   readonly id: string;
   readonly child: StoredChild;
@@ -209,16 +209,16 @@ export interface FittedChild {
 }
 
 /** @throws IncompatibilityError when a migration function fails */
-export function fitChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
+export function reconcileChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
   const read = Object.entries(stored).flatMap(([id, child]) => readChild(scene, id, child) ?? []);
   const all = read.map((child) => tracedToRoot(scene, child, read));
   const pairs = pairInvocations(scene, all);
   for (const [child, place] of scene.isActive ? pairs.placeOf : []) {
-    if (isRunning(child)) tellOfRivals(scene, child, place, pairs);
+    if (isRunning(child)) reportAmbiguities(scene, child, place, pairs);
   }
-  const children = new Map<string, FittedChild>();
+  const children = new Map<string, ReconciledChild>();
   for (const each of all) {
-    const fitted = fitChild(scene, each, pairs.placeOf.get(each));
+    const fitted = reconcileChild(scene, each, pairs.placeOf.get(each));
     if (fitted === null) continue;
     if (children.has(fitted.id)) scene.tell(misfits.unknownInvocation(each.src, each.id, null));
     children.set(fitted.id, fitted);
@@ -228,7 +228,7 @@ export function fitChildren(scene: Scene, stored: Readonly<Record<string, Stored
   for (const place of scene.isActive ? pairs.free : []) {
     const src = String(place.definition.src);
     if (names.includes(src) && !children.has(idAt(place))) starts.push(place);
-    else scene.tell(misfits.notStarted('actors', src, pathText(place.node)));
+    else scene.tell(misfits.notStarted('actors', src, pathString(place.node)));
   }
   return { children: [...children.values()], starts };
 }
@@ -285,7 +285,7 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
   const isSame = (child: Child, place: Invocation) =>
     child.id === idAt(place) && hasActor(child, place);
   pairs.pairSingle(all, (c, place) => isSame(c, place) && namesInvoke(place.node, place.index));
-  pairTwins(scene, all, pairs);
+  pairDuplicates(scene, all, pairs);
   pairs.pairSingle(all, (child, place) => hasId(child, place) && hasActor(child, place));
   for (const place of scene.hidden.flatMap((node) => invocationsOf(scene, node))) {
     const isTaken = scene.nodes.some(({ invoke }) =>
@@ -336,7 +336,7 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
  * unless the stored input points to another candidate. Otherwise the input has to confirm the slot.
  * In an unchanged machine the ids match, so ordinary loads report nothing.
  */
-function tellOfRivals(
+function reportAmbiguities(
   scene: Scene,
   child: Child,
   place: Invocation,
@@ -373,21 +373,25 @@ function tellOfRivals(
       hasFixedInput(definition) &&
       !(namesInvoke(node, index) && idAt(place) === id)
     : isOwn === false && likely.length > 0;
-  const misfit = isSure ? misfits.movedInvocation : misfits.rivalInvocation;
-  scene.tell(misfit(src, id, pathText(node), pathText(rival.node)));
+  const incompatibility = isSure ? misfits.movedInvocation : misfits.rivalInvocation;
+  scene.tell(misfit(src, id, pathString(node), pathString(rival.node)));
 }
 
 /** Whether the last migration maps one of this actor's stored states to the node. */
 function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
   return Object.entries(stages.at(-1)?.names.states ?? {}).some(
     ([from, to]) =>
-      to === pathText(node) &&
+      to === pathString(node) &&
       leaves.some(({ before }) => `${before.join('.')}.`.startsWith(`${from}.`)),
   );
 }
 
 /** Pairs duplicates (invokes of one actor in one state, without ids) by input and order. */
-function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invocation>): void {
+function pairDuplicates(
+  scene: Scene,
+  all: readonly Child[],
+  pairs: Pairs<Child, Invocation>,
+): void {
   const open = all.filter((child) => !child.inline && !pairs.placeOf.has(child));
   for (const first of open) {
     const { src, id, byId } = first;
@@ -403,8 +407,8 @@ function pairTwins(scene: Scene, all: readonly Child[], pairs: Pairs<Child, Invo
     if (!scene.isActive || !matters || matching?.length === 1) continue;
     // Without a version change, the counts may differ merely because of `stopChild`.
     const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
-    const misfit = isChanged ? misfits.unknownTwin : misfits.twinsByOrder;
-    scene.tell(misfit(src, id, pathText(byId.node)));
+    const incompatibility = isChanged ? misfits.unknownTwin : misfits.twinsByOrder;
+    scene.tell(incompatibility(src, id, pathString(byId.node)));
   }
 }
 
@@ -444,7 +448,11 @@ function logicOf({ machine }: Scene, src: string): AnyActorLogic | undefined {
 const isRunning = ({ snapshot }: Child) => snapshot.status === 'active';
 
 /** Null for a child that is incompatible, or that has ended and is no longer needed. */
-function fitChild(scene: Scene, child: Child, place: Invocation | undefined): FittedChild | null {
+function reconcileChild(
+  scene: Scene,
+  child: Child,
+  place: Invocation | undefined,
+): ReconciledChild | null {
   const { id, stored, snapshot, stages } = child;
   const { definition } = place ?? {};
   const isInline = child.inline !== null && placeInSrc(String(definition?.src)) !== null;

@@ -19,9 +19,15 @@ import type {
   StoredDelay,
   StoredEffect,
 } from '../record/entity-record.ts';
-import { type Chart, chartOf, pathText, unfinishedIn } from './fit-states.ts';
-import { type After, fitChildren, fitDelays, type Invocation, type Scene } from './fit-work.ts';
-import { ActorPlace, withActors } from './logic/places.ts';
+import { type Chart, chartOf, pathString, unfinishedIn } from './fit-states.ts';
+import {
+  type After,
+  type Invocation,
+  reconcileChildren,
+  reconcileDelays,
+  type Scene,
+} from './fit-work.ts';
+import { ActorPlaceholder, withActors } from './logic/places.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import type { Migrations } from './migration.ts';
 import {
@@ -34,8 +40,8 @@ import {
 } from './migrations.ts';
 import {
   type Entry,
-  type Misfit,
-  MisfitError,
+  type Incompatibility,
+  IncompatibilityError,
   notFinished,
   type Placed,
   placed,
@@ -43,7 +49,7 @@ import {
   untakenEvent,
 } from './misfits.ts';
 
-export interface FittedKind {
+export interface ReconciledKind {
   readonly name: string;
   readonly machine: PreparedMachine;
   readonly version: number;
@@ -58,7 +64,7 @@ export interface Start {
   readonly invocations: readonly Invocation[];
 }
 
-export interface Fit {
+export interface Reconciliation {
   /** The record with current names. After a halting incompatibility it is only fit for display. */
   readonly record: EntityRecord;
   readonly misfits: readonly Placed[];
@@ -69,17 +75,17 @@ export interface Fit {
  * `version` is the machine version that wrote the record. `reportsAmbiguities` also searches for
  * ambiguous invocations that would not halt the entity.
  */
-export function fitRecord(
+export function reconcileRecord(
   record: EntityRecord,
   version: number,
-  kind: FittedKind,
-  wantsDoubts = false,
-): Fit {
-  return new Fitting(record, version, kind, wantsDoubts).run();
+  kind: ReconciledKind,
+  reportsAmbiguities = false,
+): Reconciliation {
+  return new Reconciler(record, version, kind, reportsAmbiguities).run();
 }
 
 /** The entry of `migrate` in which a fix for a record of this version belongs. */
-export function entryFor(version: number, kind: FittedKind): Entry {
+export function entryFor(version: number, kind: ReconciledKind): Entry {
   const last = kind.version + Math.sign(version - kind.version);
   const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
   return { version: isNew ? kind.version : last, isNew };
@@ -104,11 +110,11 @@ interface FittedActor extends Spot {
 /** Normalises a path. Earlier releases stored a child's id as a number if it was given as one. */
 const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path.map(String)));
 
-class Fitting {
+class Reconciler {
   readonly #record: EntityRecord;
   readonly #version: number;
-  readonly #kind: FittedKind;
-  readonly #wantsDoubts: boolean;
+  readonly #kind: ReconciledKind;
+  readonly #reportsAmbiguities: boolean;
   /** Deduplicated by message, since thousands of delayed events or children may have the same. */
   readonly #misfits = new Map<string, Placed>();
   readonly #starts: Start[] = [];
@@ -118,19 +124,24 @@ class Fitting {
   /** Some actor was dropped or has a new id, so the placeholders in values need an update. */
   #hasMoved = false;
 
-  constructor(record: EntityRecord, version: number, kind: FittedKind, wantsDoubts: boolean) {
-    this.#wantsDoubts = wantsDoubts;
+  constructor(
+    record: EntityRecord,
+    version: number,
+    kind: ReconciledKind,
+    reportsAmbiguities: boolean,
+  ) {
+    this.#reportsAmbiguities = reportsAmbiguities;
     this.#record = record;
     this.#version = version;
     this.#kind = kind;
   }
 
-  run(): Fit {
-    const record = this.#attempt([], () => this.#fitRecord()) ?? this.#record;
+  run(): Reconciliation {
+    const record = this.#attempt([], () => this.#reconcile()) ?? this.#record;
     return { record, misfits: [...this.#misfits.values()], starts: this.#starts };
   }
 
-  #fitRecord(): EntityRecord {
+  #reconcile(): EntityRecord {
     const { machine, migrations, version } = this.#kind;
     const stages = stagesOf(migrations, this.#version, version);
     const spot = { stored: [], path: [], inside: [], stages };
@@ -138,17 +149,17 @@ class Fitting {
     const delays = this.#record.delays.flatMap((delay) => this.#fitDelay(delay));
     const effects = this.#record.effects.flatMap((effect) => this.#fitEffect(effect, stages));
     const parts = { root, delays, effects };
-    const moved = (place: ActorPlace) => {
+    const moved = (place: ActorPlaceholder) => {
       const { path, id, state } = place;
       if (path === null) return place;
       const present = this.#pathOf(path);
-      return new ActorPlace(present, present?.at(-1) ?? id, state, keyOf(path));
+      return new ActorPlaceholder(present, present?.at(-1) ?? id, state, keyOf(path));
     };
     const linked = this.#hasMoved ? withActors(parts, moved) : parts;
     return { ...this.#record, ...linked, spent: this.#spent };
   }
 
-  #tell(inside: readonly string[], misfit: Misfit): void {
+  #tell(inside: readonly string[], misfit: Incompatibility): void {
     const words = JSON.stringify([inside, misfit.state, misfit.ofOne]);
     if (this.#misfits.has(words)) return;
     this.#misfits.set(words, placed(misfit, inside, entryFor(this.#version, this.#kind)));
@@ -158,7 +169,7 @@ class Fitting {
     try {
       return work();
     } catch (error) {
-      if (!(error instanceof MisfitError)) throw error;
+      if (!(error instanceof IncompatibilityError)) throw error;
       for (const misfit of error.misfits) this.#tell(inside, misfit);
       return undefined;
     }
@@ -174,7 +185,7 @@ class Fitting {
     const states = chart && this.#attempt(inside, () => chart.resolve(leaves));
     if (states === undefined) return { ...migrated, value };
 
-    const tell = (misfit: Misfit) => this.#tell(inside, misfit);
+    const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
     // A function migration can also leave work in states that it exits. That work must be reported
@@ -192,13 +203,13 @@ class Fitting {
       isActive,
       removedWork: policies.removedWork,
       isWayDown,
-      wantsDoubts: this.#wantsDoubts,
+      reportsAmbiguities: this.#reportsAmbiguities,
       tell,
     };
     const children = this.#fitWork(stored, scene, spot);
     if (!chart || !states) return migrated;
     const final = isActive && unfinishedIn(nodes);
-    if (final) tell(notFinished(pathText(final)));
+    if (final) tell(notFinished(pathString(final)));
     // A finished machine never enters a history state, so its history needs no reports.
     const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
     return { ...migrated, value: states.value, historyValue, children };
@@ -210,8 +221,8 @@ class Fitting {
     const aftersIn = (delays: readonly (StoredDelay | SpentDelay)[]) =>
       delays.flatMap(({ id, from }) => (isAfter(id) && keyOf(from) === key ? id : []));
     const { delays: waiting, spent } = this.#record;
-    const delays = fitDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
-    const { children, starts } = fitChildren(scene, stored.children ?? {});
+    const delays = reconcileDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
+    const { children, starts } = reconcileChildren(scene, stored.children ?? {});
     const { machine, nodes, isActive } = scene;
     // Any event can trigger an `always` transition, so none counts as unhandled then.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);

@@ -3,7 +3,7 @@ import { fieldsOf } from '../../fields.ts';
 import type { StoredActor } from '../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
 import type { MigrationFunction, Migrations, OldState, UntypedMigration } from './migration.ts';
-import { failedMigration, MisfitError, noMigration } from './misfits.ts';
+import { failedMigration, IncompatibilityError, noMigration } from './misfits.ts';
 
 /** The migration of one actor from a version to the next. */
 export interface Stage {
@@ -18,7 +18,7 @@ export function stagesOf(migrations: Migrations, stored: number, present: number
   const stages: Stage[] = [];
   for (let from = stored; from !== present; from += Math.sign(present - stored)) {
     const entry = migrations[from];
-    if (entry === undefined) throw new MisfitError(noMigration(stored, present, from));
+    if (entry === undefined) throw new IncompatibilityError(noMigration(stored, present, from));
     const isFunction = typeof entry === 'function';
     stages.push({ from, names: isFunction ? {} : entry, change: isFunction ? entry : null });
   }
@@ -82,7 +82,7 @@ export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
     const old = { value, context: context as OldState['context'] };
     const next = fieldsOf(guarded(from, old, () => change(old)));
     if (!('value' in next && 'context' in next)) {
-      throw new MisfitError(failedMigration(from, 'must return { value, context }'));
+      throw new IncompatibilityError(failedMigration(from, 'must return { value, context }'));
     }
     ({ value, context } = next);
     leaves = leavesOf(value);
@@ -115,11 +115,11 @@ function rewritten(from: number, change: ((old: never) => unknown) | undefined, 
   if (next instanceof Promise) {
     // An unhandled rejection would crash the process.
     next.catch(() => {});
-    throw new MisfitError(failedMigration(from, 'has an async function'));
+    throw new IncompatibilityError(failedMigration(from, 'has an async function'));
   }
   // A forgotten `return` would erase the context of each entity.
   if (next === undefined && old !== undefined) {
-    throw new MisfitError(failedMigration(from, 'has a function that returns nothing'));
+    throw new IncompatibilityError(failedMigration(from, 'has a function that returns nothing'));
   }
   return next;
 }
@@ -130,11 +130,11 @@ function guarded(from: number, old: unknown, run: () => unknown): unknown {
   try {
     result = run();
   } catch (cause) {
-    throw new MisfitError(failedMigration(from, 'has thrown', cause));
+    throw new IncompatibilityError(failedMigration(from, 'has thrown', cause));
   }
   if (!hasCopiedReference(result)) return result;
   const what = 'copies a reference, as structuredClone and JSON do: pass it on as it is';
-  throw new MisfitError(failedMigration(from, what));
+  throw new IncompatibilityError(failedMigration(from, what));
 }
 
 function leavesOf(value: unknown): readonly Leaf[] {

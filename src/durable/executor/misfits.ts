@@ -21,7 +21,7 @@ export type WarningReason =
   | 'ambiguous'
   | 'no_index_value';
 
-export interface Misfit {
+export interface Incompatibility {
   readonly reason: HaltingReason | WarningReason | 'not_started';
   /** The name of the affected version, state, actor, delay, action or field. */
   readonly name: string;
@@ -41,7 +41,7 @@ export interface Misfit {
 }
 
 /** An incompatibility with its location in the entity and its complete remedy. */
-export interface Placed extends Misfit {
+export interface Placed extends Incompatibility {
   /** The names of the child machines on the path from the root. */
   readonly inside: readonly string[];
   readonly remedy: string;
@@ -56,7 +56,7 @@ const GOING_ON: readonly string[] = [
   'no_index_value',
 ];
 
-export function halts({ reason }: Pick<Misfit, 'reason'>): boolean {
+export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
   return !GOING_ON.includes(reason);
 }
 
@@ -66,7 +66,7 @@ export interface Entry {
   readonly isNew: boolean;
 }
 
-export function placed(misfit: Misfit, inside: readonly string[], entry: Entry): Placed {
+export function placed(misfit: Incompatibility, inside: readonly string[], entry: Entry): Placed {
   const { advice, part } = misfit;
   if (part === undefined) return { ...misfit, inside, remedy: advice ?? '' };
   const whole = inside.reduceRight((inner, src) => `children: { '${src}': { ${inner} } }`, part);
@@ -96,7 +96,7 @@ function faultOf({ inside, ofOne }: Placed): string {
 
 // ---- one constructor per incompatibility --------------------------------------------------------
 
-export function noMigration(stored: number, present: number, from: number): Misfit {
+export function noMigration(stored: number, present: number, from: number): Incompatibility {
   const way = `from version ${from} to ${from + Math.sign(present - stored)}`;
   return {
     reason: 'no_migration',
@@ -108,7 +108,7 @@ export function noMigration(stored: number, present: number, from: number): Misf
 }
 
 /** `what` completes the sentence "the migration from version 1 ...". */
-export function failedMigration(from: number, what: string, cause?: unknown): Misfit {
+export function failedMigration(from: number, what: string, cause?: unknown): Incompatibility {
   const failure = `the migration from version ${from} ${what}`;
   return {
     reason: 'threw',
@@ -121,7 +121,7 @@ export function failedMigration(from: number, what: string, cause?: unknown): Mi
 }
 
 /** All names in the record match the machine, but it cannot be restored or stored again. */
-export function failedRestore(version: number, cause: unknown): Misfit {
+export function failedRestore(version: number, cause: unknown): Incompatibility {
   return {
     reason: 'threw',
     name: `${version}`,
@@ -132,7 +132,7 @@ export function failedRestore(version: number, cause: unknown): Misfit {
   };
 }
 
-export function unreadableBytes(cause: unknown): Misfit {
+export function unreadableBytes(cause: unknown): Incompatibility {
   return {
     reason: 'threw',
     name: 'format',
@@ -144,7 +144,7 @@ export function unreadableBytes(cause: unknown): Misfit {
 }
 
 /** `before` is the path that the last migration received, and would have to list in `states`. */
-export function unknownState(path: string, before: string, isRemembered: boolean): Misfit {
+export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
     reason: 'unknown_state',
     name: path,
@@ -158,7 +158,7 @@ export function unknownState(path: string, before: string, isRemembered: boolean
   };
 }
 
-export function twoStates(one: string, other: string, before: string): Misfit {
+export function twoStates(one: string, other: string, before: string): Incompatibility {
   return {
     reason: 'unknown_state',
     name: other,
@@ -168,7 +168,7 @@ export function twoStates(one: string, other: string, before: string): Misfit {
   };
 }
 
-export function droppedHistory(path: string): Misfit {
+export function droppedHistory(path: string): Incompatibility {
   return {
     reason: 'dropped',
     name: path,
@@ -178,7 +178,7 @@ export function droppedHistory(path: string): Misfit {
   };
 }
 
-export function notFinished(path: string): Misfit {
+export function notFinished(path: string): Incompatibility {
   return {
     reason: 'not_finished',
     name: path,
@@ -190,7 +190,7 @@ export function notFinished(path: string): Misfit {
 
 const renamed = (part: string, name: string) => `${part}: { '${name}': 'NEW_NAME' }`;
 
-export function unknownLogic(src: string, id: string, state: string | null): Misfit {
+export function unknownLogic(src: string, id: string, state: string | null): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -201,7 +201,7 @@ export function unknownLogic(src: string, id: string, state: string | null): Mis
   };
 }
 
-export function unknownInvocation(src: string, id: string, state: string | null): Misfit {
+export function unknownInvocation(src: string, id: string, state: string | null): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -217,7 +217,12 @@ const whichOf = (id: string, state: string, rival: string) =>
   `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /** The `invoke` in `state` would get the result, but the stored input matches `candidate`. */
-export function movedInvocation(src: string, id: string, state: string, rival: string): Misfit {
+export function movedInvocation(
+  src: string,
+  id: string,
+  state: string,
+  rival: string,
+): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -228,7 +233,12 @@ export function movedInvocation(src: string, id: string, state: string, rival: s
   };
 }
 
-export function rivalInvocation(src: string, id: string, state: string, rival: string): Misfit {
+export function rivalInvocation(
+  src: string,
+  id: string,
+  state: string,
+  rival: string,
+): Incompatibility {
   return {
     reason: 'ambiguous',
     name: src,
@@ -243,7 +253,7 @@ export function rivalInvocation(src: string, id: string, state: string, rival: s
 const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
 
 /** The state has more or fewer invokes of the actor than the record has children. */
-export function unknownTwin(src: string, id: string, state: string): Misfit {
+export function unknownTwin(src: string, id: string, state: string): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -254,7 +264,7 @@ export function unknownTwin(src: string, id: string, state: string): Misfit {
   };
 }
 
-export function twinsByOrder(src: string, id: string, state: string): Misfit {
+export function twinsByOrder(src: string, id: string, state: string): Incompatibility {
   return {
     reason: 'ambiguous',
     name: src,
@@ -265,7 +275,7 @@ export function twinsByOrder(src: string, id: string, state: string): Misfit {
   };
 }
 
-export function otherSort(src: string, state: string | null): Misfit {
+export function otherSort(src: string, state: string | null): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -277,7 +287,7 @@ export function otherSort(src: string, state: string | null): Misfit {
   };
 }
 
-export function unknownDelay(name: string, type: string, state: string | null): Misfit {
+export function unknownDelay(name: string, type: string, state: string | null): Incompatibility {
   const isNumber = Number.isFinite(Number(name));
   return {
     reason: 'unknown_delay',
@@ -290,7 +300,7 @@ export function unknownDelay(name: string, type: string, state: string | null): 
   };
 }
 
-export function droppedDelay(name: string, state: string | null): Misfit {
+export function droppedDelay(name: string, state: string | null): Incompatibility {
   return {
     reason: 'dropped',
     name,
@@ -302,7 +312,7 @@ export function droppedDelay(name: string, state: string | null): Misfit {
 }
 
 /** For a delayed `raise` or `sendTo`. Only a warning: the machine may never have handled it. */
-export function untakenEvent(type: string): Misfit {
+export function untakenEvent(type: string): Incompatibility {
   return {
     reason: 'dropped',
     name: type,
@@ -312,7 +322,7 @@ export function untakenEvent(type: string): Misfit {
   };
 }
 
-export function droppedQuestion(): Misfit {
+export function droppedQuestion(): Incompatibility {
   return {
     reason: 'dropped',
     name: 'replyTo',
@@ -326,7 +336,7 @@ export function forgottenWork(
   part: 'delays' | 'actors',
   name: string,
   state: string | null,
-): Misfit {
+): Incompatibility {
   const what = part === 'delays' ? 'delay' : 'invocation of';
   return {
     reason: 'dropped',
@@ -339,7 +349,7 @@ export function forgottenWork(
 }
 
 /** `stored` includes the path to the action's machine; `name` does not. */
-export function unknownAction(stored: string, name: string): Misfit {
+export function unknownAction(stored: string, name: string): Incompatibility {
   return {
     reason: 'unknown_action',
     name,
@@ -349,7 +359,11 @@ export function unknownAction(stored: string, name: string): Misfit {
   };
 }
 
-export function notStarted(part: 'delays' | 'actors', name: string, state: string): Misfit {
+export function notStarted(
+  part: 'delays' | 'actors',
+  name: string,
+  state: string,
+): Incompatibility {
   const what = part === 'delays' ? 'delay' : 'invocation of';
   return {
     reason: 'not_started',
@@ -361,7 +375,7 @@ export function notStarted(part: 'delays' | 'actors', name: string, state: strin
   };
 }
 
-export function missingField(name: string): Misfit {
+export function missingField(name: string): Incompatibility {
   return {
     reason: 'missing_field',
     name,
@@ -371,7 +385,7 @@ export function missingField(name: string): Misfit {
   };
 }
 
-export function noIndexValue(name: string): Misfit {
+export function noIndexValue(name: string): Incompatibility {
   return {
     reason: 'no_index_value',
     name,
@@ -382,10 +396,10 @@ export function noIndexValue(name: string): Misfit {
 }
 
 /** Aborts the reconciliation of an actor whose remaining parts cannot be checked. */
-export class MisfitError extends Error {
-  readonly misfits: readonly Misfit[];
+export class IncompatibilityError extends Error {
+  readonly misfits: readonly Incompatibility[];
 
-  constructor(...misfits: readonly Misfit[]) {
+  constructor(...misfits: readonly Incompatibility[]) {
     super(misfits.map(({ ofOne }) => ofOne).join('; '));
     this.misfits = misfits;
   }

@@ -8,7 +8,7 @@ import { isNodeId } from '../../membership/node-id.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import type { SizeLimits } from '../../wire/payload/writer.ts';
 import { isActorId } from '../../xstate/actors.ts';
-import { BriefMap } from '../containers/brief-map.ts';
+import { ExpiringMap } from '../containers/brief-map.ts';
 import type {
   ActorPath,
   Answer,
@@ -22,7 +22,7 @@ import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
 import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
-import { ActorPlace, endedPlace, withActors } from './logic/places.ts';
+import { ActorPlaceholder, endedPlaceholder, withActors } from './logic/places.ts';
 import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
@@ -85,7 +85,7 @@ export class RecordForm {
   /** The references of the entity whose values are being read or written. */
   #places = NO_PLACES;
   /** The placeholders of the value that is being read. */
-  readonly #actors = new Map<string, ActorPlace>();
+  readonly #actors = new Map<string, ActorPlaceholder>();
   /** Called for each `replyTo` that is written. Returns the request to store for it. */
   #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
   /** Numbers the ended actors of the record being written, since several may have the same id. */
@@ -133,7 +133,7 @@ export class RecordForm {
 
   #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt } = record;
-    const held = new BriefMap<string, number>();
+    const held = new ExpiringMap<string, number>();
     let holder: number = HOLDER.state;
     this.#places = places;
     this.#met = (question) => {
@@ -225,9 +225,12 @@ export class RecordForm {
    *
    * @throws NotStorableError
    */
-  writeEvent(event: EventObject, passed: (question: StoredQuestion) => StoredQuestion): Uint8Array {
+  writeEvent(
+    event: EventObject,
+    forward: (question: StoredQuestion) => StoredQuestion,
+  ): Uint8Array {
     this.#places = NO_PLACES;
-    this.#met = passed;
+    this.#met = forward;
     return this.#codec.write(event, RECORD_LIMITS);
   }
 
@@ -288,14 +291,14 @@ export class RecordForm {
         ? this.#places.replyTo({ id, from, timeoutMs, back: addressIn(back) })
         : undefined;
     }
-    if (kind === KIND.ended) return this.#same(endedPlace(parts));
+    if (kind === KIND.ended) return this.#same(endedPlaceholder(parts));
     if (!parts.every(isActorId)) return undefined;
     const path = parts.map(String);
-    return this.#same(new ActorPlace(path, path.at(-1) ?? ''));
+    return this.#same(new ActorPlaceholder(path, path.at(-1) ?? ''));
   }
 
   /** Returns one placeholder per actor of a record, so that a migration can compare references. */
-  #same(place: ActorPlace | undefined): ActorPlace | undefined {
+  #same(place: ActorPlaceholder | undefined): ActorPlaceholder | undefined {
     const name = place?.path ? JSON.stringify(place.path) : place?.identity;
     if (!place || !name) return place;
     if (!this.#actors.has(name)) this.#actors.set(name, place);

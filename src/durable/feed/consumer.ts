@@ -11,7 +11,7 @@ import { StoreError } from '../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../ownership/waits.ts';
-import type { InboxPlace, StoreSession, WaitingPage } from '../store/entity-store.ts';
+import type { InboxPosition, StoreSession, WaitingPage } from '../store/entity-store.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
 import { Delivery, type DeliveryHost } from './delivery.ts';
 import { waitMsOf } from './retry-note.ts';
@@ -77,7 +77,7 @@ export class Consumer {
     const { store, queue, clock } = this.#host;
     const startedAt = clock.now();
     let [taken, dueMs] = [0, RETRY_POLL_MS];
-    let after: InboxPlace | null = null;
+    let after: InboxPosition | null = null;
     try {
       do {
         const query = { kind: queue, isParked, shards: SHARDS, after, limit: FEEDS.keysInPage };
@@ -104,7 +104,7 @@ export class Consumer {
    * Returns each entity's transitions up to the first one that is waiting for a retry, and the
    * shortest of those waits.
    */
-  async #readySteps(cursors: readonly InboxPlace[], isParked: boolean) {
+  async #readySteps(cursors: readonly InboxPosition[], isParked: boolean) {
     const { store, queue, clock } = this.#host;
     const keys = [...new Set(cursors.map(({ key }) => key))];
     const ready: WaitingStep[] = [];
@@ -146,11 +146,11 @@ export class Consumer {
    */
   #report(key: string, error: FeedError): void {
     const now = this.#host.clock.now();
-    if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.toldWithinMs, count: 0 };
+    if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.reportWindowMs, count: 0 };
     this.#reports.count += 1;
     // A late query is always reported, because it is lost and shows up nowhere else.
     const isLimited = error.reason !== 'late_query';
-    if (!isLimited || this.#reports.count <= FEEDS.maxTold) this.#host.troubled(key, error);
+    if (!isLimited || this.#reports.count <= FEEDS.maxReported) this.#host.troubled(key, error);
   }
 }
 

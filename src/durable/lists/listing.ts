@@ -14,7 +14,7 @@ import { type Conditions, meets } from '../store/search.ts';
 import { checkFilter } from './filter.ts';
 import { search } from './search-plan.ts';
 import { type Selection, selectionOf } from './selection.ts';
-import { Shapes } from './shapes.ts';
+import { Signatures } from './shapes.ts';
 import { valueIn } from './stored-states.ts';
 
 export interface ListHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes' | 'clock'> {
@@ -59,7 +59,7 @@ export async function countEntities(host: ListHost, args: unknown): Promise<numb
 
 /** What the calls for one kind on one node share. */
 interface Shared {
-  readonly shapes: Shapes;
+  readonly shapes: Signatures;
   open: number;
   /** Pages are loaded in turn: many at once would take the places of the reads for asks. */
   loading: Promise<unknown>;
@@ -70,7 +70,7 @@ const sharedOf = new WeakMap<StoreSession, Map<string, Shared>>();
 function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: string): Shared {
   const kinds = sharedOf.get(store) ?? new Map<string, Shared>();
   const shared = kinds.get(kind) ?? {
-    shapes: new Shapes(kind, store, clock),
+    shapes: new Signatures(kind, store, clock),
     open: 0,
     loading: Promise.resolve(),
   };
@@ -78,7 +78,7 @@ function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: str
   return shared;
 }
 
-export function shapesOf(host: Pick<ListHost, 'store' | 'clock'>, kind: string): Shapes {
+export function signaturesOf(host: Pick<ListHost, 'store' | 'clock'>, kind: string): Signatures {
   return sharedBy(host, kind).shapes;
 }
 

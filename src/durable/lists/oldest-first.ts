@@ -7,7 +7,7 @@ import { positionText } from '../../inventory/machine-record.ts';
 import { idsByPath, isIn, pathsOf, pathTest } from '../../inventory/state-values.ts';
 import { readOf } from '../entity/read-of.ts';
 import type { FoundRow, SinceSearch } from '../store/search.ts';
-import { type ListHost, shapesOf, stateOf } from './listing.ts';
+import { type ListHost, signaturesOf, stateOf } from './listing.ts';
 import { type Criteria, Selection } from './selection.ts';
 import { isCut, type StateSource, valueIn } from './stored-states.ts';
 
@@ -43,7 +43,7 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
   });
   const conditions = await selection.conditions(
     store,
-    shapesOf(host, source.name),
+    signaturesOf(host, source.name),
     clock.wallNow(),
   );
   const search = { ...conditions, order: 'since', text: text ?? '', after, limit } as const;

@@ -7,9 +7,9 @@ import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import type { StoreSession } from '../store/entity-store.ts';
-import { type Conditions, type Sort, sortText } from '../store/search.ts';
+import { type Conditions, type StateGroup, stateGroupId } from '../store/search.ts';
 import type { CheckedFilter } from './filter.ts';
-import { outdated, type Shape, type Shapes } from './shapes.ts';
+import { outdated, type Signature, type Signatures } from './shapes.ts';
 import {
   isCut,
   type Position,
@@ -31,7 +31,7 @@ export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'old
 }
 
 /** The version and format with which records may have been written. */
-type Writer = Omit<Sort, 'state'>;
+type Writer = Omit<StateGroup, 'state'>;
 
 /** The selection for a filter of `list` or `count`. @throws InvalidEntityOptionError */
 export function selectionOf(kind: EntityKind, filter: CheckedFilter): Selection {
@@ -58,7 +58,7 @@ export class Selection {
    *
    * @throws EntityError, StoreError
    */
-  async conditions(store: StoreSession, shapes: Shapes, now: number): Promise<Conditions> {
+  async conditions(store: StoreSession, shapes: Signatures, now: number): Promise<Conditions> {
     const { name, version } = this.#kind;
     const { fields, status, olderThanMs } = this.#criteria;
     const writers = [{ version, isOld: false }, ...(await this.#writers(shapes))];
@@ -72,7 +72,7 @@ export class Selection {
         .map((writer) => ({ ...writer, state }))
         .filter((sort) => !this.doubts(sort) && !this.takes(sort));
       if (others.length === writers.length) skippedStates.push(state);
-      else skippedSorts.push(...others.map(sortText));
+      else skippedSorts.push(...others.map(stateGroupId));
     }
     // A state that began `olderThanMs` ago is old enough. None began before 1970.
     const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
@@ -80,7 +80,7 @@ export class Selection {
   }
 
   /** Whether only the record can show if the entity belongs to the selection. */
-  doubts({ state, version, isOld }: Sort): boolean {
+  doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
 
@@ -91,16 +91,16 @@ export class Selection {
   }
 
   /** Tests what the store cannot: the state, and the status of format 1. @throws EntityError */
-  takes(sort: Sort): boolean {
+  takes(sort: StateGroup): boolean {
     if (!this.#needsState(sort.isOld)) return true;
-    const text = sortText(sort);
+    const text = stateGroupId(sort);
     const verdict = this.#verdicts.get(text) ?? this.#judge(sort);
     this.#verdicts.set(text, verdict);
     return verdict;
   }
 
   /** Includes every writer whose records the conditions must treat differently. */
-  async #writers(shapes: Shapes): Promise<readonly Writer[]> {
+  async #writers(shapes: Signatures): Promise<readonly Writer[]> {
     const { fields, ifUntraceable } = this.#criteria;
     if (fields.length === 0 && !this.#needsState(true)) return [];
     const stored = () => shapes.all((shape) => this.#faultOf(shape));
@@ -117,7 +117,7 @@ export class Selection {
     });
   }
 
-  #judge({ state, version, isOld }: Sort): boolean {
+  #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
     // A node of another version may have begun to write since the shapes were read.
     const fault = this.#stateFault(version);
@@ -132,7 +132,7 @@ export class Selection {
     return isWanted !== null || (isOld && (status === 'active' || status === 'done'));
   }
 
-  #faultOf({ version, isOld, names }: Shape): string | null {
+  #faultOf({ version, isOld, names }: Signature): string | null {
     const missing = this.#criteria.fields.find(({ field }) => !names.includes(field));
     if (missing) return `was written without the index ${preview(missing.field)}`;
     return this.#needsState(isOld) ? this.#stateFault(version) : null;

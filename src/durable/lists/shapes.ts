@@ -13,9 +13,9 @@ import type { Clock } from '../../ports.ts';
 import { readOf } from '../entity/read-of.ts';
 import { pause } from '../ownership/waits.ts';
 import type { StoreSession } from '../store/entity-store.ts';
-import { type ShapeNote, type ShapeNotes, shapeText } from '../store/search.ts';
+import { type SignatureNote, type SignatureNotes, schemaSignature } from '../store/search.ts';
 
-export interface Shape {
+export interface Signature {
   readonly version: number;
   /** Of format 1. */
   readonly isOld: boolean;
@@ -23,12 +23,12 @@ export interface Shape {
 }
 
 /** Why a query could miss a record of this shape; null if it cannot. */
-export type Judge = (shape: Shape) => string | null;
+export type Judge = (shape: Signature) => string | null;
 
 /** Says that a scan has seen all records from before the notes. */
-const SCANNED: ShapeNote = { shape: '*', writer: '' };
+const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
-export class Shapes {
+export class Signatures {
   readonly #kind: string;
   readonly #store: StoreSession;
   readonly #clock: Clock;
@@ -44,7 +44,7 @@ export class Shapes {
   }
 
   /** At least the shapes of all records. @throws EntityError `outdated`, StoreError */
-  async all(judge: Judge): Promise<readonly Shape[]> {
+  async all(judge: Judge): Promise<readonly Signature[]> {
     const noted = sureShapes(await this.#store.shapes(this.#kind), judge);
     if (noted !== null) return noted;
     const scanned = this.#scan.then(() => this.#look(judge));
@@ -52,7 +52,7 @@ export class Shapes {
     return scanned;
   }
 
-  async #look(judge: Judge): Promise<readonly Shape[]> {
+  async #look(judge: Judge): Promise<readonly Signature[]> {
     const before = await this.#store.shapes(this.#kind);
     const noted = sureShapes(before, judge);
     if (noted !== null) return noted;
@@ -73,7 +73,7 @@ export class Shapes {
       if (judge(shapeIn(shape)) === null) continue;
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(shape);
-      if (body && columns) this.#check(shapeText(columns), key, judge);
+      if (body && columns) this.#check(schemaSignature(columns), key, judge);
       // `migrateAll` goes by key, so the next such record is likely to follow soon.
       await this.#shapesAfter(key, judge);
     }
@@ -109,14 +109,14 @@ export function outdated(kind: string, why: string): EntityError {
 }
 
 /** Null when the notes leave a doubt. */
-function sureShapes({ notes }: ShapeNotes, judge: Judge): readonly Shape[] | null {
+function sureShapes({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
   const texts = new Set(notes.map(({ shape }) => shape));
   if (!texts.delete(SCANNED.shape)) return null;
   const shapes = [...texts].map(shapeIn);
   return shapes.every((shape) => judge(shape) === null) ? shapes : null;
 }
 
-function shapeIn(text: string): Shape {
+function shapeIn(text: string): Signature {
   const [, names = ''] = text.split(':');
   return {
     version: Number.parseInt(text, 10),

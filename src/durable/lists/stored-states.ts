@@ -4,9 +4,9 @@ import { pathsOf } from '../../inventory/state-values.ts';
 import { DURABLE } from '../../limits.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { chartOf, pathText } from '../executor/fit-states.ts';
+import { chartOf, pathString } from '../executor/fit-states.ts';
 import { migratedState, type Stage, stagesOf } from '../executor/migrations.ts';
-import { MisfitError } from '../executor/misfits.ts';
+import { IncompatibilityError } from '../executor/misfits.ts';
 
 /** What is needed to interpret stored states. Without a machine they count as they are stored. */
 export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migrations'> {
@@ -25,7 +25,7 @@ export interface Position {
 export function statePathsOf({ machine: { source } }: EntityKind): readonly string[] {
   if (!isMachine(source)) return [];
   const nodes = statesOf(coreOf(source).root).map(([, node]) => node);
-  return nodes.filter(({ parent, type }) => parent && type !== 'history').map(pathText);
+  return nodes.filter(({ parent, type }) => parent && type !== 'history').map(pathString);
 }
 
 /** Why the states of that version cannot be told from their names; null if they can. */
@@ -36,7 +36,7 @@ export function traceFault(kind: StateSource, version: number): string | null {
     const from = stages.find(({ change }) => change !== null)?.from;
     return from === undefined ? null : `migrate[${from}] is a function`;
   } catch (error) {
-    if (!(error instanceof MisfitError)) throw error;
+    if (!(error instanceof IncompatibilityError)) throw error;
     return `no migration leads from there to version ${kind.version}`;
   }
 }
@@ -66,9 +66,9 @@ export function positionOf(kind: StateSource, state: string, version: number): P
   const { leaves } = migratedState({ status: 'active', value: stored }, stages);
   try {
     const { nodes } = chartOf(source).resolve(leaves);
-    return { stored, paths: nodes.map(pathText), isFinal: isDone(coreOf(source).root, nodes) };
+    return { stored, paths: nodes.map(pathString), isFinal: isDone(coreOf(source).root, nodes) };
   } catch (error) {
-    if (!(error instanceof MisfitError)) throw error;
+    if (!(error instanceof IncompatibilityError)) throw error;
     // An entity in a state that is gone is still in the states around that one.
     const paths = leaves.flatMap(({ path }) =>
       path.map((_, at) => path.slice(0, at + 1).join('.')),

@@ -19,7 +19,7 @@ import {
   type Timers,
 } from './attempts.ts';
 import { ownKeyOf } from './step-key.ts';
-import { type Turn, Turns } from './turns.ts';
+import { type Permit, Permits } from './turns.ts';
 
 export interface StepOptions<TInput = unknown> {
   /**
@@ -58,7 +58,7 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
     throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
   }
   const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
-  const permits = new Turns(rules.concurrency);
+  const permits = new Permits(rules.concurrency);
   const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
     return (await runWithRetries(rules, permits, clockOf(self), { input, key, signal })) as TOutput;
@@ -77,7 +77,7 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 /** Runs all attempts in memory. The backoff has no jitter, so that tests can predict it. */
 function runWithRetries(
   rules: StepRules,
-  permits: Turns,
+  permits: Permits,
   timers: Timers<unknown>,
   { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
 ): Promise<unknown> {
@@ -97,7 +97,7 @@ function runWithRetries(
         cancel = () => timers.clearTimeout(timer);
       };
       const leave = () => permits.leave(request);
-      const request: Turn = {
+      const request: Permit = {
         begin: () => {
           const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};

@@ -1,34 +1,34 @@
 /** A semaphore for a step's `concurrency`: an attempt needs a permit to run, or queues for one. */
 
-export interface Turn {
-  /** Called when a queued request gets its permit, and not if `acquire` granted it at once. */
+export interface Permit {
+  /** Called when a queued request gets its permit, and not if `enter` granted it at once. */
   begin(): void;
 }
 
-export class Turns {
+export class Permits {
   readonly #limit: number;
-  readonly #running = new Set<Turn>();
+  readonly #running = new Set<Permit>();
   /** In arrival order. Each request belongs to a running actor, so the actors bound the queue. */
-  readonly #waiting = new Set<Turn>();
+  readonly #waiting = new Set<Permit>();
   #isAdmitting = false;
 
   constructor(limit: number) {
     this.#limit = limit;
   }
 
-  get running(): Iterable<Turn> {
+  get running(): Iterable<Permit> {
     return this.#running;
   }
 
   /** Returns true if the permit is granted at once. Otherwise the request is queued. */
-  enter(request: Turn): boolean {
+  enter(request: Permit): boolean {
     const isFree = this.#running.size < this.#limit && this.#waiting.size === 0;
     (isFree ? this.#running : this.#waiting).add(request);
     return isFree;
   }
 
   /** Releases the permit, or cancels the wait for it. A second call has no effect. */
-  leave(request: Turn): void {
+  leave(request: Permit): void {
     this.#waiting.delete(request);
     // `granted` may release at once. The flag keeps a long queue from overflowing the stack.
     if (!this.#running.delete(request) || this.#isAdmitting) return;
@@ -47,11 +47,11 @@ export class Turns {
 }
 
 /** The semaphores of all steps on one node. */
-export class NodeTurns {
-  readonly #permits = new WeakMap<object, Turns>();
+export class NodePermits {
+  readonly #permits = new WeakMap<object, Permits>();
 
-  of(step: { readonly concurrency: number }): Turns {
-    const permits = this.#permits.get(step) ?? new Turns(step.concurrency);
+  of(step: { readonly concurrency: number }): Permits {
+    const permits = this.#permits.get(step) ?? new Permits(step.concurrency);
     this.#permits.set(step, permits);
     return permits;
   }

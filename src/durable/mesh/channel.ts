@@ -5,7 +5,7 @@
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
 import type { Clock, Random, Timer } from '../../ports.ts';
-import { BriefMap } from '../containers/brief-map.ts';
+import { ExpiringMap } from '../containers/brief-map.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from './frames.ts';
 
@@ -86,7 +86,7 @@ export class Channel {
   readonly #host: ChannelHost;
   readonly #end: ChannelEnd;
   /** All requests without an outcome, in their order. */
-  readonly #open = new BriefMap<Pending, Pending>();
+  readonly #open = new ExpiringMap<Pending, Pending>();
   /** Those that have yet to leave in this turn. Some may have been given up. */
   readonly #unsent = new Fifo<Pending>();
   #underWay = 0;

@@ -11,7 +11,7 @@ import type { EntityMesh } from './entity-mesh.ts';
 /** The pauses after the latest post. The poll of an owner goes on with a second. */
 const PAUSES_MS = [10, 40, 160, 640];
 
-export class CommitHints {
+export class CommitNotifier {
   readonly #mesh: Pick<EntityMesh, 'routes' | 'hint'>;
   readonly #alarm: Alarm;
   /** The nodes to tell, by kind. */

@@ -4,13 +4,13 @@ import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
 import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { BriefMap } from '../containers/brief-map.ts';
+import { ExpiringMap } from '../containers/brief-map.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { keyFault } from '../store/storable.ts';
 import {
   type EntityAnswer,
   FRAME,
-  isText,
+  isString,
   type RequestFrame,
   readAnswer,
   readDelivered,
@@ -98,7 +98,7 @@ export class EntityMesh implements EndpointHandler {
   readonly #node: ActorNode;
   readonly #host: MeshHost;
   readonly #endpoint: LocalEndpoint;
-  readonly #waiting = new BriefMap<number, Waiting>();
+  readonly #waiting = new ExpiringMap<number, Waiting>();
   #last = 0;
   /** Of this node, as it has told others. */
   #life: number | null = null;
@@ -189,7 +189,7 @@ export class EntityMesh implements EndpointHandler {
     if (frame === FRAME.notice) {
       return this.#waiting.get(number)?.listener.noticed?.(readDelivered(third), fourth);
     }
-    if (frame === FRAME.nudge && isText(third) && Array.isArray(fourth)) {
+    if (frame === FRAME.nudge && isString(third) && Array.isArray(fourth)) {
       return this.#host.nudged(
         third,
         fourth.filter((key) => keyFault(key) === null),

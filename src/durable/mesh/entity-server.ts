@@ -10,7 +10,7 @@ import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits.ts';
-import { Paced } from '../containers/paced.ts';
+import { CachedResult } from '../containers/paced.ts';
 import type { Entity } from '../entity/entity.ts';
 import { EntityTable } from '../entity/entity-table.ts';
 import { checkEvent } from '../entity/event-checks.ts';
@@ -19,7 +19,7 @@ import { forgetNotes } from '../entity/indexed-fields.ts';
 import { redactingInspector } from '../entity/inspected.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
-import type { Probation } from '../entity/probation.ts';
+import type { CrashIsolation } from '../entity/probation.ts';
 import type { EventRequest, Request } from '../entity/queue.ts';
 import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
@@ -27,15 +27,15 @@ import { noState, type ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
-import type { NodeTurns } from '../machine/turns.ts';
+import type { NodePermits } from '../machine/turns.ts';
 import { fixedLeaseWarning } from '../ownership/lease.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
-import { PATIENCE_SHARE, timingFor } from '../ownership/timing.ts';
+import { GRACE_PERIOD_SHARE, timingFor } from '../ownership/timing.ts';
 import { Alarm, pause } from '../ownership/waits.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
-import { eventPrint } from '../record/event-print.ts';
+import { eventHash } from '../record/event-print.ts';
 import { isOnce } from '../record/request-id.ts';
 import { storedReferences } from '../record/stored-references.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
@@ -51,7 +51,7 @@ import {
   type RelayRequest,
   type RequestFrame,
 } from './frames.ts';
-import { Post } from './post.ts';
+import { Relay } from './post.ts';
 import { answerQuery, type ServedKind } from './queries.ts';
 import { waitForResult } from './result-wait.ts';
 import { StoreHealth } from './store-health.ts';
@@ -72,8 +72,8 @@ export interface ServerHost {
   /** In the stores: one for each server of this process. */
   readonly lives: Set<number>;
   /** One for all servers of this process. */
-  readonly probation: Probation;
-  readonly turns: NodeTurns;
+  readonly crashIsolation: CrashIsolation;
+  readonly turns: NodePermits;
   readonly attempts: RunningAttempts;
   readonly blocks: BlockReports;
   readonly idle: IdleCache;
@@ -99,7 +99,7 @@ export class EntityServer {
   readonly #life: Life;
   readonly #host: ServerHost;
   readonly #form: RecordForm;
-  readonly #post: Post;
+  readonly #post: Relay;
   readonly #feeds: StoreFeeds;
   readonly #forPeople: StoredKindHost;
   readonly #forQueries: Omit<ServedKind, 'kind'>;
@@ -117,7 +117,7 @@ export class EntityServer {
     const { name, simulation } = home;
     const { node, ports, reporter, limits } = life;
     const { clock, counters, random } = ports;
-    const { mesh, refTo, probation } = host;
+    const { mesh, refTo, crashIsolation } = host;
     const { nodeId } = node.loopback;
     this.health = new StoreHealth(name, clock, reporter);
     const store = measured(opened, ports, this.health);
@@ -138,7 +138,7 @@ export class EntityServer {
     this.#host = host;
     this.#form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
-    this.#post = new Post({ store, clock, random, mesh, maxBytes, ownership, troubled });
+    this.#post = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -149,7 +149,7 @@ export class EntityServer {
         counters,
         form,
         envelopes,
-        probation,
+        crashIsolation,
         turns: host.turns,
         attempts: host.attempts,
         idle: host.idle,
@@ -187,7 +187,7 @@ export class EntityServer {
       shards: DURABLE.shards,
       timing,
       siblings: host.lives,
-      mesh: { say: host.say, probe: host.probe },
+      mesh: { send: host.say, probe: host.probe },
       unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
       overridden: (other) => life.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
@@ -213,7 +213,9 @@ export class EntityServer {
       ownerOf: (kind, key) => this.ownership.ownerOf(kind, shardOf(key)).node,
       isServed: (kind, key) => this.#isServed(kind, key),
       owners: (kind) => this.#owners(kind),
-      unserved: new Paced(clock, () => unservedIn(store, (kind) => mesh.routes.isServed(kind))),
+      unserved: new CachedResult(clock, () =>
+        unservedIn(store, (kind) => mesh.routes.isServed(kind)),
+      ),
     };
   }
 
@@ -270,7 +272,7 @@ export class EntityServer {
       throw new TypeError(`${problem}: rename the field, or use send()`);
     }
     const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
-    const print = isOnce(id) ? eventPrint(event, this.#form.outside) : null;
+    const print = isOnce(id) ? eventHash(event, this.#form.outside) : null;
     const from = association.nodeId;
     return {
       type: 'event',
@@ -383,7 +385,7 @@ export class EntityServer {
       this.#split.add(kind);
       this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
     };
-    if (storeId === this.storeId) this.ownership.strangers.expect(node, tell);
+    if (storeId === this.storeId) this.ownership.clonedStores.expect(node, tell);
     else tell();
   }
 
@@ -415,7 +417,7 @@ export class EntityServer {
     const { clock } = this.#life.ports;
     const { routes, self } = this.#host.mesh;
     const limitMs = this.table.handOverMs(kind);
-    const patienceMs = limitMs * PATIENCE_SHARE;
+    const patienceMs = limitMs * GRACE_PERIOD_SHARE;
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
@@ -447,7 +449,7 @@ export class EntityServer {
 
   /** Greets a node, which may only ask, and tells it what this node serves. */
   meet(node: string): void {
-    const { life } = this.ownership;
+    const { leaseId: life } = this.ownership;
     this.ownership.peerUp(node);
     // Its nudges may have been lost.
     this.table.poll.soon();

@@ -60,7 +60,7 @@ export class EntityService {
     });
     actors.entities = this.router;
     actors.lives.add((life) => this.#begin(life));
-    actors.standingChanges.add(() => this.#standingChanged());
+    actors.membershipChanges.add(() => this.#standingChanged());
     actors.beforeLeaving.add(() => this.#leave());
     const session = () => this.#session;
     actors.serving.add({
@@ -124,7 +124,7 @@ export class EntityService {
    * reach it. With the id of one of them it would even end that node's life.
    */
   get #isHeldBack(): boolean {
-    return (this.#host.actors.listed?.standing ?? 'member') !== 'member';
+    return (this.#host.actors.listed?.status ?? 'member') !== 'member';
   }
 
   #isWanted({ kind, store }: Served): boolean {

@@ -4,9 +4,9 @@ import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { defaultBudget, IdleCache } from '../entity/idle-cache.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { Probation } from '../entity/probation.ts';
+import { CrashIsolation } from '../entity/probation.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
-import { NodeTurns } from '../machine/turns.ts';
+import { NodePermits } from '../machine/turns.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { BlockReports } from './block-reports.ts';
@@ -54,8 +54,8 @@ export class EntitySession {
   readonly #leaving = new Set<string>();
   /** By store: the end of all stops, for which the next start waits. */
   readonly #stops = new Map<EntityStore, Promise<void>>();
-  readonly #probation = new Probation();
-  readonly #turns = new NodeTurns();
+  readonly #crashIsolation = new CrashIsolation();
+  readonly #turns = new NodePermits();
   readonly #attempts: RunningAttempts;
   readonly #blocks: BlockReports;
   readonly #idle: IdleCache;
@@ -89,7 +89,7 @@ export class EntitySession {
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
-      heard: (message, from) => this.#each(({ ownership }) => ownership.heard(message, from)),
+      heard: (message, from) => this.#each(({ ownership }) => ownership.receive(message, from)),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
       nodeGone: (node, isGuest) =>
         this.#each(({ ownership, table }) => {
@@ -206,7 +206,7 @@ export class EntitySession {
         };
       }
       // Without a life, the others took this node for dead, and it joins them again.
-      if (!isStarted || ownership?.life === null) {
+      if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
       // Shards are only given over links. So of two such nodes the later one has none.
@@ -290,7 +290,7 @@ export class EntitySession {
     const server: EntityServer = new EntityServer(store, opened, this.#life, {
       mesh: this.mesh,
       lives: this.#lives,
-      probation: this.#probation,
+      crashIsolation: this.#crashIsolation,
       turns: this.#turns,
       attempts: this.#attempts,
       blocks: this.#blocks,
@@ -303,8 +303,8 @@ export class EntitySession {
         this.mesh.say(message, to);
         if (message.type !== 'owner') return;
         this.#each((other) => {
-          const isSuccessor = other !== server && other.ownership.life === message.life;
-          if (isSuccessor) other.ownership.heard(message, this.mesh.self);
+          const isSuccessor = other !== server && other.ownership.leaseId === message.life;
+          if (isSuccessor) other.ownership.receive(message, this.mesh.self);
         });
       },
     });

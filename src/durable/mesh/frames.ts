@@ -10,7 +10,7 @@ import { fieldsOf, isPlain } from '../../fields.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Expectation } from '../entity/expectation.ts';
 import { isRepairable } from '../entity/outcome.ts';
-import type { Order } from '../entity/queue.ts';
+import type { AdminCommand } from '../entity/queue.ts';
 import type { ShownDelay, ShownState } from '../entity/shown-state.ts';
 import { isOnce } from '../record/request-id.ts';
 
@@ -51,7 +51,7 @@ export type EntityRequest =
   /** The end of the entity. It travels as a `next` with a flag, which earlier releases skip. */
   | { readonly type: 'result'; readonly tag: number | null }
   /** `id`: the same in each repetition. Null from a release that gives none. */
-  | (Order & { readonly id: string | null })
+  | (AdminCommand & { readonly id: string | null })
   | RelayRequest
   | QueryRequest;
 
@@ -210,48 +210,48 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
   switch (type) {
     case 'ask':
     case 'askIf':
-      if (!isText(id) || typeof fourth !== 'number' || !isMode(third)) return null;
+      if (!isString(id) || typeof fourth !== 'number' || !isMode(third)) return null;
       return {
         type: 'ask',
         event: first,
         id,
-        callId: isText(callId) ? callId : id,
+        callId: isString(callId) ? callId : id,
         mode: third,
-        acknowledged: Array.isArray(acknowledged) ? acknowledged.filter(isText) : [],
+        acknowledged: Array.isArray(acknowledged) ? acknowledged.filter(isString) : [],
         isStored: isStored === true,
-        trace: isText(trace) ? trace : undefined,
-        by: isText(by) ? by : undefined,
+        trace: isString(trace) ? trace : undefined,
+        by: isString(by) ? by : undefined,
         expect: type === 'askIf' ? typeof expect === 'object' && (expect ?? false) : undefined,
       };
     case 'query':
-      return isText(id) ? { type, name: id, args: first } : null;
+      return isString(id) ? { type, name: id, args: first } : null;
     case 'next':
       return { type: id === true ? 'result' : type, tag: typeof first === 'number' ? first : null };
     case 'read':
       return { type };
     case 'retry':
     case 'forget':
-      return { type, id: isText(id) ? id : null };
+      return { type, id: isString(id) ? id : null };
     case 'restart':
-      return isText(id) ? { type: 'retry', id, restarts: true } : null;
+      return isString(id) ? { type: 'retry', id, restarts: true } : null;
     case 'resetAttempts':
-      if (!isText(id)) return null;
+      if (!isString(id)) return null;
       return { type: 'retry', id, restarts: third === true, resetsAttempts: true };
     case 'repair': {
       const { changes, inputs, newKeys, stamp, by, reveals } = fieldsOf(first);
-      if (!isText(id) || !isPlain(changes) || !isPlain(inputs)) return null;
-      if (!Array.isArray(newKeys) || !newKeys.every(isText)) return null;
+      if (!isString(id) || !isPlain(changes) || !isPlain(inputs)) return null;
+      if (!Array.isArray(newKeys) || !newKeys.every(isString)) return null;
       const repair = {
         changes,
         inputs,
         newKeys,
-        stamp: isText(stamp) ? stamp : null,
-        by: isText(by) ? by : null,
+        stamp: isString(stamp) ? stamp : null,
+        by: isString(by) ? by : null,
       };
       return { type: 'retry', id, repair: reveals === true ? { ...repair, reveals } : repair };
     }
     case 'relay':
-      if (!(first instanceof Uint8Array && isText(id) && isWhole(third) && isWhole(fourth)))
+      if (!(first instanceof Uint8Array && isString(id) && isWhole(third) && isWhole(fourth)))
         return null;
       return { type, source: id, offset: third, total: fourth, bytes: first };
     default:
@@ -283,7 +283,7 @@ function readState([tag, state, life, revision, version, delays]: readonly unkno
     type: 'state',
     tag: typeof tag === 'number' ? tag : null,
     state,
-    life: isText(life) ? life : null,
+    life: isString(life) ? life : null,
     revision: isWhole(revision) ? revision : 0,
     version: isWhole(version) ? version : 0,
     delays: Array.isArray(delays) ? delays.filter(isDelay) : [],
@@ -293,7 +293,7 @@ function readState([tag, state, life, revision, version, delays]: readonly unkno
 
 function isDelay(value: unknown): value is ShownDelay {
   const { name, due } = fieldsOf(value);
-  return isText(name) && typeof due === 'number';
+  return isString(name) && typeof due === 'number';
 }
 
 export function readAnswer(wire: readonly unknown[]): EntityAnswer {
@@ -307,7 +307,7 @@ export function readAnswer(wire: readonly unknown[]): EntityAnswer {
       return { type, reason: String(first), delivered: String(second), error: third };
     default: {
       const epoch = typeof second === 'number' ? second : 0;
-      const node = isText(first) ? first : null;
+      const node = isString(first) ? first : null;
       return { type: 'moved', node, epoch, mayHaveRun: third === true };
     }
   }
@@ -321,6 +321,6 @@ function isWhole(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 
-export function isText(value: unknown): value is string {
+export function isString(value: unknown): value is string {
   return typeof value === 'string';
 }

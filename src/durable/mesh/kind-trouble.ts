@@ -7,7 +7,7 @@ import {
   type StoredTrouble,
 } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
-import { Paced } from '../containers/paced.ts';
+import { CachedResult } from '../containers/paced.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { atMost, pause } from '../ownership/waits.ts';
 import type { StoreSession } from '../store/entity-store.ts';
@@ -29,26 +29,26 @@ const VERSION_WAIT_MS = 500;
 /** A large kind without old versions gets new ones only through a rollback, so its count lasts. */
 const NONE_OLD_MS = 3_600_000;
 
-export type TroubleStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
+export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
 type CountedKind = Pick<EntityKind, 'name' | 'version' | 'feeds'>;
 
-export class TroubleCount {
+export class KindHealth {
   readonly #kind: CountedKind;
-  readonly #store: TroubleStore;
+  readonly #store: KindHealthStore;
   readonly #clock: Clock;
-  readonly #trouble: Paced<Omit<StoredTrouble, 'oldVersions'>>;
-  readonly #versions: Paced<void>;
+  readonly #trouble: CachedResult<Omit<StoredTrouble, 'oldVersions'>>;
+  readonly #versions: CachedResult<void>;
   #oldVersions: number | null = null;
   #noneOldUntil = Number.NEGATIVE_INFINITY;
   #versionsBeganAt: number | null = null;
 
-  constructor(kind: CountedKind, store: TroubleStore, clock: Clock) {
+  constructor(kind: CountedKind, store: KindHealthStore, clock: Clock) {
     this.#kind = kind;
     this.#store = store;
     this.#clock = clock;
-    this.#trouble = new Paced(clock, () => this.#count());
+    this.#trouble = new CachedResult(clock, () => this.#count());
     // This count reads the whole kind, and its alert waits for a day.
-    this.#versions = new Paced(clock, () => this.#countVersions(), {
+    this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });
   }

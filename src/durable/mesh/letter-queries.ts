@@ -7,8 +7,8 @@ import { DURABLE } from '../../limits.ts';
 import { checkKey } from '../entity/checked-texts.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { readMessage } from '../record/message.ts';
-import type { DeadRow, StoreSession } from '../store/entity-store.ts';
-import type { DeadPlace } from '../store/letters.ts';
+import type { DeadLetterRow, StoreSession } from '../store/entity-store.ts';
+import type { DeadLetterPosition } from '../store/letters.ts';
 
 /** A refused message or post that the store keeps. */
 export interface EntityDeadLetter {
@@ -40,7 +40,7 @@ interface Served {
 }
 
 /** A part of a page, which fits into a message. Only an empty one is the last. */
-export async function listLetters(served: Served, args: unknown) {
+export async function listDeadLetters(served: Served, args: unknown) {
   const { key, after, limit } = fieldsOf(args);
   const rows = await served.store.deadLetters(served.kind.name, checkLimit(limit), {
     key: key === undefined ? undefined : checkKey(key),
@@ -58,7 +58,7 @@ export async function listLetters(served: Served, args: unknown) {
 }
 
 /** Takes the oldest of the letters. The caller goes on with `lastId` until none is left. */
-export async function takeLetters(
+export async function takeDeadLetters(
   { kind, store, posted }: Served,
   args: unknown,
   isResent: boolean,
@@ -83,20 +83,20 @@ export function checkLimit(limit: unknown): number {
   throw new InvalidEntityOptionError(`${rule}, got ${preview(limit)}`);
 }
 
-function placesOf(ids: unknown): readonly DeadPlace[] {
+function placesOf(ids: unknown): readonly DeadLetterPosition[] {
   if (Array.isArray(ids) && ids.length <= DURABLE.maxLetters) return [...new Set(ids)].map(placeOf);
   const rule = `ids must be a list of at most ${DURABLE.maxLetters} ids`;
   throw new InvalidEntityOptionError(`${rule}, got ${preview(ids)}`);
 }
 
-function placeOf(text: unknown): DeadPlace {
+function placeOf(text: unknown): DeadLetterPosition {
   const parts = typeof text === 'string' ? /^(0|[1-9]\d*)-([1-9]\d*)$/.exec(text) : null;
   const place = { at: Number(parts?.[1]), id: Number(parts?.[2]) };
   if (Number.isSafeInteger(place.at) && Number.isSafeInteger(place.id)) return place;
   throw new InvalidEntityOptionError(`${preview(text)} is no id of a dead letter`);
 }
 
-function letterOf(row: DeadRow, { form, isSecret }: Served): EntityDeadLetter {
+function letterOf(row: DeadLetterRow, { form, isSecret }: Served): EntityDeadLetter {
   const { key, at, id, reason } = row;
   const { by, event } = contentOf(row, form);
   const error = redactedError(row.error, event, isSecret);
@@ -111,7 +111,7 @@ function letterOf(row: DeadRow, { form, isSecret }: Served): EntityDeadLetter {
   };
 }
 
-function contentOf({ body, event }: DeadRow, form: RecordForm) {
+function contentOf({ body, event }: DeadLetterRow, form: RecordForm) {
   try {
     if (body === null) return { by: null, event: JSON.parse(event ?? 'null') as unknown };
     const message = readMessage(body);

@@ -5,7 +5,7 @@ import type { Clock } from '../../ports.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { readMessage } from '../record/message.ts';
 import type { StoreSession } from '../store/entity-store.ts';
-import { isText } from './frames.ts';
+import { isString } from './frames.ts';
 
 /** The part of a `ServedKind` that the query uses. */
 interface Served {
@@ -43,7 +43,7 @@ export async function storePost(
 
 function argumentsIn(args: unknown): PostArguments {
   const { key, once, body, callId, timeoutMs } = fieldsOf(args);
-  const hasIds = isText(key) && isText(callId) && (once === null || isText(once));
+  const hasIds = isString(key) && isString(callId) && (once === null || isString(once));
   if (hasIds && body instanceof Uint8Array && Number.isFinite(timeoutMs)) {
     const message = readMessage(body);
     const isPost = message.type === 'event' && message.back === null;

@@ -26,7 +26,7 @@ const MAX_UNFINISHED = 16;
 const NO_SEQUENCE = { channel: 0, turn: 0, place: 0 };
 const codec = new RecordCodec(NOTHING_FOREIGN);
 
-export interface PostHost {
+export interface RelayHost {
   readonly store: StoreSession;
   readonly clock: Clock;
   readonly random: Random;
@@ -46,8 +46,8 @@ interface Lane {
   hasMore: boolean;
 }
 
-export class Post {
-  readonly #host: PostHost;
+export class Relay {
+  readonly #host: RelayHost;
   readonly #lanes = new Map<string, Lane>();
   /** The parts so far, by the sending node and the kind. */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
@@ -56,7 +56,7 @@ export class Post {
   readonly #retry: Alarm;
   #isStopped = false;
 
-  constructor(host: PostHost) {
+  constructor(host: RelayHost) {
     this.#host = host;
     this.#retry = new Alarm(host.clock, () => this.waiting([...this.#lanes.keys()]));
   }

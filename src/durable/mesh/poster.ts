@@ -33,7 +33,7 @@ import { insertWithPostgres, markTransaction } from '../store/postgres/user-tran
 import { isDatabase } from '../store/sqlite/driver.ts';
 import { insertWithDatabase, insertWithQuery } from '../store/sqlite/user-transaction.ts';
 import type { Transaction } from '../store/transaction.ts';
-import { CommitHints } from './commit-hints.ts';
+import { CommitNotifier } from './commit-hints.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import { type PostArguments, storePost } from './post-query.ts';
 import type { Router } from './router.ts';
@@ -69,7 +69,7 @@ interface Call {
 export class Poster {
   readonly #life: Life;
   readonly #host: PosterHost;
-  readonly #hints: CommitHints;
+  readonly #hints: CommitNotifier;
   /** Of the calls that keep their order: by `kind/key`, and by transaction. */
   readonly #lastCalls = new Map<unknown, Promise<unknown>>();
   readonly #waiting = new WaitingPosts();
@@ -86,7 +86,7 @@ export class Poster {
   constructor(life: Life, host: PosterHost) {
     this.#life = life;
     this.#host = host;
-    this.#hints = new CommitHints(host.mesh, life.ports.clock);
+    this.#hints = new CommitNotifier(host.mesh, life.ports.clock);
   }
 
   /**

@@ -15,7 +15,7 @@ import type { StoreSession } from '../store/entity-store.ts';
 import type { StoreAddress } from '../store/letters.ts';
 import type { EntityAnswer, QueryRequest } from './frames.ts';
 import { historyRows } from './history.ts';
-import { listLetters, takeLetters } from './letter-queries.ts';
+import { listDeadLetters, takeDeadLetters } from './letter-queries.ts';
 import { storePost } from './post-query.ts';
 
 /** What a query gets of the node that answers it. */
@@ -53,9 +53,9 @@ const QUERIES = {
   count: { run: countEntities, effect: 'reads' },
   address: { run: async ({ address }) => address, effect: 'reads' },
   post: { run: storePost, effect: 'writes' },
-  deadLetters: { run: listLetters, effect: 'reads' },
-  resend: { run: (served, args) => takeLetters(served, args, true), effect: 'manages' },
-  discard: { run: (served, args) => takeLetters(served, args, false), effect: 'manages' },
+  deadLetters: { run: listDeadLetters, effect: 'reads' },
+  resend: { run: (served, args) => takeDeadLetters(served, args, true), effect: 'manages' },
+  discard: { run: (served, args) => takeDeadLetters(served, args, false), effect: 'manages' },
   history: { run: historyRows, effect: 'reads' },
   dropFeed: { run: dropPortion, effect: 'manages' },
 } satisfies Readonly<Record<string, Query>>;

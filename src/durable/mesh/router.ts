@@ -24,7 +24,7 @@ import type { Clock, Counters, Random } from '../../ports.ts';
 import { Deferred } from '../containers/deferred.ts';
 import { checkBy, idOfOnce } from '../entity/checked-texts.ts';
 import type { Expectation } from '../entity/expectation.ts';
-import type { Order } from '../entity/queue.ts';
+import type { AdminCommand } from '../entity/queue.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { noState, type ShownState } from '../entity/shown-state.ts';
 import { checkMayWait } from '../feed/locking-handlers.ts';
@@ -235,7 +235,7 @@ export class Router implements EntityRouter {
    * Sends an admin command, in order with this node's events for the key. Resolves to the entity's
    * answer, which owners of stored format 1 leave out. Rejects with EntityError.
    */
-  manage(kind: string, key: string, order: Order, options: AskOptions): Promise<unknown> {
+  manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
   }
 

@@ -6,7 +6,7 @@ import { Instance } from '../../inventory/instance.ts';
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { type MachineRecord, positionText } from '../../inventory/machine-record.ts';
-import { patienceOf, stuckAfterMs, withInner } from '../../inventory/patience.ts';
+import { stuckAfterMs, stuckRuleOf, withInner } from '../../inventory/patience.ts';
 import { shown } from '../../inventory/redaction.ts';
 import {
   LONG_STATE,
@@ -29,11 +29,11 @@ import {
   type Work,
 } from '../../inventory/view.ts';
 import { HISTORY } from '../../limits.ts';
-import { Paced } from '../containers/paced.ts';
+import { CachedResult } from '../containers/paced.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { AT_ONCE } from '../executor/execution.ts';
-import { fitRecord } from '../executor/fit.ts';
+import { reconcileRecord } from '../executor/fit.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/misfits.ts';
 import { openWorkOf } from '../executor/shown-work.ts';
@@ -44,9 +44,9 @@ import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-re
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
 import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
-import type { Stays } from '../store/survey.ts';
-import { LATE_MS, TroubleCount } from './kind-trouble.ts';
-import { Unbegun } from './unbegun.ts';
+import type { StuckCount } from '../store/survey.ts';
+import { KindHealth, LATE_MS } from './kind-trouble.ts';
+import { MissingSingletons } from './unbegun.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   readonly table: Pick<EntityTable, 'look'>;
@@ -57,7 +57,7 @@ export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   /** The owner for each shard of the kind. */
   owners(kind: string): readonly (string | null)[];
   /** Of the whole store, so its kinds share one count. */
-  readonly unserved: Pick<Paced<readonly Unserved[]>, 'get'>;
+  readonly unserved: Pick<CachedResult<readonly Unserved[]>, 'get'>;
 }
 
 /** Open pages count each second. What is stuck stays so for longer. */
@@ -75,20 +75,20 @@ export class StoredKind implements StoredInstances {
   readonly #host: StoredKindHost;
   /** Null for logic without states. */
   readonly #machine: MachineRecord | null;
-  readonly #counts: Paced<KindTotals>;
-  readonly #trouble: TroubleCount;
-  readonly #unbegun: Unbegun;
+  readonly #counts: CachedResult<KindTotals>;
+  readonly #trouble: KindHealth;
+  readonly #unbegun: MissingSingletons;
   /** By the id of the state. */
-  readonly #stuck = new Map<string, Paced<Stays>>();
+  readonly #stuck = new Map<string, CachedResult<StuckCount>>();
 
   constructor(kind: EntityKind, inventory: Inventory, host: StoredKindHost) {
     const { source } = kind.machine;
     this.#kind = kind;
     this.#inventory = inventory;
     this.#host = host;
-    this.#counts = new Paced(host.clock, () => host.store.count(kind.name));
-    this.#trouble = new TroubleCount(kind, host.store, host.clock);
-    this.#unbegun = new Unbegun(kind, host.store, host.clock);
+    this.#counts = new CachedResult(host.clock, () => host.store.count(kind.name));
+    this.#trouble = new KindHealth(kind, host.store, host.clock);
+    this.#unbegun = new MissingSingletons(kind, host.store, host.clock);
     // So the chart is known while all entities sleep.
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
   }
@@ -108,7 +108,7 @@ export class StoredKind implements StoredInstances {
     for (const [id, state] of Object.entries(states)) {
       const isAnyOld = state.oldest < this.#stuckBefore(id);
       const { count = 0, isCut: isStuckCut = false } = isAnyOld ? await this.#stuckIn(id) : {};
-      const declaredMs = this.#machine?.states.get(id)?.patience.declaredMs ?? undefined;
+      const declaredMs = this.#machine?.states.get(id)?.stuckRule.declaredMs ?? undefined;
       states[id] = { ...state, stuck: count, isStuckCut, declaredMs };
     }
     const total = rows.reduce((sum, { count }) => sum + count, 0);
@@ -125,7 +125,7 @@ export class StoredKind implements StoredInstances {
     const { source } = this.#kind.machine;
     const counts: Record<string, number> = {};
     for (const node of isMachine(source) ? withInner(source.root) : []) {
-      if (patienceOf(node).declaredMs === null) continue;
+      if (stuckRuleOf(node).declaredMs === null) continue;
       counts[node.id] = (await this.#stuckIn(node.id)).count;
     }
     return counts;
@@ -141,26 +141,26 @@ export class StoredKind implements StoredInstances {
 
   /** Entities that came into the state before this time may be stuck. */
   #stuckBefore(id: string): number {
-    const { usualMs = null, patience } = this.#machine?.states.get(id) ?? {};
+    const { usualMs = null, stuckRule: patience } = this.#machine?.states.get(id) ?? {};
     const { declaredMs = null, isTimed = false } = patience ?? {};
     return this.#host.clock.wallNow() - stuckAfterMs(isTimed ? null : usualMs, declaredMs);
   }
 
-  #stuckIn(id: string): Promise<Stays> {
+  #stuckIn(id: string): Promise<StuckCount> {
     const count = () => this.#countStuck(id);
     const stuck =
-      this.#stuck.get(id) ?? new Paced(this.#host.clock, count, { leastMs: STUCK_KNOWN_MS });
+      this.#stuck.get(id) ?? new CachedResult(this.#host.clock, count, { leastMs: STUCK_KNOWN_MS });
     this.#stuck.set(id, stuck);
     return stuck.get();
   }
 
-  async #countStuck(id: string): Promise<Stays> {
+  async #countStuck(id: string): Promise<StuckCount> {
     const { clock, store } = this.#host;
     const kind = this.#kind.name;
     const states = (await store.states(kind)).filter((each) => this.#idsIn(each).includes(id));
     const before = this.#stuckBefore(id);
     if (states.length === 0 || before < 0) return { count: 0, isCut: false };
-    const isDeclared = this.#machine?.states.get(id)?.patience.declaredMs !== null;
+    const isDeclared = this.#machine?.states.get(id)?.stuckRule.declaredMs !== null;
     const plannedAfter = isDeclared ? null : clock.wallNow() - LATE_MS;
     return store.stays({ kind, states, before, plannedAfter, maxRows: MAX_COUNTED });
   }
@@ -279,7 +279,7 @@ export class StoredKind implements StoredInstances {
       // A migration may change the copy that it gets.
       const fitted = isAwake
         ? null
-        : fitRecord(form.read(envelope.record), envelope.version, this.#kind);
+        : reconcileRecord(form.read(envelope.record), envelope.version, this.#kind);
       const misfits = fitted?.misfits.filter(halts) ?? [];
       if (misfits.length > 0) throw unreadable(`${this.#kind.name}/${key}`, misfits);
       return { envelope, record, misfit: null };

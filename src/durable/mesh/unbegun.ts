@@ -4,16 +4,16 @@
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
-import { Paced } from '../containers/paced.ts';
+import { CachedResult } from '../containers/paced.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readOf } from '../entity/read-of.ts';
 import type { StoreSession, Tag } from '../store/entity-store.ts';
 import { LATE_MS } from './kind-trouble.ts';
 
-export class Unbegun {
+export class MissingSingletons {
   readonly #kind: EntityKind;
   readonly #store: Pick<StoreSession, 'read'>;
-  readonly #keys: Paced<readonly string[]>;
+  readonly #keys: CachedResult<readonly string[]>;
   /** The tags of the records that were found, so that only a changed record is loaded again. */
   readonly #tags = new Map<string, Tag>();
 
@@ -22,7 +22,7 @@ export class Unbegun {
     const dueAt = clock.now() + LATE_MS;
     this.#kind = kind;
     this.#store = store;
-    this.#keys = new Paced(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
+    this.#keys = new CachedResult(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
   }
 
   /** Adds the entities without a record to the halted entities of `trouble`. */

@@ -1,9 +1,9 @@
 import type { Clock } from '../../ports.ts';
-import type { Life, ShardClaim, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import type { HandOver } from './hand-over.ts';
-import type { LifeTable } from './life-table.ts';
+import type { LeaseTable } from './life-table.ts';
 import type { Peers } from './peers.ts';
-import { evenOut, heirOf } from './placement.ts';
+import { evenOut, preferredSuccessor } from './placement.ts';
 import { candidatesFor } from './ranks.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
@@ -14,13 +14,13 @@ export interface BalancerNeeds {
   readonly clock: Clock;
   readonly timing: OwnershipTiming;
   readonly shards: ShardTable;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
   readonly peers: Peers;
   readonly handOver: HandOver;
   /** Called for a kind that has a marked shard: one that a node of format 2 has owned. */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
-  readonly looked: () => void;
+  readonly mapRefreshed: () => void;
 }
 
 /**
@@ -39,7 +39,7 @@ export class Balancer {
 
   constructor(needs: BalancerNeeds) {
     this.#needs = needs;
-    this.#nextRefresh = new Alarm(needs.clock, () => this.look());
+    this.#nextRefresh = new Alarm(needs.clock, () => this.refreshMap());
     this.#nextRebalance = new Alarm(needs.clock, () => this.#rebalance());
   }
 
@@ -55,7 +55,7 @@ export class Balancer {
   }
 
   /** Reads the shard map again. Called when ownership in the store has changed or is in doubt. */
-  look(): void {
+  refreshMap(): void {
     this.#mustRefresh = true;
     if (!this.#isRefreshing) void this.#refreshLoop();
   }
@@ -63,8 +63,8 @@ export class Balancer {
   /**
    * Schedules a comparison of the known owners with an even distribution. It reads no store data.
    */
-  weigh(): void {
-    this.#nextRebalance.setWithin(this.#needs.timing.gatherMs);
+  scheduleRebalance(): void {
+    this.#nextRebalance.setWithin(this.#needs.timing.debounceMs);
   }
 
   /**
@@ -74,11 +74,11 @@ export class Balancer {
     const { clock, timing } = this.#needs;
     this.#backoffUntilMs = clock.now() + timing.retryMs;
     this.#nextRebalance.setWithin(timing.retryMs);
-    this.look();
+    this.refreshMap();
   }
 
   async #refreshLoop(): Promise<void> {
-    const { lives: leases, timing } = this.#needs;
+    const { leases, timing } = this.#needs;
     this.#isRefreshing = true;
     while (this.#mustRefresh && leases.own !== null) {
       this.#mustRefresh = false;
@@ -95,9 +95,9 @@ export class Balancer {
   }
 
   /** Reads the shard map and acts on it. Returns the delay in ms until the next read. */
-  async #refreshOnce(leaseId: Life): Promise<number> {
-    const { store, clock, timing, shards, lives: leases, looked } = this.#needs;
-    const requestedAt = shards.turn();
+  async #refreshOnce(leaseId: LeaseId): Promise<number> {
+    const { store, clock, timing, shards, leases, mapRefreshed: looked } = this.#needs;
+    const requestedAt = shards.nextSequence();
     const rows = await store.shards();
     const regressed = shards.read(rows, requestedAt, clock.now());
     if (leases.own !== leaseId) return 0;
@@ -111,8 +111,8 @@ export class Balancer {
   }
 
   /** The free shards that this node may claim now, and the ms until it may claim more. */
-  #freeShards(leaseId: Life): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
-    const { clock, timing, shards, lives: leases } = this.#needs;
+  #freeShards(leaseId: LeaseId): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
+    const { clock, timing, shards, leases } = this.#needs;
     const wanted: Shard[] = [];
     let nextMs = Number.POSITIVE_INFINITY;
     for (const kind of this.#isLeaving ? [] : shards.kinds) {
@@ -120,8 +120,8 @@ export class Balancer {
       if (!candidates.includes(leaseId)) continue;
       for (const shard of shards.ofKind(kind)) {
         if (shard.freeSinceMs === null) continue;
-        const remainingMs = shard.freeSinceMs + timing.heirMs - clock.now();
-        if (remainingMs <= 0 || heirOf(kind, shard.shard, candidates) === leaseId)
+        const remainingMs = shard.freeSinceMs + timing.successorMs - clock.now();
+        if (remainingMs <= 0 || preferredSuccessor(kind, shard.shard, candidates) === leaseId)
           wanted.push(shard);
         else nextMs = Math.min(nextMs, remainingMs);
       }
@@ -130,7 +130,7 @@ export class Balancer {
   }
 
   /** Returns false if another node claimed a shard first, or if the store did not reply. */
-  async #claim(leaseId: Life, wanted: readonly Shard[]): Promise<boolean> {
+  async #claim(leaseId: LeaseId, wanted: readonly Shard[]): Promise<boolean> {
     const { store, shards } = this.#needs;
     const claims = wanted.map(({ kind, shard, epoch }) => ({ kind, shard, epoch }));
     for (const { kind, shard } of claims) shards.send(kind, shard, 'claim');
@@ -148,22 +148,22 @@ export class Balancer {
     }
   }
 
-  #take(leaseId: Life, taken: readonly ShardClaim[]): void {
+  #take(leaseId: LeaseId, taken: readonly ShardClaim[]): void {
     const { shards, peers } = this.#needs;
     for (const claim of taken) shards.learn({ ...claim, life: leaseId });
     peers.announce(leaseId, taken);
   }
 
   #rebalance(): void {
-    const { clock, shards, lives: leases } = this.#needs;
+    const { clock, shards, leases } = this.#needs;
     if (leases.own === null) return;
     const backoffMs = this.#backoffUntilMs - clock.now();
     if (backoffMs > 0) return this.#nextRebalance.setWithin(backoffMs);
     for (const kind of shards.kinds) this.#rebalanceKind(kind, leases.own);
   }
 
-  #rebalanceKind(kind: string, leaseId: Life): void {
-    const { shards, lives: leases, peers, handOver } = this.#needs;
+  #rebalanceKind(kind: string, leaseId: LeaseId): void {
+    const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
     // Owning a shard marks it. Report that now, since the next read of the map may be far off.
@@ -175,7 +175,7 @@ export class Balancer {
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
     // When this process stops, its other leases are about to end too, so only peers qualify.
-    const isAvailable = (to: Life) =>
+    const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {
       if (shard.state !== 'owned' && shard.state !== 'preparing') continue;

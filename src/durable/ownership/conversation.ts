@@ -1,44 +1,44 @@
 import type { Clock } from '../../ports.ts';
-import type { Life } from '../store/entity-store.ts';
+import type { LeaseId } from '../store/entity-store.ts';
 import type { Balancer } from './balancer.ts';
-import type { LifeTable } from './life-table.ts';
+import type { LeaseTable } from './life-table.ts';
 import { type OwnershipMessage, readMessage } from './messages.ts';
 import type { Peers } from './peers.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { RenewalLoop } from './renewal-loop.ts';
 import type { ShardTable } from './shard-table.ts';
-import type { Strangers } from './strangers.ts';
+import type { ClonedStoreDetector } from './strangers.ts';
 import type { Suspicion } from './suspicion.ts';
 
-export interface ConversationNeeds {
+export interface OwnershipProtocolNeeds {
   readonly clock: Clock;
   readonly shards: ShardTable;
   /** The number of shards of each kind. */
   readonly shardCount: number;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
   readonly peers: Peers;
   readonly reach: ReachWatch;
-  readonly strangers: Strangers;
+  readonly clonedStores: ClonedStoreDetector;
   readonly renewals: RenewalLoop;
   readonly balancer: Balancer;
   readonly suspicion: Suspicion;
 }
 
 /** Sends ownership messages to the other nodes, and handles theirs. */
-export class Conversation {
-  readonly #needs: ConversationNeeds;
+export class OwnershipProtocol {
+  readonly #needs: OwnershipProtocolNeeds;
   #hasReportedOutage = false;
 
-  constructor(needs: ConversationNeeds) {
+  constructor(needs: OwnershipProtocolNeeds) {
     this.#needs = needs;
   }
 
   /** Sends this node's lease id to one node, or to all nodes if `node` is null. */
   greet(node: string | null, isReply = false): void {
-    const { lives: leases, peers, reach } = this.#needs;
+    const { leases, peers, reach } = this.#needs;
     const isAway = reach.reach.state === 'away';
     this.#hasReportedOutage ||= isAway;
-    peers.say({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
+    peers.send({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
   }
 
   /**
@@ -55,59 +55,59 @@ export class Conversation {
    * not announced an active lease to this node.
    */
   greetUnknown(): void {
-    const { lives: leases, peers } = this.#needs;
+    const { leases, peers } = this.#needs;
     for (const { name } of leases.staying) {
-      const isKnown = peers.livesOf(name).some((leaseId) => leases.get(leaseId) !== undefined);
+      const isKnown = peers.leaseIdsOf(name).some((leaseId) => leases.get(leaseId) !== undefined);
       if (peers.has(name) && !isKnown) this.greet(name);
     }
   }
 
   peerUp(node: string): void {
     const { peers } = this.#needs;
-    peers.meet(node, null);
+    peers.add(node, null);
     this.greet(node);
   }
 
   peerGone(node: string, isGuest: boolean): void {
     const { peers, renewals } = this.#needs;
-    const known = peers.livesOf(node);
-    peers.part(node);
+    const known = peers.leaseIdsOf(node);
+    peers.remove(node);
     // A guest never checks other nodes' renewals, and neither does a node without a lease, as after
     // a graceful shutdown.
     if (isGuest || known.length === 0) return;
     // The peer may be alive and suspect this node, so show it renewals in the store.
-    renewals.hurry();
+    renewals.renewRapidly();
     void this.#probe(node, known);
   }
 
   /** Handles a message from a peer. Malformed messages and those of later releases are ignored. */
-  heard(message: unknown, from: string): void {
+  receive(message: unknown, from: string): void {
     const known = readMessage(message);
     if (known !== null) this.#handle(known, from);
   }
 
   /** Handles the end of a lease, which frees its shards. */
-  ended(leaseId: Life): void {
-    const { lives: leases, peers, renewals, balancer } = this.#needs;
+  ended(leaseId: LeaseId): void {
+    const { leases, peers, renewals, balancer } = this.#needs;
     peers.forget(leaseId);
     // Only the store can confirm that this node's own lease has ended, so renew to find out.
-    if (leaseId === leases.own) return renewals.hurry();
+    if (leaseId === leases.own) return renewals.renewRapidly();
     leases.end(leaseId);
-    balancer.look();
+    balancer.refreshMap();
   }
 
   #handle(message: OwnershipMessage, from: string): void {
-    const { lives: leases, balancer } = this.#needs;
+    const { leases, balancer } = this.#needs;
     switch (message.type) {
       case 'hello':
         if (message.life !== null)
-          this.#needs.strangers.greeted(message.life, message.isAway === true);
+          this.#needs.clonedStores.greeted(message.life, message.isAway === true);
         return this.#handleHello(from, message.life, message.isReply);
       case 'owner':
         return this.#learn(message);
       case 'leaving':
         leases.leave(message.life);
-        return balancer.weigh();
+        return balancer.scheduleRebalance();
       case 'ended':
         return this.ended(message.life);
       case 'suspected':
@@ -115,15 +115,15 @@ export class Conversation {
     }
   }
 
-  #handleHello(node: string, leaseId: Life | null, isReply: boolean): void {
-    const { lives: leases, peers, renewals, balancer } = this.#needs;
-    peers.meet(node, leaseId);
+  #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
+    const { leases, peers, renewals, balancer } = this.#needs;
+    peers.add(node, leaseId);
     // Renew now to read the peer's kinds, rather than waiting for the next regular renewal.
     if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
-    if (isReply) return balancer.weigh();
+    if (isReply) return balancer.scheduleRebalance();
     this.greet(node, true);
     // Read the shard map, because messages sent before this session may have been lost.
-    balancer.look();
+    balancer.refreshMap();
   }
 
   #learn({ life, shards }: Extract<OwnershipMessage, { type: 'owner' }>): void {
@@ -131,21 +131,21 @@ export class Conversation {
       if (shard >= this.#needs.shardCount) continue;
       this.#needs.shards.learn({ kind, shard, epoch, life });
     }
-    this.#needs.balancer.weigh();
+    this.#needs.balancer.scheduleRebalance();
   }
 
   /**
    * Handles a peer's suspicion that a lease holder is dead. The suspected node renews rapidly to
    * disprove it; every other node forwards the suspicion to the holder.
    */
-  #handleSuspicion(leaseId: Life, from: string): void {
-    const { lives: leases, peers, renewals } = this.#needs;
-    if (leaseId === leases.own) return renewals.hurry();
+  #handleSuspicion(leaseId: LeaseId, from: string): void {
+    const { leases, peers, renewals } = this.#needs;
+    if (leaseId === leases.own) return renewals.renewRapidly();
     const node = peers.nodeOf(leaseId);
-    if (node !== null && node !== from) peers.say({ type: 'suspected', life: leaseId }, node);
+    if (node !== null && node !== from) peers.send({ type: 'suspected', life: leaseId }, node);
   }
 
-  async #probe(node: string, leaseIds: readonly Life[]): Promise<void> {
+  async #probe(node: string, leaseIds: readonly LeaseId[]): Promise<void> {
     const { clock, peers, suspicion } = this.#needs;
     const sinceMs = clock.now();
     const isListening = await peers.probe(node);

@@ -1,7 +1,7 @@
 /** Tracks the shards that this node is handing over, and groups them into batches. */
 import type { Clock } from '../../ports.ts';
-import type { Life } from '../store/entity-store.ts';
-import type { LifeTable } from './life-table.ts';
+import type { LeaseId } from '../store/entity-store.ts';
+import type { LeaseTable } from './life-table.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 
@@ -12,7 +12,7 @@ import type { Shard, ShardTable } from './shard-table.ts';
 const MIN_BATCH_SIZE = 4;
 
 /** The longest interval between batches. A batch starts sooner if the previous one has finished. */
-export const STEP_MS = 50;
+export const BATCH_INTERVAL_MS = 50;
 
 /** The last batch starts no later than this multiple of the grace period. */
 const LAST_BATCH_FACTOR = 1.1;
@@ -23,19 +23,19 @@ export interface Departure {
   /** The epoch under which this node owns the shard. A newer epoch cancels the departure. */
   readonly epoch: number;
   /** The successor's lease. If null, the shard becomes free when this node's lease ends. */
-  to: Life | null;
+  to: LeaseId | null;
   /** In the stage `waiting`, the shard still serves requests. */
   stage: 'waiting' | 'moving' | 'released';
   /** The start of the grace period (`gracePeriodMs`) for running promises. */
   sinceMs: number;
-  patienceMs: number;
+  gracePeriodMs: number;
 }
 
 export interface DeparturesNeeds {
   readonly clock: Clock;
   readonly host: ShardHost;
   readonly shards: ShardTable;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
 }
 
 export class Departures {
@@ -55,9 +55,9 @@ export class Departures {
   }
 
   /** Adds a departure, replacing any that remains from an earlier epoch of the shard. */
-  add({ kind, shard, epoch }: Shard, to: Life | null): void {
+  add({ kind, shard, epoch }: Shard, to: LeaseId | null): void {
     const sinceMs = this.#needs.clock.now();
-    const times = { sinceMs, patienceMs: this.#gracePeriodOf(kind) };
+    const times = { sinceMs, gracePeriodMs: this.#gracePeriodOf(kind) };
     this.#departures.set(idOf(kind, shard), { kind, shard, epoch, to, stage: 'waiting', ...times });
   }
 
@@ -73,14 +73,14 @@ export class Departures {
    * Sets the grace period for running promises, and restarts it for pending departures. A null
    * `kind` means that this node is leaving, and applies it to all kinds.
    */
-  wait(gracePeriodMs: number, kind: string | null): void {
+  setGracePeriod(gracePeriodMs: number, kind: string | null): void {
     if (kind === null) this.#leavingGracePeriodMs = gracePeriodMs;
     else this.#gracePeriodsMs.set(kind, gracePeriodMs);
     const sinceMs = this.#needs.clock.now();
     for (const departure of this.#departures.values()) {
       if (kind !== null && departure.kind !== kind) continue;
       departure.sinceMs = sinceMs;
-      departure.patienceMs = this.#gracePeriodOf(departure.kind);
+      departure.gracePeriodMs = this.#gracePeriodOf(departure.kind);
     }
   }
 
@@ -105,7 +105,7 @@ export class Departures {
    * The next batch; empty while promises are running in all waiting shards. The shards of a batch
    * have the same successor, because one statement transfers them.
    */
-  next(): readonly Departure[] {
+  nextBatch(): readonly Departure[] {
     const { waiting } = this;
     const going = waiting.filter(({ to }) => to !== null);
     if (going.length === 0) return this.#mayRelease(waiting) ? waiting : [];
@@ -136,8 +136,8 @@ export class Departures {
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
-    let owners: ReadonlySet<Life | null> | null = null;
-    const isOwner = (to: Life | null) => {
+    let owners: ReadonlySet<LeaseId | null> | null = null;
+    const isOwner = (to: LeaseId | null) => {
       owners ??= new Set(shards.all().map(({ life }) => life));
       return owners.has(to);
     };
@@ -150,8 +150,8 @@ export class Departures {
   /**
    * Whether the successor is still warming up: its first requests are slow while V8 compiles code.
    */
-  #isWarmingUp(to: Life | null): boolean {
-    const { clock, lives: leases } = this.#needs;
+  #isWarmingUp(to: LeaseId | null): boolean {
+    const { clock, leases } = this.#needs;
     const isLeaving = this.#leavingGracePeriodMs !== null;
     return !isLeaving && to !== null && leases.isNew(to, clock.now());
   }
@@ -160,18 +160,18 @@ export class Departures {
     return this.#leavingGracePeriodMs ?? this.#gracePeriodsMs.get(kind) ?? 0;
   }
 
-  #isReady({ kind, shard, sinceMs, patienceMs: gracePeriodMs }: Departure): boolean {
+  #isReady({ kind, shard, sinceMs, gracePeriodMs }: Departure): boolean {
     const { clock, host } = this.#needs;
     if (host.isPinned?.(kind, shard)) return false;
     return clock.now() >= sinceMs + gracePeriodMs || host.isQuiet(kind, shard);
   }
 
   /** The batch size that lets the last batch start in time, however long each batch takes. */
-  #batchSize(count: number, { sinceMs, patienceMs: gracePeriodMs }: Departure): number {
+  #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();
     const isInGracePeriod = now < sinceMs + gracePeriodMs;
     const until = sinceMs + gracePeriodMs * (isInGracePeriod ? 1 : LAST_BATCH_FACTOR);
-    const batches = Math.max(1, Math.floor((until - now) / STEP_MS));
+    const batches = Math.max(1, Math.floor((until - now) / BATCH_INTERVAL_MS));
     return Math.max(MIN_BATCH_SIZE, Math.ceil(count / batches));
   }
 }

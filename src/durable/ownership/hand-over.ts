@@ -1,8 +1,8 @@
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
-import type { Life, ShardClaim, StoreSession } from '../store/entity-store.ts';
-import { type Departure, Departures, STEP_MS } from './departures.ts';
-import type { LifeTable } from './life-table.ts';
+import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
+import { BATCH_INTERVAL_MS, type Departure, Departures } from './departures.ts';
+import type { LeaseTable } from './life-table.ts';
 import type { Peers } from './peers.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
@@ -29,7 +29,7 @@ export interface HandOverNeeds {
   readonly timing: OwnershipTiming;
   readonly host: ShardHost;
   readonly shards: ShardTable;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
   readonly peers: Peers;
   readonly events: HandOverEvents;
 }
@@ -51,7 +51,7 @@ export class HandOver {
   }
 
   /** Starts the hand-over of a shard, or changes its successor. */
-  send(shard: Shard, to: Life | null): void {
+  send(shard: Shard, to: LeaseId | null): void {
     this.#needs.host.drain?.(shard.kind, shard.shard);
     const known = this.#departures.get(shard);
     if (known?.epoch === shard.epoch) {
@@ -70,8 +70,8 @@ export class HandOver {
   }
 
   /** Sets the grace period for running promises of one kind, or of all kinds if `kind` is null. */
-  wait(gracePeriodMs: number, kind: string | null): void {
-    this.#departures.wait(gracePeriodMs, kind);
+  setGracePeriod(gracePeriodMs: number, kind: string | null): void {
+    this.#departures.setGracePeriod(gracePeriodMs, kind);
   }
 
   /** Drops all departures. Called when this node's lease has ended. */
@@ -83,7 +83,7 @@ export class HandOver {
   /**
    * The successor of a shard whose batch has started, which can no longer change; otherwise null.
    */
-  successorOf(shard: Shard): Life | null {
+  successorOf(shard: Shard): LeaseId | null {
     return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;
   }
 
@@ -94,10 +94,10 @@ export class HandOver {
 
   /** Starts a batch. If the store is slow, the next batch starts before this one has finished. */
   #startBatch(): void {
-    const batch = this.#departures.next();
+    const batch = this.#departures.nextBatch();
     if (batch.length > 0)
       void this.#transferBatch(batch).then((isDone) => this.#batchFinished(isDone));
-    if (this.#departures.waiting.length > 0) this.#nextBatch.set(STEP_MS);
+    if (this.#departures.waiting.length > 0) this.#nextBatch.set(BATCH_INTERVAL_MS);
   }
 
   #batchFinished(isDone: boolean): void {
@@ -107,7 +107,7 @@ export class HandOver {
   }
 
   /** Backpressure: waits for the successor to reply, so a busy one gets its next batch later. */
-  async #awaitSuccessor(to: Life | null): Promise<void> {
+  async #awaitSuccessor(to: LeaseId | null): Promise<void> {
     const { peers } = this.#needs;
     const node = to === null ? null : peers.nodeOf(to);
     if (node !== null) await peers.probe(node);
@@ -137,7 +137,7 @@ export class HandOver {
     return isDone;
   }
 
-  async #give(to: Life, departures: readonly Departure[]): Promise<boolean> {
+  async #give(to: LeaseId, departures: readonly Departure[]): Promise<boolean> {
     const { shards, peers, events } = this.#needs;
     const isUnderWay = (departure: Departure) => this.#departures.isUnderWay(departure);
     const claims = departures.map(({ kind, shard, epoch }) => ({ kind, shard, epoch }));
@@ -160,14 +160,14 @@ export class HandOver {
     events.failed();
     // An earlier attempt may have succeeded without a reply, so the successor was never notified. A
     // greeting makes it read the shard map.
-    const { lives: leases } = this.#needs;
-    peers.say({ type: 'hello', life: leases.own, isReply: false }, peers.nodeOf(to));
+    const { leases } = this.#needs;
+    peers.send({ type: 'hello', life: leases.own, isReply: false }, peers.nodeOf(to));
     return false;
   }
 
   /** Returns the transferred shards, or `undone` if the store certainly transferred none. */
   async #giveInStore(
-    to: Life,
+    to: LeaseId,
     claims: readonly ShardClaim[],
   ): Promise<readonly ShardClaim[] | 'undone'> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
@@ -186,8 +186,8 @@ export class HandOver {
     this.#needs.shards.send(departure.kind, departure.shard, 'keep');
   }
 
-  #isAvailable(leaseId: Life): boolean {
-    const { lives: leases, peers } = this.#needs;
+  #isAvailable(leaseId: LeaseId): boolean {
+    const { leases, peers } = this.#needs;
     return leases.staying.some((row) => row.life === leaseId) && peers.isReachable(leaseId);
   }
 }

@@ -1,6 +1,6 @@
 /** The duration of a node's lease: where it is stored, and the safety margin derived from it. */
 import type { Warning } from '../../node/charts/node-config.ts';
-import type { LifeRow } from '../store/entity-store.ts';
+import type { LeaseRow } from '../store/entity-store.ts';
 
 /** Releases before the option `leaseMs` store no duration, and apply this one to every node. */
 export const FIXED_LEASE_MS = 4_000;
@@ -9,12 +9,12 @@ export const FIXED_LEASE_MS = 4_000;
 const MARGIN_SHARE = 1 / 8;
 
 /** The lease duration in ms that the holder has stored. */
-export function leaseOf({ serves }: Pick<LifeRow, 'serves'>): number {
+export function leaseMsOf({ serves }: Pick<LeaseRow, 'serves'>): number {
   return serves[0]?.leaseMs ?? FIXED_LEASE_MS;
 }
 
 /** True if the holder runs a release that ignores the lease durations of other nodes. */
-export function hasFixedLease({ serves }: LifeRow): boolean {
+export function hasFixedLease({ serves }: LeaseRow): boolean {
   return serves.some(({ leaseMs }) => leaseMs === undefined);
 }
 

@@ -1,9 +1,9 @@
-import type { Life, LifeRow } from '../store/entity-store.ts';
-import { hasFixedLease, leaseOf } from './lease.ts';
+import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
+import { hasFixedLease, leaseMsOf } from './lease.ts';
 import { OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 
 interface Watched {
-  readonly row: LifeRow;
+  readonly row: LeaseRow;
   /** When this node first saw the current renewal count. */
   readonly sinceMs: number;
   /** When this node first saw the lease. */
@@ -16,37 +16,37 @@ interface Watched {
  * All times come from the monotonic clock of this process. Wall-clock time, here or in the store,
  * may jump, and would then expire leases that are being renewed.
  */
-export class LifeTable {
+export class LeaseTable {
   /** The lease of this node; null while it has none. */
-  own: Life | null = null;
+  own: LeaseId | null = null;
   readonly #timing: OwnershipTiming;
-  #leases: ReadonlyMap<Life, Watched> = new Map();
+  #leases: ReadonlyMap<LeaseId, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
   /** Ended leases that the delayed reply to an earlier renewal may still list as active. */
-  #ended: ReadonlySet<Life> = new Set();
-  readonly #leaving = new Set<Life>();
+  #ended: ReadonlySet<LeaseId> = new Set();
+  readonly #leaving = new Set<LeaseId>();
 
   constructor(timing: OwnershipTiming) {
     this.#timing = timing;
   }
 
-  get rows(): readonly LifeRow[] {
+  get rows(): readonly LeaseRow[] {
     return [...this.#leases.values()].map(({ row }) => row);
   }
 
   /** The leases whose holders accept shards, because they are not leaving. */
-  get staying(): readonly LifeRow[] {
+  get staying(): readonly LeaseRow[] {
     return this.rows.filter(({ life }) => !this.#leaving.has(life));
   }
 
-  get(leaseId: Life): LifeRow | undefined {
+  get(leaseId: LeaseId): LeaseRow | undefined {
     return this.#leases.get(leaseId)?.row;
   }
 
   /**
    * Applies the reply to a renewal. Returns true if a lease appeared, ended, or changed its kinds.
    */
-  read(found: readonly LifeRow[], nowMs: number): boolean {
+  read(found: readonly LeaseRow[], nowMs: number): boolean {
     const rows = found.filter(({ life }) => !this.#ended.has(life));
     this.#ended = new Set(
       found.map(({ life }) => life).filter((leaseId) => this.#ended.has(leaseId)),
@@ -71,7 +71,7 @@ export class LifeTable {
   }
 
   /** True if the lease appeared less than `warmMs` ago, and after this node's first renewal. */
-  isNew(leaseId: Life, nowMs: number): boolean {
+  isNew(leaseId: LeaseId, nowMs: number): boolean {
     const { newAtMs = nowMs } = this.#leases.get(leaseId) ?? {};
     return nowMs - newAtMs < this.#timing.warmMs;
   }
@@ -84,12 +84,12 @@ export class LifeTable {
   }
 
   /** Records that the holder is leaving: it hands its shards over and accepts no new ones. */
-  leave(leaseId: Life): void {
+  leave(leaseId: LeaseId): void {
     this.#leaving.add(leaseId);
   }
 
   /** Records that the lease has ended. Returns false if this node already knew. */
-  end(leaseId: Life): boolean {
+  end(leaseId: LeaseId): boolean {
     const rest = new Map(this.#leases);
     const wasThere = rest.delete(leaseId);
     this.#leases = rest;
@@ -98,16 +98,16 @@ export class LifeTable {
   }
 
   /** The leases of other nodes that have expired. */
-  silent(nowMs: number): readonly LifeRow[] {
+  expired(nowMs: number): readonly LeaseRow[] {
     return this.#others()
       .filter(({ row }) => nowMs - this.#readAtMs <= this.#maxGapMs(row))
-      .filter(({ row, sinceMs }) => nowMs - sinceMs >= leaseOf(row))
+      .filter(({ row, sinceMs }) => nowMs - sinceMs >= leaseMsOf(row))
       .map(({ row }) => row);
   }
 
   /** When the next lease expires unless it is renewed; `Infinity` if there are no other leases. */
-  get nextSilenceAtMs(): number {
-    return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseOf(row)));
+  get nextExpiryAtMs(): number {
+    return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseMsOf(row)));
   }
 
   /** The id of a node whose release ignores stored lease durations; null if there is none. */
@@ -119,8 +119,8 @@ export class LifeTable {
    * The longest gap between this node's renewals that keeps its observation of a lease valid. It
    * scales with the lease, or an observer that is often slow would never see a long lease expire.
    */
-  #maxGapMs(row: LifeRow): number {
-    return this.#timing.gapMs * Math.max(1, leaseOf(row) / OWNERSHIP_TIMING.leaseMs);
+  #maxGapMs(row: LeaseRow): number {
+    return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);
   }
 
   #others(): readonly Watched[] {
@@ -128,12 +128,12 @@ export class LifeTable {
   }
 }
 
-function isSame(known: Watched | undefined, row: LifeRow): boolean {
-  return known !== undefined && isEqual(known.row.serves, row.serves);
+function isSame(known: Watched | undefined, row: LeaseRow): boolean {
+  return known !== undefined && servesSameKinds(known.row.serves, row.serves);
 }
 
 /** True if both lists have the same kinds at the same versions. */
-export function isEqual(some: LifeRow['serves'], others: LifeRow['serves']): boolean {
+export function servesSameKinds(some: LeaseRow['serves'], others: LeaseRow['serves']): boolean {
   if (some.length !== others.length) return false;
   return some.every(({ kind, version }) =>
     others.some((other) => other.kind === kind && other.version === version),

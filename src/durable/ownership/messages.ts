@@ -1,6 +1,6 @@
 /** The ownership messages that nodes exchange. They are plain data, and may be lost. */
 import * as v from 'valibot';
-import type { Life, ShardClaim } from '../store/entity-store.ts';
+import type { LeaseId, ShardClaim } from '../store/entity-store.ts';
 
 const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
@@ -40,7 +40,7 @@ export function readMessage(value: unknown): OwnershipMessage | null {
   return result.success ? result.output : null;
 }
 
-export function ownerMessage(leaseId: Life, shards: readonly ShardClaim[]): OwnershipMessage {
+export function ownerMessage(leaseId: LeaseId, shards: readonly ShardClaim[]): OwnershipMessage {
   return {
     type: 'owner',
     life: leaseId,

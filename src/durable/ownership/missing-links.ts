@@ -1,6 +1,6 @@
 import { DURABLE } from '../../limits.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
-import type { Life, LifeRow } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 
 interface Watched {
   readonly beat: number;
@@ -17,11 +17,11 @@ interface Watched {
  * other. A lost link is not reported here: membership reports it and reconnects.
  */
 export class MissingLinks {
-  readonly #hasLink: (row: LifeRow) => boolean;
+  readonly #hasLink: (row: LeaseRow) => boolean;
   readonly #report: (node: string) => void;
-  #watched: ReadonlyMap<Life, Watched> = new Map();
+  #watched: ReadonlyMap<LeaseId, Watched> = new Map();
 
-  constructor(hasLink: (row: LifeRow) => boolean, report: (node: string) => void) {
+  constructor(hasLink: (row: LeaseRow) => boolean, report: (node: string) => void) {
     this.#hasLink = hasLink;
     this.#report = report;
   }
@@ -34,9 +34,9 @@ export class MissingLinks {
   }
 
   /** Processes the leases that a renewal returned. */
-  read(rows: readonly LifeRow[], nowMs: number): void {
+  read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;
-    const watched = new Map<Life, Watched>();
+    const watched = new Map<LeaseId, Watched>();
     for (const row of rows) {
       const {
         beat = row.beat,

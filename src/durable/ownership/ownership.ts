@@ -9,12 +9,12 @@ import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { ByKind } from '../containers/by-kind.ts';
-import type { Life, Renewal, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, Renewal, StoreSession } from '../store/entity-store.ts';
 import { Balancer } from './balancer.ts';
-import { Conversation } from './conversation.ts';
+import { OwnershipProtocol } from './conversation.ts';
 import { HandOver } from './hand-over.ts';
 import { FIXED_LEASE_MS } from './lease.ts';
-import { LifeTable } from './life-table.ts';
+import { LeaseTable } from './life-table.ts';
 import { MissingLinks } from './missing-links.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
 import { candidatesFor, isOld } from './ranks.ts';
@@ -24,10 +24,10 @@ import { RenewalLoop } from './renewal-loop.ts';
 import type { ShardHost, StoreReach } from './shard-host.ts';
 import { ShardTable } from './shard-table.ts';
 import type { Stall } from './stall-watch.ts';
-import { type StandingEvent, standingMachine } from './standing-chart.ts';
-import { Strangers } from './strangers.ts';
+import { type LeaseEvent, leaseMachine } from './standing-chart.ts';
+import { ClonedStoreDetector } from './strangers.ts';
 import { Suspicion } from './suspicion.ts';
-import { OWNERSHIP_TIMING, type OwnershipTiming, PATIENCE_SHARE } from './timing.ts';
+import { GRACE_PERIOD_SHARE, OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 
 export interface OwnershipOptions {
   /** The id of this node. */
@@ -45,7 +45,7 @@ export interface OwnershipOptions {
    * The lease ids of this process, shared by all its `Ownership` instances. There is one instance
    * for each store and connection pool.
    */
-  readonly siblings?: Set<Life>;
+  readonly siblings?: Set<LeaseId>;
   /** Called once for each live node of the store that this node has never been connected to. */
   readonly unmet?: (node: string) => void;
   /** Called when a node of an earlier release starts to override this node's lease duration. */
@@ -63,10 +63,10 @@ export interface ShardOwner {
 
 export class Ownership {
   readonly missingLinks: MissingLinks;
-  readonly strangers: Strangers;
+  readonly clonedStores: ClonedStoreDetector;
   readonly #options: OwnershipOptions;
   readonly #timing: OwnershipTiming;
-  readonly #leases: LifeTable;
+  readonly #leases: LeaseTable;
   readonly #shards: ShardTable;
   readonly #peers: Peers;
   readonly #reach: ReachWatch;
@@ -75,10 +75,10 @@ export class Ownership {
   readonly #balancer: Balancer;
   readonly #suspicion: Suspicion;
   readonly #registration: Registration;
-  readonly #protocol: Conversation;
+  readonly #protocol: OwnershipProtocol;
   /** The lease ids of this process, from before they are registered in the store until they end. */
-  readonly #siblings: Set<Life>;
-  readonly #leaseChart: Actor<typeof standingMachine>;
+  readonly #siblings: Set<LeaseId>;
+  readonly #leaseChart: Actor<typeof leaseMachine>;
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
   /** By shard: the last epoch from a caller that triggered a read of the shard map. */
@@ -93,7 +93,7 @@ export class Ownership {
     this.#options = options;
     this.#siblings = siblings;
     this.#timing = timing;
-    this.#leases = new LifeTable(timing);
+    this.#leases = new LeaseTable(timing);
     this.#shards = new ShardTable(host);
     this.#peers = new Peers(options.mesh, siblings);
     this.missingLinks = new MissingLinks(
@@ -101,7 +101,7 @@ export class Ownership {
         this.#peers.isReachable(life) || (this.#peers.has(name) && name !== options.node),
       (node) => options.unmet?.(node),
     );
-    this.strangers = new Strangers(this.#peers);
+    this.clonedStores = new ClonedStoreDetector(this.#peers);
     this.#reach = new ReachWatch(clock, timing.leaseMs, {
       changed: (reach) => host.reached(reach),
       stalled: (stall) => options.stalled?.(stall, this.#reach.leaseMs),
@@ -115,7 +115,7 @@ export class Ownership {
       },
       rewound: () => {
         host.rewound?.();
-        this.#balancer.look();
+        this.#balancer.refreshMap();
       },
     });
     const shared = {
@@ -124,7 +124,7 @@ export class Ownership {
       timing,
       host,
       shards: this.#shards,
-      lives: this.#leases,
+      leases: this.#leases,
       peers: this.#peers,
     };
     this.#handOver = new HandOver({
@@ -133,20 +133,20 @@ export class Ownership {
         failed: () => this.#balancer.retry(),
         settled: () => this.#checkEmpty(),
         // Other nodes may have moved shards in the meantime, which changes the even distribution.
-        finished: () => this.#balancer.weigh(),
+        finished: () => this.#balancer.scheduleRebalance(),
       },
     });
     this.#balancer = new Balancer({
       ...shared,
       handOver: this.#handOver,
       marked: (kind) => this.#registration.upgraded(kind),
-      looked: () => this.#mapRefreshed(),
+      mapRefreshed: () => this.#mapRefreshed(),
     });
     this.#suspicion = new Suspicion({
       ...shared,
       renewals: this.#renewals,
       ended: (leaseId) => {
-        this.#peers.say({ type: 'ended', life: leaseId });
+        this.#peers.send({ type: 'ended', life: leaseId });
         this.#protocol.ended(leaseId);
       },
     });
@@ -158,11 +158,11 @@ export class Ownership {
       shards: options.shards,
       reach: this.#reach,
     });
-    this.#protocol = new Conversation({
+    this.#protocol = new OwnershipProtocol({
       ...shared,
       shardCount: options.shards,
       reach: this.#reach,
-      strangers: this.strangers,
+      clonedStores: this.clonedStores,
       renewals: this.#renewals,
       balancer: this.#balancer,
       suspicion: this.#suspicion,
@@ -177,7 +177,7 @@ export class Ownership {
   }
 
   /** The id of this node's lease; null while the node has none. */
-  get life(): Life | null {
+  get leaseId(): LeaseId | null {
     return this.#leases.own;
   }
 
@@ -208,8 +208,8 @@ export class Ownership {
    * Registers a kind with the version of its machine, before or after `start`. `gracePeriodMs` is
    * how long running promises may continue when a shard of the kind moves to another node.
    */
-  serve(kind: string, version: number, gracePeriodMs = this.#timing.patienceMs): void {
-    this.#handOver.wait(gracePeriodMs, kind);
+  serve(kind: string, version: number, gracePeriodMs = this.#timing.gracePeriodMs): void {
+    this.#handOver.setGracePeriod(gracePeriodMs, kind);
     this.#registration.serve(kind, version);
     void this.#register();
   }
@@ -246,7 +246,7 @@ export class Ownership {
   refused(kind: string, shard: number, epoch: number): void {
     if (this.#shards.get(kind, shard)?.epoch !== epoch) return;
     this.#shards.doubt(kind, shard);
-    this.#balancer.look();
+    this.#balancer.refreshMap();
   }
 
   /**
@@ -256,7 +256,7 @@ export class Ownership {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
     // Read only once per epoch: after the store is restored from a backup, callers may keep sending
     // an epoch that the map will not reach for a long time.
-    if (this.#refreshedFor.get(kind, shard) !== epoch) this.#balancer.look();
+    if (this.#refreshedFor.get(kind, shard) !== epoch) this.#balancer.refreshMap();
     this.#refreshedFor.set(kind, shard, epoch);
   }
 
@@ -271,16 +271,16 @@ export class Ownership {
   }
 
   /** Handles a message that another node passed to `OwnershipMesh.send`. */
-  heard(message: unknown, from: string): void {
-    this.#protocol.heard(message, from);
+  receive(message: unknown, from: string): void {
+    this.#protocol.receive(message, from);
   }
 
-  #createLeaseChart(): Actor<typeof standingMachine> {
-    const machine = standingMachine.provide({
+  #createLeaseChart(): Actor<typeof leaseMachine> {
+    const machine = leaseMachine.provide({
       actions: {
         takeLife: () => void this.#acquireLease(),
         serve: ({ context }) => this.#serve(context.life),
-        handOver: ({ context }) => this.#depart(context.limitMs * PATIENCE_SHARE),
+        handOver: ({ context }) => this.#depart(context.limitMs * GRACE_PERIOD_SHARE),
         drop: () => this.#drop(),
         endLife: ({ context }) => void this.#endLease(context.life),
         rest: () => this.#shutDown(),
@@ -290,7 +290,7 @@ export class Ownership {
   }
 
   /** Sends an event to the lease chart, unless this node has already left. */
-  #sendToChart(event: StandingEvent): void {
+  #sendToChart(event: LeaseEvent): void {
     if (this.#leaseChart.getSnapshot().status === 'active') this.#leaseChart.send(event);
   }
 
@@ -300,10 +300,10 @@ export class Ownership {
     if (leaseId !== null) this.#sendToChart({ type: 'joined', life: leaseId });
   }
 
-  #serve(leaseId: Life | null): void {
+  #serve(leaseId: LeaseId | null): void {
     if (leaseId === null) return;
     this.#leases.own = leaseId;
-    this.#shards.live(leaseId);
+    this.#shards.setOwnLease(leaseId);
     this.#reach.start();
     this.#renewals.start(leaseId);
     this.#protocol.greet(null);
@@ -320,7 +320,7 @@ export class Ownership {
     this.#reach.confirm(sentAtMs);
     this.#suspicion.watch();
     this.missingLinks.read(leases, clock.now());
-    this.strangers.read(leases, clock.now());
+    this.clonedStores.read(leases, clock.now());
     this.#protocol.renewed();
     // No other process can have this node's address, so another lease under its name belongs to a
     // dead predecessor. Check this only for the first lease: two nodes that share a name by mistake
@@ -332,7 +332,7 @@ export class Ownership {
         if (isEarlier) void this.#suspicion.refused(life, sentAtMs);
       }
     }
-    if (isChanged) this.#balancer.look();
+    if (isChanged) this.#balancer.refreshMap();
     void this.#register();
   }
 
@@ -369,8 +369,8 @@ export class Ownership {
     const leaseId = this.#leases.own;
     if (leaseId === null) return;
     this.#leases.leave(leaseId);
-    this.#peers.say({ type: 'leaving', life: leaseId });
-    this.#handOver.wait(gracePeriodMs, null);
+    this.#peers.send({ type: 'leaving', life: leaseId });
+    this.#handOver.setGracePeriod(gracePeriodMs, null);
     this.#balancer.leave();
     this.#checkEmpty();
   }
@@ -391,14 +391,14 @@ export class Ownership {
     this.#handOver.clear();
     if (this.#leases.own !== null) this.#siblings.delete(this.#leases.own);
     this.#leases.own = null;
-    this.#shards.live(null);
+    this.#shards.setOwnLease(null);
   }
 
-  async #endLease(leaseId: Life | null): Promise<void> {
+  async #endLease(leaseId: LeaseId | null): Promise<void> {
     if (leaseId !== null) {
       try {
         await this.#options.store.end(leaseId, null);
-        this.#peers.say({ type: 'ended', life: leaseId });
+        this.#peers.send({ type: 'ended', life: leaseId });
         this.#leases.end(leaseId);
       } catch {
         // The lease expires anyway, once the other nodes see that it is no longer renewed.
@@ -415,7 +415,7 @@ export class Ownership {
     this.#resolveLeft();
   }
 
-  #nameOf(leaseId: Life): string | null {
+  #nameOf(leaseId: LeaseId): string | null {
     if (leaseId === this.#leases.own) return this.#options.node;
     return this.#leases.get(leaseId)?.name ?? this.#peers.nodeOf(leaseId);
   }

@@ -1,10 +1,10 @@
-import type { Life, ShardClaim } from '../store/entity-store.ts';
+import type { LeaseId, ShardClaim } from '../store/entity-store.ts';
 import { type OwnershipMessage, ownerMessage } from './messages.ts';
 
 /** The transport for ownership messages between nodes. */
 export interface OwnershipMesh {
   /** Sends to one node, or to all connected nodes if `to` is null. The message may be lost. */
-  say(message: OwnershipMessage, to: string | null): void;
+  send(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. A timeout counts as true. */
   probe(node: string): Promise<boolean>;
 }
@@ -22,11 +22,11 @@ const MAX_LEASES_PER_NODE = 1_000;
 export class Peers {
   readonly #mesh: OwnershipMesh;
   /** The lease ids of this process. */
-  readonly #siblings: ReadonlySet<Life>;
+  readonly #siblings: ReadonlySet<LeaseId>;
   /** The lease ids by node. The set is empty for a node that is joining or has no store. */
-  readonly #leaseIds = new Map<string, Set<Life>>();
+  readonly #leaseIds = new Map<string, Set<LeaseId>>();
 
-  constructor(mesh: OwnershipMesh, siblings: ReadonlySet<Life>) {
+  constructor(mesh: OwnershipMesh, siblings: ReadonlySet<LeaseId>) {
     this.#mesh = mesh;
     this.#siblings = siblings;
   }
@@ -35,22 +35,22 @@ export class Peers {
     return this.#leaseIds.has(node);
   }
 
-  livesOf(node: string): readonly Life[] {
+  leaseIdsOf(node: string): readonly LeaseId[] {
     return [...(this.#leaseIds.get(node) ?? [])];
   }
 
   /** The node that holds the lease; null if this node has no session with it. */
-  nodeOf(leaseId: Life): string | null {
+  nodeOf(leaseId: LeaseId): string | null {
     for (const [node, leaseIds] of this.#leaseIds) if (leaseIds.has(leaseId)) return node;
     return null;
   }
 
   /** Whether the lease holder can be notified of shards that it receives. */
-  isReachable(leaseId: Life): boolean {
+  isReachable(leaseId: LeaseId): boolean {
     return this.nodeOf(leaseId) !== null || this.#siblings.has(leaseId);
   }
 
-  meet(node: string, leaseId: Life | null): void {
+  add(node: string, leaseId: LeaseId | null): void {
     const leaseIds = this.#leaseIds.get(node) ?? new Set();
     this.#leaseIds.set(node, leaseIds);
     if (leaseId !== null) leaseIds.add(leaseId);
@@ -59,21 +59,21 @@ export class Peers {
   }
 
   /** Removes a lease that has ended. */
-  forget(leaseId: Life): void {
+  forget(leaseId: LeaseId): void {
     for (const leaseIds of this.#leaseIds.values()) leaseIds.delete(leaseId);
   }
 
-  part(node: string): void {
+  remove(node: string): void {
     this.#leaseIds.delete(node);
   }
 
-  say(message: OwnershipMessage, to: string | null = null): void {
-    this.#mesh.say(message, to);
+  send(message: OwnershipMessage, to: string | null = null): void {
+    this.#mesh.send(message, to);
   }
 
   /** Notifies all nodes that the lease now owns these shards. */
-  announce(leaseId: Life, shards: readonly ShardClaim[]): void {
-    if (shards.length > 0) this.say(ownerMessage(leaseId, shards));
+  announce(leaseId: LeaseId, shards: readonly ShardClaim[]): void {
+    if (shards.length > 0) this.send(ownerMessage(leaseId, shards));
   }
 
   probe(node: string): Promise<boolean> {

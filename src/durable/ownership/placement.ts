@@ -1,14 +1,18 @@
 /** Shard assignment. It is deterministic, so every node computes the same result independently. */
-import type { Life } from '../store/entity-store.ts';
+import type { LeaseId } from '../store/entity-store.ts';
 
 /**
  * The lease that may claim a free shard first, chosen by rendezvous hashing. The shards of a dead
  * node therefore spread over all remaining nodes at once, without coordination. Returns null if
  * `leaseIds` is empty.
  */
-export function heirOf(kind: string, shard: number, leaseIds: readonly Life[]): Life | null {
+export function preferredSuccessor(
+  kind: string,
+  shard: number,
+  leaseIds: readonly LeaseId[],
+): LeaseId | null {
   const seed = mix(hashString(kind), shard);
-  let successor: Life | null = null;
+  let successor: LeaseId | null = null;
   let best = -1;
   for (const leaseId of leaseIds) {
     const score = scoreOf(seed, leaseId);
@@ -26,9 +30,9 @@ export function heirOf(kind: string, shard: number, leaseIds: readonly Life[]): 
  */
 export function evenOut(
   kind: string,
-  owners: readonly (Life | null)[],
-  leaseIds: readonly Life[],
-): readonly Life[] {
+  owners: readonly (LeaseId | null)[],
+  leaseIds: readonly LeaseId[],
+): readonly LeaseId[] {
   if (leaseIds.length === 0) return [];
   const held = new Map(leaseIds.map((leaseId) => [leaseId, 0]));
   for (const owner of owners) {
@@ -38,13 +42,15 @@ export function evenOut(
   const quotas = quotasOf(kind, owners.length, held);
   const freeSlots = new Map(quotas);
   const targets = owners.map((owner) => take(freeSlots, owner));
-  const open = [...freeSlots].flatMap(([leaseId, slots]) => new Array<Life>(slots).fill(leaseId));
+  const open = [...freeSlots].flatMap(([leaseId, slots]) =>
+    new Array<LeaseId>(slots).fill(leaseId),
+  );
   let next = 0;
   return targets.map((target) => target ?? open[next++] ?? 0);
 }
 
 /** Uses up one of the owner's slots and returns the owner; null if it has no slot left. */
-function take(freeSlots: Map<Life, number>, owner: Life | null): Life | null {
+function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId | null {
   const slots = owner === null ? 0 : (freeSlots.get(owner) ?? 0);
   if (owner === null || slots === 0) return null;
   freeSlots.set(owner, slots - 1);
@@ -59,8 +65,8 @@ function take(freeSlots: Map<Life, number>, owner: Life | null): Life | null {
 function quotasOf(
   kind: string,
   shards: number,
-  held: ReadonlyMap<Life, number>,
-): readonly (readonly [Life, number])[] {
+  held: ReadonlyMap<LeaseId, number>,
+): readonly (readonly [LeaseId, number])[] {
   const seed = hashString(kind);
   const order = [...held]
     .map(([leaseId, count]) => ({ life: leaseId, count, score: scoreOf(seed, leaseId) }))
@@ -70,7 +76,7 @@ function quotasOf(
   return order.map(({ life }, index) => [life, share + (index < rest ? 1 : 0)]);
 }
 
-function scoreOf(seed: number, leaseId: Life): number {
+function scoreOf(seed: number, leaseId: LeaseId): number {
   return mix(mix(seed, leaseId % 2 ** 32), Math.floor(leaseId / 2 ** 32));
 }
 

@@ -4,7 +4,7 @@
  * node stores its version as a rank that is either below or above all format 1 versions. Scaling by
  * a power of two keeps the version exact.
  */
-import type { Life, LifeRow } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 
 const FACTOR = 2 ** 60;
 
@@ -34,9 +34,9 @@ export function isOld(rank: number): boolean {
  */
 export function candidatesFor(
   kind: string,
-  leases: readonly LifeRow[],
+  leases: readonly LeaseRow[],
   isMarked = false,
-): readonly Life[] {
+): readonly LeaseId[] {
   const serving = leases.flatMap(({ life, serves }) => {
     const served = serves.find((each) => each.kind === kind);
     return served ? [{ life, rank: served.version }] : [];

@@ -1,6 +1,6 @@
 import type { Clock, Random } from '../../ports.ts';
-import { type Life, randomId, type Served, type StoreSession } from '../store/entity-store.ts';
-import { isEqual, type LifeTable } from './life-table.ts';
+import { type LeaseId, randomId, type Served, type StoreSession } from '../store/entity-store.ts';
+import { type LeaseTable, servesSameKinds } from './life-table.ts';
 import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
@@ -12,10 +12,10 @@ export interface RegistrationNeeds {
   readonly clock: Clock;
   readonly random: Random;
   readonly timing: OwnershipTiming;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
   readonly reach: ReachWatch;
   /** The lease ids of this process, from before they are registered in the store until they end. */
-  readonly siblings: Set<Life>;
+  readonly siblings: Set<LeaseId>;
   /** The number of shards of each kind. */
   readonly shards: number;
 }
@@ -49,7 +49,7 @@ export class Registration {
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;
-    const served = this.#needs.lives.rows.flatMap(({ serves }) => serves);
+    const served = this.#needs.leases.rows.flatMap(({ serves }) => serves);
     return [...this.#versions].map(([kind, version]) => {
       const hasOld = served.some((each) => each.kind === kind && isOld(each.version));
       return { kind, version: rankOf(version, hasOld && this.#upgraded.has(kind)), leaseMs };
@@ -57,7 +57,7 @@ export class Registration {
   }
 
   /** Registers a new lease and resolves with its id, or with null if the node leaves first. */
-  async create(isWanted: () => boolean): Promise<Life | null> {
+  async create(isWanted: () => boolean): Promise<LeaseId | null> {
     const { store, clock, random, timing, reach, siblings } = this.#needs;
     const leaseId = randomId(random);
     siblings.add(leaseId);
@@ -87,7 +87,7 @@ export class Registration {
    * this after each renewal.
    */
   async update(): Promise<boolean> {
-    const { lives: leases } = this.#needs;
+    const { leases } = this.#needs;
     if (this.#isWriting || leases.own === null || !this.#isOutdated()) return false;
     this.#isWriting = true;
     try {
@@ -102,12 +102,12 @@ export class Registration {
   }
 
   #isOutdated(): boolean {
-    const { lives: leases } = this.#needs;
+    const { leases } = this.#needs;
     const row = leases.own === null ? undefined : leases.get(leases.own);
-    return row !== undefined && !isEqual(row.serves, this.#serves);
+    return row !== undefined && !servesSameKinds(row.serves, this.#serves);
   }
 
-  #write(leaseId: Life): Promise<void> {
+  #write(leaseId: LeaseId): Promise<void> {
     const { node, store, shards } = this.#needs;
     return store.join(leaseId, node, this.#serves, shards);
   }

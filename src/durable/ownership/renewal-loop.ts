@@ -1,5 +1,5 @@
 import type { Clock } from '../../ports.ts';
-import type { Life, Renewal, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, Renewal, StoreSession } from '../store/entity-store.ts';
 import type { OwnershipTiming } from './timing.ts';
 import { Alarm } from './waits.ts';
 
@@ -22,7 +22,7 @@ export class RenewalLoop {
   readonly #timing: OwnershipTiming;
   readonly #events: RenewalEvents;
   readonly #alarm: Alarm;
-  #leaseId: Life | null = null;
+  #leaseId: LeaseId | null = null;
   /**
    * Highest renewal count that the store has returned for this lease. A lower one means lost
    * commits.
@@ -40,7 +40,7 @@ export class RenewalLoop {
   }
 
   /** Renews at once, and then every `renewMs`. A failed renewal is retried after `retryMs`. */
-  start(leaseId: Life): void {
+  start(leaseId: LeaseId): void {
     this.#leaseId = leaseId;
     this.#highestCount = 0;
     this.#alarm.set(0);
@@ -52,9 +52,9 @@ export class RenewalLoop {
   }
 
   /** Renews rapidly for a while, because other nodes may be checking whether this node is alive. */
-  hurry(): void {
+  renewRapidly(): void {
     if (this.#leaseId === null) return;
-    this.#rapidUntilMs = this.#clock.now() + this.#timing.hurryForMs;
+    this.#rapidUntilMs = this.#clock.now() + this.#timing.rapidRenewForMs;
     this.#alarm.setWithin(0);
   }
 
@@ -94,9 +94,9 @@ export class RenewalLoop {
     this.#isBusy = false;
     if (this.#leaseId === null) return;
     const nowMs = this.#clock.now();
-    const { hurryMs, retryMs, renewMs } = this.#timing;
+    const { rapidRenewMs, retryMs, renewMs } = this.#timing;
     const usualMs = !isRenewed && this.#events.isUrgent() ? retryMs : renewMs;
-    const period = nowMs < this.#rapidUntilMs ? hurryMs : usualMs;
+    const period = nowMs < this.#rapidUntilMs ? rapidRenewMs : usualMs;
     this.#alarm.setWithin(Math.max(0, startedAtMs + period - nowMs));
   }
 }

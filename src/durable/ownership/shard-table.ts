@@ -1,4 +1,4 @@
-import type { Life, ShardClaim, ShardRow } from '../store/entity-store.ts';
+import type { LeaseId, ShardClaim, ShardRow } from '../store/entity-store.ts';
 import { moveShard, type ShardEvent, type ShardState } from './shard-chart.ts';
 import type { ShardHost } from './shard-host.ts';
 
@@ -8,7 +8,7 @@ export interface Shard {
   readonly shard: number;
   readonly state: ShardState;
   /** The owner's lease id; null if the shard has no owner, or while the owner is in doubt. */
-  readonly life: Life | null;
+  readonly life: LeaseId | null;
   readonly epoch: number;
   /** When this node first saw the shard without a live owner; null while it has one. */
   readonly freeSinceMs: number | null;
@@ -16,7 +16,7 @@ export interface Shard {
 
 /** The ownership of a shard by one lease, during one epoch. */
 export interface Tenure extends ShardClaim {
-  readonly life: Life;
+  readonly life: LeaseId;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -43,7 +43,7 @@ export class ShardTable {
    */
   readonly #sorted = new Map<string, readonly Entry[]>();
   #all: readonly Entry[] | null = null;
-  #own: Life | null = null;
+  #own: LeaseId | null = null;
   #sequence = 0;
 
   constructor(host: ShardHost) {
@@ -78,7 +78,7 @@ export class ShardTable {
   }
 
   /** Sets this node's lease id; null if the node has no lease. */
-  live(leaseId: Life | null): void {
+  setOwnLease(leaseId: LeaseId | null): void {
     this.#own = leaseId;
     for (const entry of this.#entries) this.#compare(entry);
   }
@@ -87,7 +87,7 @@ export class ShardTable {
    * Returns the next local sequence number. The caller takes one before it requests the shard map,
    * and passes it to `read` with the reply.
    */
-  turn(): number {
+  nextSequence(): number {
     this.#sequence += 1;
     return this.#sequence;
   }
@@ -145,9 +145,9 @@ export class ShardTable {
     return new Promise((resolve) => entry.waiting.push(resolve));
   }
 
-  #set(entry: Entry, leaseId: Life | null, epoch: number): void {
+  #set(entry: Entry, leaseId: LeaseId | null, epoch: number): void {
     const isMoved = entry.life !== leaseId || entry.epoch !== epoch;
-    entry.learnedAt = this.turn();
+    entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
     // A new epoch drops the shard even if the owner is the same as before, because another node may
     // have served it in between.

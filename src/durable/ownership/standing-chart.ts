@@ -9,11 +9,11 @@
  * node loses all shards and joins again with a new lease.
  */
 import { assign, setup } from 'xstate';
-import type { Life } from '../store/entity-store.ts';
+import type { LeaseId } from '../store/entity-store.ts';
 
-export type StandingEvent =
+export type LeaseEvent =
   /** The lease has been registered in the store. */
-  | { readonly type: 'joined'; readonly life: Life }
+  | { readonly type: 'joined'; readonly life: LeaseId }
   /** The store replied that another node has ended the lease. */
   | { readonly type: 'ended' }
   | { readonly type: 'leave'; readonly limitMs: number }
@@ -22,8 +22,8 @@ export type StandingEvent =
   /** This node has ended its lease in the store, or the store did not reply. */
   | { readonly type: 'over' };
 
-export interface StandingContext {
-  readonly life: Life | null;
+export interface LeaseContext {
+  readonly life: LeaseId | null;
   /** The timeout for leaving, which covers the hand-overs and ending the lease. */
   readonly limitMs: number;
 }
@@ -35,8 +35,8 @@ const unprovided = (name: string) => () => {
   throw new Error(`no ${name} action was provided for the standing`);
 };
 
-export const standingMachine = setup({
-  types: { context: {} as StandingContext, events: {} as StandingEvent },
+export const leaseMachine = setup({
+  types: { context: {} as LeaseContext, events: {} as LeaseEvent },
   delays: {
     handingLimit: ({ context }) => context.limitMs * HANDING_SHARE,
     endingLimit: ({ context }) => context.limitMs * (1 - HANDING_SHARE),
@@ -50,7 +50,7 @@ export const standingMachine = setup({
     drop: unprovided('drop'),
     endLife: unprovided('endLife'),
     rest: unprovided('rest'),
-    adopt: assign((_, { life }: { life: Life }) => ({ life })),
+    adopt: assign((_, { life }: { life: LeaseId }) => ({ life })),
     forgetLife: assign({ life: null }),
     limit: assign((_, { limitMs }: { limitMs: number }) => ({ limitMs })),
   },

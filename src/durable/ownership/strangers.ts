@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import type { Life, LifeRow } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 import type { Peers } from './peers.ts';
 
 /**
@@ -25,21 +25,21 @@ interface Claim {
  * Detects connected nodes that use a clone of this store: they report the same store id, but their
  * leases never appear here. A copied database keeps its id, so only the leases reveal it.
  */
-export class Strangers {
-  readonly #peers: Pick<Peers, 'has' | 'livesOf'>;
+export class ClonedStoreDetector {
+  readonly #peers: Pick<Peers, 'has' | 'leaseIdsOf'>;
   /**
    * Leases seen in this store. Ended ones are kept, because a node that cannot reach the store
    * still announces its last lease.
    */
-  readonly #seen = new LRUCache<Life, true>({ max: MAX_SEEN });
+  readonly #seen = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   /**
    * Leases whose holders cannot reach their store. These may have ended before this node started.
    */
-  readonly #cutOff = new LRUCache<Life, true>({ max: MAX_SEEN });
+  readonly #cutOff = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   readonly #claims = new Map<string, Claim>();
   #readAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(peers: Pick<Peers, 'has' | 'livesOf'>) {
+  constructor(peers: Pick<Peers, 'has' | 'leaseIdsOf'>) {
     this.#peers = peers;
   }
 
@@ -48,18 +48,18 @@ export class Strangers {
     this.#claims.set(node, { waitedMs: 0, report });
   }
 
-  greeted(leaseId: Life, isAway: boolean): void {
+  greeted(leaseId: LeaseId, isAway: boolean): void {
     if (isAway) this.#cutOff.set(leaseId, true);
     else this.#cutOff.delete(leaseId);
   }
 
   /** Processes the leases that a renewal returned. */
-  read(rows: readonly LifeRow[], nowMs: number): void {
+  read(rows: readonly LeaseRow[], nowMs: number): void {
     const elapsedMs = Math.min(MAX_COUNTED_GAP_MS, nowMs - this.#readAtMs);
     this.#readAtMs = nowMs;
     for (const { life } of rows) this.#seen.set(life, true);
     for (const [node, claim] of this.#claims) {
-      const leaseIds = this.#peers.livesOf(node);
+      const leaseIds = this.#peers.leaseIdsOf(node);
       const isUndecidable =
         leaseIds.length === 0 || leaseIds.some((leaseId) => this.#cutOff.has(leaseId));
       claim.waitedMs = isUndecidable ? 0 : claim.waitedMs + elapsedMs;

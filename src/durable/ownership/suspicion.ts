@@ -1,6 +1,6 @@
 import type { Clock } from '../../ports.ts';
-import type { Life, StoreSession } from '../store/entity-store.ts';
-import type { LifeTable } from './life-table.ts';
+import type { LeaseId, StoreSession } from '../store/entity-store.ts';
+import type { LeaseTable } from './life-table.ts';
 import type { Peers } from './peers.ts';
 import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
@@ -16,11 +16,11 @@ export interface SuspicionNeeds {
   readonly store: StoreSession;
   readonly clock: Clock;
   readonly timing: OwnershipTiming;
-  readonly lives: LifeTable;
+  readonly leases: LeaseTable;
   readonly peers: Peers;
   readonly renewals: RenewalLoop;
   /** Called after this node has ended another lease. */
-  readonly ended: (leaseId: Life) => void;
+  readonly ended: (leaseId: LeaseId) => void;
 }
 
 /**
@@ -29,7 +29,7 @@ export interface SuspicionNeeds {
  */
 export class Suspicion {
   readonly #needs: SuspicionNeeds;
-  readonly #suspected = new Set<Life>();
+  readonly #suspected = new Set<LeaseId>();
   readonly #expiryAlarm: Alarm;
 
   constructor(needs: SuspicionNeeds) {
@@ -39,8 +39,8 @@ export class Suspicion {
 
   /** Sets the timer for the next lease expiry. The caller calls this after each renewal. */
   watch(): void {
-    const { clock, lives: leases } = this.#needs;
-    this.#expiryAlarm.set(Math.max(0, leases.nextSilenceAtMs - clock.now()));
+    const { clock, leases } = this.#needs;
+    this.#expiryAlarm.set(Math.max(0, leases.nextExpiryAtMs - clock.now()));
   }
 
   stop(): void {
@@ -52,12 +52,12 @@ export class Suspicion {
    * refuses connections. A live node renews rapidly for a second after it loses a session, so a
    * renewal count that does not change in that second belongs to a dead process.
    */
-  async refused(leaseId: Life, sinceMs: number): Promise<void> {
-    const { clock, lives: leases, peers } = this.#needs;
+  async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
+    const { clock, leases, peers } = this.#needs;
     // After a gap in its own renewals, this node may have noticed the lost session too late.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
-    peers.say({ type: 'suspected', life: leaseId });
+    peers.send({ type: 'suspected', life: leaseId });
     for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
       if (await this.#endUnlessRenewed(leaseId, sinceMs)) break;
     }
@@ -65,26 +65,26 @@ export class Suspicion {
   }
 
   /** Ends the lease unless it is renewed shortly. Returns true if no further attempt is needed. */
-  async #endUnlessRenewed(leaseId: Life, sinceMs: number): Promise<boolean> {
-    const { clock, timing, lives: leases, renewals } = this.#needs;
+  async #endUnlessRenewed(leaseId: LeaseId, sinceMs: number): Promise<boolean> {
+    const { clock, timing, leases, renewals } = this.#needs;
     const sentAtMs = clock.now();
     if (!(await renewals.renew())) return false;
     const row = leases.get(leaseId);
     if (row === undefined) return true;
     // Too late: a live node is back to one renewal per second, so a short silence proves nothing.
-    if (clock.now() - sinceMs > timing.hurryForMs - timing.graceMs) return true;
+    if (clock.now() - sinceMs > timing.rapidRenewForMs - timing.suspicionMs) return true;
     const tookMs = clock.now() - sentAtMs;
-    await pause(clock, Math.max(timing.graceMs, ROUND_TRIPS * tookMs));
+    await pause(clock, Math.max(timing.suspicionMs, ROUND_TRIPS * tookMs));
     return this.#end(leaseId, row.beat);
   }
 
   #endExpired(): void {
-    const { clock, lives: leases } = this.#needs;
-    for (const { life, beat } of leases.silent(clock.now())) void this.#end(life, beat);
+    const { clock, leases } = this.#needs;
+    for (const { life, beat } of leases.expired(clock.now())) void this.#end(life, beat);
   }
 
-  async #end(leaseId: Life, renewalCount: number): Promise<boolean> {
-    const { store, lives: leases, ended } = this.#needs;
+  async #end(leaseId: LeaseId, renewalCount: number): Promise<boolean> {
+    const { store, leases, ended } = this.#needs;
     if (leases.own === null) return true;
     try {
       const isOver = await store.end(leaseId, renewalCount);

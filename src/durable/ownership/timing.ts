@@ -1,7 +1,7 @@
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 
 /** The fraction of a hand-over timeout that running promises get as their grace period. */
-export const PATIENCE_SHARE = 0.5;
+export const GRACE_PERIOD_SHARE = 0.5;
 
 /**
  * Timing of shard ownership. `timingFor` applies the option `leaseMs`; only tests change the rest.
@@ -20,15 +20,15 @@ export interface OwnershipTiming {
   /**
    * If a holder's address refuses connections, its lease is ended after this time without renewal.
    */
-  readonly graceMs: number;
+  readonly suspicionMs: number;
   /**
    * After losing a session, a node renews every `rapidRenewMs` for `rapidRenewForMs`, to show that
    * it is alive.
    */
-  readonly hurryMs: number;
-  readonly hurryForMs: number;
+  readonly rapidRenewMs: number;
+  readonly rapidRenewForMs: number;
   /** How long a free shard is reserved for its preferred successor. Then any node may claim it. */
-  readonly heirMs: number;
+  readonly successorMs: number;
   /**
    * The interval for polling the shard map in an idle cluster, which makes up for lost messages.
    */
@@ -36,11 +36,11 @@ export interface OwnershipTiming {
   /** The delay before a retry after a store failure. */
   readonly retryMs: number;
   /** The debounce time for rebalancing: changes within it are handled together. */
-  readonly gatherMs: number;
+  readonly debounceMs: number;
   /**
    * The grace period for running promises in a hand-over, unless the kind or the node sets another.
    */
-  readonly patienceMs: number;
+  readonly gracePeriodMs: number;
   /** The warm-up time of a new node, during which it gets only its first shards. */
   readonly warmMs: number;
   /**
@@ -54,14 +54,14 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
   renewMs: 1_000,
   leaseMs: CLUSTER_DEFAULTS.LEASE_MS,
   gapMs: 1_500,
-  graceMs: 200,
-  hurryMs: 60,
-  hurryForMs: 1_000,
-  heirMs: 600,
+  suspicionMs: 200,
+  rapidRenewMs: 60,
+  rapidRenewForMs: 1_000,
+  successorMs: 600,
   mapMs: 30_000,
   retryMs: 200,
-  gatherMs: 10,
-  patienceMs: 5_000,
+  debounceMs: 10,
+  gracePeriodMs: 5_000,
   warmMs: 500,
   finishMs: 2_500,
 };

@@ -8,7 +8,7 @@ export interface BatchQueueOptions<Item, Answer> {
   readonly store: string;
   readonly clock: Clock;
   /** Maximum number of statements in flight. */
-  readonly width: number;
+  readonly concurrency: number;
   /** Maximum number of items in one statement. */
   readonly maxBatch: number;
   /**
@@ -41,7 +41,7 @@ export function isLarge(bytes: number, rows: number): boolean {
 }
 
 /** Limits the number and the total size of pending requests. */
-export class WaitingRoom {
+export class PendingLimiter {
   #count = 0;
   #bytes = 0;
 
@@ -67,7 +67,7 @@ class Lane<Item, Answer> {
   /** Maximum number of items in the next statement. It is halved after a timeout. */
   batch: number;
   readonly maxBatch: number;
-  readonly #limiter = new WaitingRoom();
+  readonly #limiter = new PendingLimiter();
   #items: (Waiting<Item, Answer> | undefined)[] = [];
   /**
    * The index of the first queued item. Taken items leave holes until they make up half of the
@@ -178,7 +178,7 @@ export class BatchQueue<Item, Answer> {
 
   /** Schedules a send for the end of the tick, so that all items of this tick share a statement. */
   #schedule(): void {
-    if (this.#isScheduled || this.#running >= this.#options.width) return;
+    if (this.#isScheduled || this.#running >= this.#options.concurrency) return;
     this.#isScheduled = true;
     this.#options.clock.endOfTurn(() => {
       this.#isScheduled = false;
@@ -187,7 +187,7 @@ export class BatchQueue<Item, Answer> {
   }
 
   #start(): void {
-    while (this.#running < this.#options.width) {
+    while (this.#running < this.#options.concurrency) {
       const lane = this.#nextLane();
       if (lane === null) break;
       this.#wasLarge = lane === this.#large;

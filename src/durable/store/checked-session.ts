@@ -1,8 +1,8 @@
 import type {
   EntityQuery,
   EntityRow,
-  ReadAnswer,
   ReadRequest,
+  ReadResult,
   StoreSession,
   WriteRequest,
 } from './entity-store.ts';
@@ -51,7 +51,7 @@ export abstract class CheckedSession implements StoreSession {
 
   protected abstract execute<Name extends Generated>(call: Call<Name>): Promise<unknown>;
 
-  abstract read(request: ReadRequest): Promise<ReadAnswer>;
+  abstract read(request: ReadRequest): Promise<ReadResult>;
   abstract write(request: WriteRequest): Promise<boolean>;
   abstract beginFeed(queue: string, limitMs: number): Promise<FeedTransaction>;
   abstract close(): Promise<void>;

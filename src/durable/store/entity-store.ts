@@ -9,15 +9,21 @@
  */
 import type { Clock, ClusterStore, NodeList, OpenOptions, Random } from '../../ports.ts';
 import type { FeedSession } from './feed-session.ts';
-import type { DeadFilter, DeadTaking, PostedRow, StoreAddress, TakenLetters } from './letters.ts';
+import type {
+  DeadLetterFilter,
+  PostedRow,
+  StoreAddress,
+  TakeDeadRequest,
+  TakeDeadResult,
+} from './letters.ts';
 import type { FieldChanges, Fields, Searches } from './search.ts';
-import type { Survey } from './survey.ts';
+import type { Statistics } from './survey.ts';
 
 /**
  * Identifies one lease of a node: a random 53-bit integer, never 0. Fields and columns that hold a
  * lease id are named `life`, and the leases are stored in `chartmesh_life`.
  */
-export type Life = number;
+export type LeaseId = number;
 
 /**
  * The compare-and-swap tag that identifies one write of a record: a 53-bit integer, never 0. A
@@ -49,8 +55,8 @@ export interface Served {
   readonly leaseMs?: number;
 }
 
-export interface LifeRow {
-  readonly life: Life;
+export interface LeaseRow {
+  readonly life: LeaseId;
   /** The id of the node that holds the lease. */
   readonly name: string;
   /** The renewal count. Other nodes may end a lease whose count has stopped increasing. */
@@ -62,7 +68,7 @@ export interface Renewal {
   /** False if the lease has been ended. Its node must then drop all state and take a new lease. */
   readonly isMine: boolean;
   /** All active leases of the cluster. The renewed lease may still show its previous count. */
-  readonly lives: readonly LifeRow[];
+  readonly lives: readonly LeaseRow[];
 }
 
 export interface ShardName {
@@ -77,7 +83,7 @@ export interface ShardClaim extends ShardName {
 
 export interface ShardRow extends ShardClaim {
   /** The lease of the latest owner; null if the shard has never had an owner. */
-  readonly life: Life | null;
+  readonly life: LeaseId | null;
   /** True if the shard has no owner, or if the owner's lease has ended. */
   readonly isFree: boolean;
   /**
@@ -90,7 +96,7 @@ export interface ShardRow extends ShardClaim {
 /** Identifies an entity, its shard, and the lease under which the request is made. */
 export interface EntityName extends ShardName {
   readonly key: string;
-  readonly life: Life;
+  readonly life: LeaseId;
 }
 
 export interface ReadRequest extends EntityName {
@@ -102,7 +108,7 @@ export interface ReadRequest extends EntityName {
   readonly inbox?: number;
 }
 
-export interface ReadAnswer {
+export interface ReadResult {
   /**
    * True if the caller's lease owns the shard. If false, the node must not reply from its state.
    */
@@ -116,7 +122,7 @@ export interface ReadAnswer {
   /** The columns of the record. Null if `tag` equals `was`, or if the store has no row. */
   readonly columns: (RecordColumns & { readonly due: number | null }) | null;
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
-  readonly once: readonly StoredAnswer[];
+  readonly once: readonly StoredReceipt[];
   /**
    * The entity's first inbox rows in id order, including parked rows and rows with any shard. The
    * list stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is
@@ -160,12 +166,12 @@ export interface RefusedRow {
   readonly error: string;
 }
 
-export interface DeadRow extends RefusedRow, Pick<InboxRow, 'body' | 'event'> {
+export interface DeadLetterRow extends RefusedRow, Pick<InboxRow, 'body' | 'event'> {
   readonly key: string;
 }
 
 /** The stored reply to an event with an idempotency key, which is used to deduplicate retries. */
-export interface StoredAnswer {
+export interface StoredReceipt {
   readonly id: string;
   /** The payload hash, which is used to refuse a different event with the same idempotency key. */
   readonly print: string;
@@ -247,7 +253,7 @@ export interface WriteRequest extends EntityName {
    * Receipts to store; each replaces any receipt with the same id. They are stored under the
    * generation in `erases` if that is set, otherwise under `columns.born`.
    */
-  readonly once: readonly StoredAnswer[];
+  readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
   readonly sent?: readonly SentRow[];
   /** History rows to store under `columns.born`. Each replaces any row with the same `seq`. */
@@ -296,7 +302,7 @@ export interface WaitingKind {
 }
 
 /** A position in the inbox index. `shard` is -1 for rows whose writer did not know the shard. */
-export interface InboxPlace {
+export interface InboxPosition {
   readonly shard: number;
   readonly key: string;
 }
@@ -305,7 +311,7 @@ export interface WaitingQuery extends WaitingKind {
   /** The shards to search. Rows with an unknown shard (-1) are always included. */
   readonly shards: readonly number[];
   /** The cursor: `next` of the previous page, or null for the first page. */
-  readonly after: InboxPlace | null;
+  readonly after: InboxPosition | null;
   /** Maximum number of index seeks. Each key takes one, and so does each shard of another node. */
   readonly limit: number;
 }
@@ -315,9 +321,9 @@ export interface WaitingPage {
    * The keys that have messages. `status` is that of the receiving entity, or null if there is
    * none. A halted record of format 1 is reported as `halted`.
    */
-  readonly keys: readonly (InboxPlace & { readonly status: EntityStatus | null })[];
+  readonly keys: readonly (InboxPosition & { readonly status: EntityStatus | null })[];
   /** The cursor for the next page; null on the last page. */
-  readonly next: InboxPlace | null;
+  readonly next: InboxPosition | null;
 }
 
 /** A batch of messages that is relayed to a kind in another store. */
@@ -332,7 +338,7 @@ export interface RelayBatch {
    */
   readonly origin?: string;
   /** The messages. Those for the same key are in the order in which they were sent. */
-  readonly rows: readonly (InboxPlace & Pick<InboxRow, 'once' | 'body' | 'event'>)[];
+  readonly rows: readonly (InboxPosition & Pick<InboxRow, 'once' | 'body' | 'event'>)[];
 }
 
 export interface EntityQuery {
@@ -423,7 +429,7 @@ export interface EntityStore extends ClusterStore {
  * whose `outcome` is `undone` if the store changed nothing, and `unknown` if no reply arrived.
  * Methods that take strings reject with `UnstorableTextError` before they send anything.
  */
-export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
+export interface StoreSession extends NodeList, Statistics, FeedSession, Searches {
   /** Identifies the store. All sessions on the same tables have the same id. */
   readonly id: string;
   /**
@@ -431,33 +437,33 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
    * may call this again, to serve more kinds or because the outcome of the first call is unknown.
    * An ended lease stays ended. Also removes ended leases that own no shards.
    */
-  join(leaseId: Life, name: string, serves: readonly Served[], shards: number): Promise<void>;
+  join(leaseId: LeaseId, name: string, serves: readonly Served[], shards: number): Promise<void>;
   /** Increments the lease's renewal count, and returns all active leases. Called every second. */
-  renew(leaseId: Life): Promise<Renewal>;
+  renew(leaseId: LeaseId): Promise<Renewal>;
   /**
    * Ends the lease if its renewal count still equals `beat`. A node passes null to end its own
    * lease unconditionally. Returns true if the lease has ended, false if it was renewed meanwhile.
    */
-  end(leaseId: Life, beat: number | null): Promise<boolean>;
+  end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
   /**
    * Claims and marks the shards that are free and still have the given epochs. Returns the claimed
    * shards with their new epochs.
    */
-  claim(leaseId: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
+  claim(leaseId: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
    * Transfers shards from their owner to an active lease, and marks them. Returns the transferred
    * shards with their new epochs.
    */
-  give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
+  give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /** Sets `isMarked` on the lease's shards. A hand-over from a format 1 node does not set it. */
-  mark(leaseId: Life): Promise<void>;
+  mark(leaseId: LeaseId): Promise<void>;
   /**
    * Loads a record, or confirms that the caller holds the newest state. The statement is sent after
    * this call, so it sees every write acknowledged before. Concurrent requests are batched into one
    * statement, but fail independently.
    */
-  read(request: ReadRequest): Promise<ReadAnswer>;
+  read(request: ReadRequest): Promise<ReadResult>;
   /**
    * Compare-and-swap: replaces the record if its tag is still `was` and the lease owns the shard.
    * Returns false if nothing was written. Concurrent requests are batched into one statement, but
@@ -486,7 +492,7 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
    * Parks the inbox rows of these keys, whose entities have halted, so that the frequent poll skips
    * them. Returns the number of parked rows, which is at most `DURABLE.maxCleaned`.
    */
-  park(kind: string, places: readonly InboxPlace[]): Promise<number>;
+  park(kind: string, places: readonly InboxPosition[]): Promise<number>;
   /**
    * Called on the sending store. Returns the batch that is being relayed to the kind, or null if
    * there are no messages. If the current batch is empty or has the number `arrived`, the next
@@ -516,12 +522,16 @@ export interface StoreSession extends NodeList, Survey, FeedSession, Searches {
    * Returns a page of the kind's dead letters, newest first. Unless it is a single row, a page is
    * also limited to `DURABLE.maxInboxBytes`, so only an empty page marks the end.
    */
-  deadLetters(kind: string, limit: number, filter?: DeadFilter): Promise<readonly DeadRow[]>;
+  deadLetters(
+    kind: string,
+    limit: number,
+    filter?: DeadLetterFilter,
+  ): Promise<readonly DeadLetterRow[]>;
   /**
    * Removes or resends the oldest matching dead letters: at most `DURABLE.maxCleaned`, within the
    * same byte limit as `deadLetters`.
    */
-  takeDead(taking: DeadTaking): Promise<TakenLetters>;
+  takeDead(taking: TakeDeadRequest): Promise<TakeDeadResult>;
   /**
    * Lists the entities of a kind, starting with the one that has been in its state longest. This
    * adapter to `find` exists for backward compatibility; chartmesh itself does not call it.

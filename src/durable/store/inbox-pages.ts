@@ -1,6 +1,6 @@
 /** Pagination of the inbox, for the stores that walk an index in this process. */
 import { DURABLE } from '../../limits.ts';
-import type { InboxPlace, WaitingQuery } from './entity-store.ts';
+import type { InboxPosition, WaitingQuery } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
 
 /** Takes at most `limit` rows and `DURABLE.maxInboxBytes`. The first row may be of any size. */
@@ -17,10 +17,10 @@ export function firstMessages<Row extends { readonly bytes: number }>(
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,
-  seekAfter: (from: InboxPlace) => InboxPlace | undefined,
-): { readonly keys: readonly InboxPlace[]; readonly next: InboxPlace | null } {
+  seekAfter: (from: InboxPosition) => InboxPosition | undefined,
+): { readonly keys: readonly InboxPosition[]; readonly next: InboxPosition | null } {
   const own = new Set([-1, ...shards]);
-  const keys: InboxPlace[] = [];
+  const keys: InboxPosition[] = [];
   let at = after ?? { shard: -1, key: '' };
   for (let step = 0; step < limit; step += 1) {
     const found = seekAfter(own.has(at.shard) ? at : { shard: at.shard + 1, key: '' });

@@ -15,25 +15,25 @@ export interface PostedRow {
 }
 
 /** Identifies a dead letter within its kind, and is also its sort key. */
-export interface DeadPlace {
+export interface DeadLetterPosition {
   readonly at: number;
   readonly id: number;
 }
 
-export interface DeadFilter {
+export interface DeadLetterFilter {
   /** Only the dead letters that were addressed to this entity. */
   readonly key?: string | undefined;
   /** The cursor: the last dead letter of the previous page. */
-  readonly after?: DeadPlace | undefined;
+  readonly after?: DeadLetterPosition | undefined;
 }
 
 /**
  * Selects dead letters to remove or resend. Without `key` and `places`, it selects the whole kind.
  */
-export interface DeadTaking {
+export interface TakeDeadRequest {
   readonly kind: string;
   readonly key?: string | undefined;
-  readonly places?: readonly DeadPlace[] | undefined;
+  readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
    * `lastId` from the previous call, or null for the first. A resent message that is refused again
    * gets a greater id, so it is not taken twice.
@@ -43,7 +43,7 @@ export interface DeadTaking {
   readonly isResent: boolean;
 }
 
-export interface TakenLetters {
+export interface TakeDeadResult {
   /** The entity key of each dead letter that was taken. */
   readonly keys: readonly string[];
   readonly lastId: number;
@@ -56,7 +56,10 @@ export interface TakenLetters {
 export const ONCE_FIELD = 'chartmesh_once';
 
 /** The cursor for the first page: it precedes all dead letters in newest-first order. */
-export const NEWEST: DeadPlace = { at: Number.MAX_SAFE_INTEGER, id: Number.MAX_SAFE_INTEGER };
+export const NEWEST: DeadLetterPosition = {
+  at: Number.MAX_SAFE_INTEGER,
+  id: Number.MAX_SAFE_INTEGER,
+};
 
 /**
  * The location of a store's tables, used to reach them through the application's own connection.

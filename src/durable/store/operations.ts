@@ -5,14 +5,14 @@ import {
   checkBatch,
   checkDue,
   checkKind,
-  checkLife,
+  checkLease,
   checkName,
-  checkPlaces,
+  checkPositions,
   checkPosted,
   checkQuery,
   checkSearch,
   checkWaiting,
-  timeLimitMs,
+  timeoutForSizeMs,
 } from './storable.ts';
 
 export type OperationName = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed'>;
@@ -45,7 +45,7 @@ const checkFilter = (kind: string, key = '') => checkQuery({ kind, limit: 0, tex
 
 function batchTimeoutMs({ rows }: RelayBatch): number {
   const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
-  return timeLimitMs(bytes, rows.length);
+  return timeoutForSizeMs(bytes, rows.length);
 }
 
 export const OPERATIONS: { readonly [Name in OperationName]: Declaration<ArgumentsOf<Name>> } = {
@@ -58,7 +58,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   join: {
     access: 'write',
     monitoring: 'metrics',
-    check: ([, name, serves]) => checkLife(name, serves),
+    check: ([, name, serves]) => checkLease(name, serves),
   },
   renew: { access: 'write', monitoring: 'health' },
   end: { access: 'write', monitoring: 'health' },
@@ -80,7 +80,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   // The inbox and its dead letters
   waitingKinds: { access: 'read', monitoring: 'health' },
   waiting: { access: 'read', monitoring: 'health', check: ([query]) => checkWaiting(query) },
-  park: { access: 'write', monitoring: 'health', check: (args) => checkPlaces(...args) },
+  park: { access: 'write', monitoring: 'health', check: (args) => checkPositions(...args) },
   pack: { access: 'write', monitoring: 'health', check: kindFirst },
   unpack: {
     access: 'write',
@@ -92,7 +92,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
     access: 'write',
     monitoring: 'metrics',
     check: ([row], store) => checkPosted(row, store),
-    timeoutMs: ([row]) => timeLimitMs(row.body.length, 1),
+    timeoutMs: ([row]) => timeoutForSizeMs(row.body.length, 1),
   },
   deadLetters: {
     access: 'read',

@@ -8,7 +8,7 @@ type Due = Pick<DueEntity, 'kind' | 'key'> & { readonly due: number | null };
  * Compares strings by their UTF-8 bytes, as the databases do. JavaScript compares UTF-16 code
  * units, which gives a different order above U+FFFF.
  */
-export function compareTexts(a: string, b: string): number {
+export function compareStrings(a: string, b: string): number {
   if (a === b) return 0;
   let at = 0;
   while (a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
@@ -16,9 +16,11 @@ export function compareTexts(a: string, b: string): number {
 }
 
 export function byAge(a: Aged, b: Aged): number {
-  return a.since - b.since || compareTexts(a.key, b.key);
+  return a.since - b.since || compareStrings(a.key, b.key);
 }
 
 export function byDue(a: Due, b: Due): number {
-  return (a.due ?? 0) - (b.due ?? 0) || compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key);
+  return (
+    (a.due ?? 0) - (b.due ?? 0) || compareStrings(a.kind, b.kind) || compareStrings(a.key, b.key)
+  );
 }

@@ -78,7 +78,12 @@ export function oldest(search: SinceSearch, to: Dialect): string {
   return `select e.key, e.state, e.since, e.version, e.halted, e.due from ${rows} ${page}`;
 }
 
-export function shapesIn(kind: string, after: string, reached: string | null, to: Dialect): string {
+export function signaturesIn(
+  kind: string,
+  after: string,
+  reached: string | null,
+  to: Dialect,
+): string {
   const range = `${ofKind('e', kind, to)} and ${between('e.key', after, reached, to)}`;
   return `select ${VERSION} || coalesce(${to.field(NAMES)}, '') as shape, min(e.key) as key
     from ${to.entities('keys', range)} and e.body is not null group by 1`;

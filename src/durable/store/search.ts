@@ -36,14 +36,14 @@ export interface FieldChanges {
  * The state of an entity as its columns show it. A state filter matches either all entities of one
  * group or none.
  */
-export interface Sort {
+export interface StateGroup {
   readonly state: string;
   readonly version: number;
   /** True for a record of format 1, which stores no status. */
   readonly isOld: boolean;
 }
 
-export function sortText({ state, version, isOld }: Sort): string {
+export function stateGroupId({ state, version, isOld }: StateGroup): string {
   return `${version}${isOld ? '-' : ':'}${state}`;
 }
 
@@ -115,7 +115,7 @@ export interface Found {
   readonly rows?: readonly FoundRow[];
   /** The matching keys, ordered by their UTF-8 bytes. */
   readonly keys: readonly FoundKey[];
-  readonly totals: readonly (Sort & { readonly count: number })[];
+  readonly totals: readonly (StateGroup & { readonly count: number })[];
   /**
    * The key at which the scan used up its `steps`; null if the index ended first. It equals `after`
    * if an index that must be read in one call has `steps` entries or more.
@@ -127,7 +127,7 @@ export interface Found {
  * The schema signature of a record (`shape` in the store interface): its version and the names of
  * its indexed fields, as in `2:customer,seats`. A record of format 1 has a signature like `2-`.
  */
-export function shapeText({ version, status, fields }: Columns): string {
+export function schemaSignature({ version, status, fields }: Columns): string {
   return status === null ? `${version}-` : `${version}:${fields?.[NAMES] ?? ''}`;
 }
 
@@ -135,7 +135,7 @@ export function shapeText({ version, status, fields }: Columns): string {
  * Notes that the kind may have records with this schema signature. It is stored as a row of
  * `chartmesh_field` without a field name.
  */
-export interface ShapeNote {
+export interface SignatureNote {
   readonly shape: string;
   /**
    * The id of the lease that wrote such a record, as a string. Empty if a scan found the record.
@@ -143,18 +143,18 @@ export interface ShapeNote {
   readonly writer: string;
 }
 
-export interface ShapeNotes {
+export interface SignatureNotes {
   /**
    * `isGone` is true if the writer's lease has ended and owns no shard, so it cannot write again.
    */
-  readonly notes: readonly (ShapeNote & { readonly isGone: boolean })[];
+  readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
    * True if some shard is unmarked. A format 1 node could own it, and would write without notes.
    */
   readonly isOpen: boolean;
 }
 
-export interface ShapeScan {
+export interface SignatureScan {
   /** Each schema signature among the scanned records, with the first key that has it. */
   readonly shapes: readonly { readonly shape: string; readonly key: string }[];
   /** The key at which the scan used up its `steps`; null if it reached the last record. */
@@ -170,13 +170,13 @@ export interface Searches {
   /** The rows of one call come from one snapshot. */
   find(search: Search | SinceSearch): Promise<Found>;
   /** Reads the schema signatures of at most `steps` records that follow the key `after`. */
-  scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan>;
-  shapes(kind: string): Promise<ShapeNotes>;
+  scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan>;
+  shapes(kind: string): Promise<SignatureNotes>;
   /** Changes the notes in one transaction. No note may be in both lists. */
   noteShapes(
     kind: string,
-    added: readonly ShapeNote[],
-    removed: readonly ShapeNote[],
+    added: readonly SignatureNote[],
+    removed: readonly SignatureNote[],
   ): Promise<void>;
 }
 

@@ -8,7 +8,7 @@ import type {
   DueEntity,
   EntityName,
   EntityQuery,
-  InboxPlace,
+  InboxPosition,
   InboxRow,
   ReadRequest,
   RefusedRow,
@@ -16,7 +16,7 @@ import type {
   SentRow,
   Served,
   ShardName,
-  StoredAnswer,
+  StoredReceipt,
   WaitingQuery,
   WriteRequest,
 } from './entity-store.ts';
@@ -61,7 +61,7 @@ export function checkCluster(cluster: string): void {
 }
 
 /** @throws UnstorableTextError */
-export function checkLife(name: string, serves: readonly Served[]): void {
+export function checkLease(name: string, serves: readonly Served[]): void {
   checkString('node name', name);
   for (const { kind } of serves) checkKind(kind);
 }
@@ -107,16 +107,16 @@ export function checkSearch(search: Search | SinceSearch): void {
 /** @throws UnstorableTextError */
 export function checkDue(shards: readonly ShardName[], after: DueEntity | undefined): void {
   for (const { kind } of shards) checkKind(kind);
-  if (after !== undefined) checkPlaces(after.kind, [after]);
+  if (after !== undefined) checkPositions(after.kind, [after]);
 }
 
 /** @throws UnstorableTextError */
 export function checkWaiting({ kind, after }: WaitingQuery): void {
-  checkPlaces(kind, after === null ? [] : [after]);
+  checkPositions(kind, after === null ? [] : [after]);
 }
 
 /** @throws UnstorableTextError */
-export function checkPlaces(kind: string, positions: readonly InboxPlace[]): void {
+export function checkPositions(kind: string, positions: readonly InboxPosition[]): void {
   checkKind(kind);
   for (const { key } of positions) checkString('key', key, maxKeyBytes);
 }
@@ -197,21 +197,21 @@ export function bytesOfMessage({ body, event }: Pick<InboxRow, 'body' | 'event'>
 }
 
 /** The timeout for a statement of this size. Without a reply by then, its outcome is unknown. */
-export function timeLimitMs(bytes: number, rows: number): number {
+export function timeoutForSizeMs(bytes: number, rows: number): number {
   const { largeWriteBytes, largeWriteRows, largeWriteMs, statementTimeoutMs } = DURABLE;
   const steps = Math.floor(bytes / largeWriteBytes) + Math.floor(rows / largeWriteRows);
   return statementTimeoutMs + steps * largeWriteMs;
 }
 
 /** The timeout for one statement that contains all these writes. */
-export function timeLimitOfWritesMs(requests: readonly WriteRequest[]): number {
+export function timeoutOfWritesMs(requests: readonly WriteRequest[]): number {
   let bytes = 0;
   let rows = 0;
   for (const request of requests) {
     bytes += bytesOfWrite(request);
     rows += rowsOfWrite(request);
   }
-  return timeLimitMs(bytes, rows);
+  return timeoutForSizeMs(bytes, rows);
 }
 
 function checkWrite(request: WriteRequest, store: string): void {
@@ -296,7 +296,7 @@ function truncateState(state: string): string {
   return state.slice(0, maxStateBytes / 3).toWellFormed();
 }
 
-function storableReceipts(answers: readonly StoredAnswer[], store: string): StoredAnswer[] {
+function storableReceipts(answers: readonly StoredReceipt[], store: string): StoredReceipt[] {
   const last = new Map(answers.map((each) => [each.id, each]));
   return [...last.values()].map((each) => ({
     ...each,

@@ -4,7 +4,7 @@
  */
 
 /** Halted or unreadable entities that have the same error message. */
-export interface StoppedGroup {
+export interface HaltedGroup {
   readonly halted: string;
   readonly isUnreadable: boolean;
   readonly count: number;
@@ -30,7 +30,7 @@ export interface KindTrouble {
   readonly halted: number;
   readonly unreadable: number;
   /** The groups, largest first. They cover the entities that have been in their state longest. */
-  readonly groups: readonly StoppedGroup[];
+  readonly groups: readonly HaltedGroup[];
   readonly deadLetters: number;
   /**
    * The number of keys with a late delay or message. Halted and unreadable entities are excluded,
@@ -45,7 +45,7 @@ export interface KindTrouble {
   readonly lateSince: number | null;
 }
 
-export interface StayQuery {
+export interface StuckQuery {
   readonly kind: string;
   readonly states: readonly string[];
   /** Only entities that entered their state before this wall-clock time in ms. */
@@ -56,7 +56,7 @@ export interface StayQuery {
   readonly maxRows: number;
 }
 
-export interface Stays {
+export interface StuckCount {
   /** The number of matching entities, excluding halted, unreadable and finished ones. */
   readonly count: number;
   /** True if the query stopped at `maxRows`, so `count` may be too low. */
@@ -78,14 +78,14 @@ export interface VersionPage {
   readonly next: string | null;
 }
 
-export interface Survey {
+export interface Statistics {
   /**
    * Counts the problems of a kind. It reads only the rows of affected entities, pending messages,
    * and an index of dead letters.
    */
   trouble(query: TroubleQuery): Promise<KindTrouble>;
   /** Counts stuck entities: those that have been in one of the given states for too long. */
-  stays(query: StayQuery): Promise<Stays>;
+  stays(query: StuckQuery): Promise<StuckCount>;
   /** Counts records of older versions. No index covers versions, so this pages through the kind. */
   versions(query: VersionQuery): Promise<VersionPage>;
 }

@@ -1,13 +1,13 @@
 /** Finds out for `migrateAll` which nodes own the shards, and which versions they serve. */
 import { EntityError } from '../../errors/durable.ts';
 import type { Clock } from '../../ports.ts';
-import { leaseOf } from '../ownership/lease.ts';
+import { leaseMsOf } from '../ownership/lease.ts';
 import { isOld, versionOf } from '../ownership/ranks.ts';
 import { pause } from '../ownership/waits.ts';
-import type { Life, LifeRow, ShardRow, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-store.ts';
 
 /** No lease has this id, so renewing it only reads the other leases. */
-const NOBODY: Life = 0;
+const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
 const LOOK_MS = 250;
 
@@ -17,7 +17,7 @@ export class Owners {
   readonly #clock: Clock;
   #shards = new Map<number, ShardRow>();
   /** The renewal counts of leases that have expired. Only another node would end these leases. */
-  readonly #silent = new Map<Life, number>();
+  readonly #silent = new Map<LeaseId, number>();
 
   constructor(session: StoreSession, kind: { name: string; version: number }, clock: Clock) {
     this.#session = session;
@@ -26,7 +26,7 @@ export class Owners {
   }
 
   /** The lease id of the shard's last owner, whether or not that lease is still active. */
-  lifeOf(shard: number): Life {
+  lifeOf(shard: number): LeaseId {
     return this.#shards.get(shard)?.life ?? NOBODY;
   }
 
@@ -40,7 +40,7 @@ export class Owners {
     this.#shards = new Map(rows.map((row) => [row.shard, row]));
     const first = await this.#obstacles();
     const sinceMs = this.#clock.now();
-    const hasLease = (row: LifeRow) => this.#clock.now() - sinceMs < leaseOf(row);
+    const hasLease = (row: LeaseRow) => this.#clock.now() - sinceMs < leaseMsOf(row);
     let present = first;
     while (present.some(hasLease)) {
       await pause(this.#clock, LOOK_MS);
@@ -53,12 +53,12 @@ export class Owners {
     for (const { life, beat } of present) this.#silent.set(life, beat);
   }
 
-  async #obstacles(): Promise<readonly LifeRow[]> {
+  async #obstacles(): Promise<readonly LeaseRow[]> {
     const { lives } = await this.#session.renew(NOBODY);
     return lives.filter((row) => this.#silent.get(row.life) !== row.beat && this.#faultOf(row));
   }
 
-  #faultOf({ life, serves }: LifeRow): string | null {
+  #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
     // A rank of 0 takes no shards.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
@@ -71,7 +71,7 @@ export class Owners {
     return served === 0 || served === version ? null : `serves version ${served}, not ${version}`;
   }
 
-  #refusal(row: LifeRow): EntityError {
+  #refusal(row: LeaseRow): EntityError {
     const { name } = this.#kind;
     const cause = new Error(`${row.name} ${this.#faultOf(row)}`);
     return new EntityError(name, 'outdated', 'no', { cause, subject: `The migration of ${name}` });

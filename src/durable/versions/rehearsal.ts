@@ -11,7 +11,7 @@ import { fieldsFrom } from '../entity/indexed-fields.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readersOf } from '../entity/step-rows.ts';
 import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
-import { entryFor, fitRecord } from '../executor/fit.ts';
+import { entryFor, reconcileRecord } from '../executor/fit.ts';
 import {
   droppedQuestion,
   failedRestore,
@@ -24,7 +24,7 @@ import {
 } from '../executor/misfits.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { StepLog } from '../executor/step-log.ts';
-import { NodeTurns, Turns } from '../machine/turns.ts';
+import { NodePermits, Permits } from '../machine/turns.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import { type Envelope, EnvelopeCodec } from '../record/envelope.ts';
 import type { ScannedRecord } from '../store/entity-store.ts';
@@ -33,19 +33,19 @@ import { InertReferences, NO_NODE_ID } from './inert-references.ts';
 import type { Verdict } from './report.ts';
 
 /** The result of a dry run for one entity, with its next record under the current machine. */
-export interface Rehearsed extends Verdict {
+export interface DryRunResult extends Verdict {
   /** Null if the entity is incompatible. */
   readonly next: { readonly written: Written; readonly life: string } | null;
 }
 
 /** Grants no permits, so a step that a migration starts waits for a node and uses no attempt. */
-class NoTurns extends NodeTurns {
-  override of(): Turns {
-    return new Turns(0);
+class NoTurns extends NodePermits {
+  override of(): Permits {
+    return new Permits(0);
   }
 }
 
-export class Rehearsal {
+export class DryRun {
   readonly #references = new InertReferences();
   readonly form = new RecordForm(this.#references.codec);
   readonly envelopes = new EnvelopeCodec();
@@ -90,11 +90,11 @@ export class Rehearsal {
     return [...this.#kind.index.keys()].some((name) => !Object.hasOwn(fields, name));
   }
 
-  of({ key, body, fields }: ScannedRecord): Rehearsed {
+  of({ key, body, fields }: ScannedRecord): DryRunResult {
     const kind = this.#kind;
     const misfits: Placed[] = [];
     let envelope: Envelope | undefined;
-    let next: Rehearsed['next'] = null;
+    let next: DryRunResult['next'] = null;
     try {
       envelope = this.envelopes.read(body);
       next = this.#load(key, envelope, misfits);
@@ -111,10 +111,10 @@ export class Rehearsal {
   }
 
   /** Appends to `incompatibilities`, even when it throws. */
-  #load(key: string, { record, version }: Envelope, misfits: Placed[]): Rehearsed['next'] {
+  #load(key: string, { record, version }: Envelope, misfits: Placed[]): DryRunResult['next'] {
     const kind = this.#kind;
     const fit = (stored: EntityRecord) => {
-      const fitted = fitRecord(stored, version, kind, true);
+      const fitted = reconcileRecord(stored, version, kind, true);
       const missing = this.#missingIn(fitted.record, key).map(missingField);
       misfits.push(
         ...fitted.misfits,

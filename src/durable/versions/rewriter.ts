@@ -14,7 +14,7 @@ import { backoffMs, pause } from '../ownership/waits.ts';
 import { answerTo } from '../record/message.ts';
 import type { ScannedRecord, StoreSession } from '../store/entity-store.ts';
 import { Owners } from './owners.ts';
-import type { Rehearsal } from './rehearsal.ts';
+import type { DryRun } from './rehearsal.ts';
 import type { Verdict } from './report.ts';
 
 /**
@@ -28,13 +28,13 @@ const UNSEEN_MS = 120_000;
 
 export class Rewriter {
   readonly #kind: EntityKind;
-  readonly #rehearsal: Rehearsal;
+  readonly #rehearsal: DryRun;
   readonly #host: RowHost;
   readonly #owners: Owners;
 
   constructor(
     kind: EntityKind,
-    rehearsal: Rehearsal,
+    rehearsal: DryRun,
     needs: { readonly store: StoreSession; readonly clock: Clock; readonly random: Random },
   ) {
     const { form, envelopes } = rehearsal;

@@ -6,7 +6,7 @@
  * from which the peer has come, and tells the peer of it. If the peer cannot use that address
  * either, the operators of both nodes get an event.
  */
-import { type ConnectReason, mostTelling } from '../../errors.ts';
+import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import { formatAddress, isLoopback, readAddress } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
@@ -142,7 +142,7 @@ export class DialBack extends Part<Parts> {
       },
       ({ met, failures }) => {
         if (!session.isOpen) return this.#end(check);
-        const failure = met.includes(peerId) ? null : (mostTelling(failures) ?? 'unreachable');
+        const failure = met.includes(peerId) ? null : (mostInformative(failures) ?? 'unreachable');
         if (failure !== null && isBusy && this.#mayDelay(check)) return;
         const origin = this.#origins.get(peerId);
         if (origin) origin.isTried = true;

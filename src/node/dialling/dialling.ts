@@ -1,6 +1,6 @@
 /** The dials of this node, for peer charts, seeds and calls. */
 
-import { type ConnectReason, mostTelling } from '../../errors.ts';
+import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
 import { formatAddress } from '../../membership/address.ts';
@@ -91,7 +91,7 @@ export class Dialling {
       },
       // A success has reached the chart as `session`, which ended this dial.
       ({ met, failures }) => {
-        const failure = mostTelling(failures) ?? 'unreachable';
+        const failure = mostInformative(failures) ?? 'unreachable';
         if (met.length === 0) report({ type: 'dial.failed', failure });
       },
     );

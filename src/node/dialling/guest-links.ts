@@ -95,7 +95,7 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     const { dataPlane, sessionLifecycle, sessions } = this.parts;
     const { guest } = dataPlane;
     for (const [id, at] of this.#missed) {
-      if (now - at >= FIXED.guestPatienceMs) this.#missed.delete(id);
+      if (now - at >= FIXED.guestSkipMissingMs) this.#missed.delete(id);
     }
     if (!guest || sessionLifecycle.isLeaving) return;
     if (sessions.ofNodes.length === 0) return this.#seek(now);

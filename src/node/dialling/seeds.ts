@@ -1,6 +1,6 @@
 /** Dials the seeds for their charts, and tells the charts which nodes are connected. */
 import type { ActorRefFrom } from 'xstate';
-import { type ConnectReason, mostTelling } from '../../errors.ts';
+import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import { seedActorId } from '../../machines/cluster.ts';
 import type { SeedContext, SeedEvent, seedMachine } from '../../machines/seed.ts';
@@ -68,7 +68,7 @@ export class Seeds extends Part<Parts> {
     return reach(dialling.againPorts, { ...joining(seed), slots, isOwn }, ({ failures, met }) => {
       // A node answers that was hung up on. This is no outage.
       const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
-      const failure = isHungUp ? HUNG_UP : (mostTelling(failures) ?? 'self');
+      const failure = isHungUp ? HUNG_UP : (mostInformative(failures) ?? 'self');
       // An outage is reported once.
       const isNews = lastFailure === null || lastFailure === HUNG_UP;
       if (met.length === 0 && !isHungUp && isNews) reporter.seedFailed(text, failure);

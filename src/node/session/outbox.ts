@@ -244,7 +244,7 @@ export class Outbox {
       const whole = this.#writer.finish(TAG_BYTES);
       return this.#waiting.putLarge(whole, letters, this.#writer.slab, target);
     }
-    const roomy = this.#writer.takeBack(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES);
+    const roomy = this.#writer.cutTail(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES);
     this.#cut();
     if (isLarge || this.#waiting.isAhead(target)) {
       this.#waiting.putLarge(roomy, letters, null, target);

@@ -93,7 +93,7 @@ export class RecordMemory {
   /**
    * Cuts the record at `length` and returns a copy of the tail, with free bytes before and after.
    */
-  takeBack(length: number, before: number, after: number): Buffer {
+  cutTail(length: number, before: number, after: number): Buffer {
     const taken = this.#copy(length, this.length, before, after);
     this.truncate(length);
     return taken;

@@ -60,7 +60,7 @@ function pair(maxMessageBytes = 1_000_000) {
       sync.removed(keyOf(entry), entry);
     },
     flush: () => sync.flush(),
-    tellAnew: () => sync.repeatAll(own),
+    tellAnew: () => sync.resendAll(own),
   };
 }
 

@@ -7,13 +7,13 @@ import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
-import { Probation } from '../../../src/durable/entity/probation.ts';
+import { CrashIsolation } from '../../../src/durable/entity/probation.ts';
 import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { NodeTurns } from '../../../src/durable/machine/turns.ts';
+import { NodePermits } from '../../../src/durable/machine/turns.ts';
 import type { Ownership } from '../../../src/durable/ownership/ownership.ts';
 import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
 import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
@@ -92,8 +92,8 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
       counters: { add: ignore, get: () => 0 },
       form: new RecordForm(NOTHING_FOREIGN),
       envelopes: new EnvelopeCodec(),
-      probation: new Probation(),
-      turns: new NodeTurns(),
+      crashIsolation: new CrashIsolation(),
+      turns: new NodePermits(),
       attempts: new RunningAttempts(clock),
       idle: new IdleCache(2 ** 28),
       refusals: new Refusals(),

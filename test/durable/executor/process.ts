@@ -9,7 +9,7 @@ import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
-import { Probation } from '../../../src/durable/entity/probation.ts';
+import { CrashIsolation } from '../../../src/durable/entity/probation.ts';
 import type { Caller, EventRequest } from '../../../src/durable/entity/queue.ts';
 import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
@@ -21,13 +21,13 @@ import type { Migrations } from '../../../src/durable/executor/migration.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { NodeTurns } from '../../../src/durable/machine/turns.ts';
+import { NodePermits } from '../../../src/durable/machine/turns.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import { readMessage } from '../../../src/durable/record/message.ts';
 import type {
-  ReadAnswer,
   ReadRequest,
+  ReadResult,
   WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
@@ -106,7 +106,7 @@ export class MemoryStore {
     this.tables.give(LIFE + 1, this.tables.shards());
   }
 
-  read(key = '1'): ReadAnswer {
+  read(key = '1'): ReadResult {
     const name = { kind: KIND, key, shard: shardOf(key), life: LIFE };
     return this.tables.read({ ...name, was: null, inbox: 100 });
   }
@@ -173,7 +173,7 @@ class Session extends TableSession {
     return Promise.reject(new Error('these tests have no feeds'));
   }
 
-  async read(request: ReadRequest): Promise<ReadAnswer> {
+  async read(request: ReadRequest): Promise<ReadResult> {
     return this.run('read', (tables) => tables.read(request));
   }
 
@@ -279,8 +279,8 @@ export class Shop {
       counters: { add: () => {}, get: () => 0 },
       form,
       envelopes,
-      probation: new Probation(),
-      turns: new NodeTurns(),
+      crashIsolation: new CrashIsolation(),
+      turns: new NodePermits(),
       attempts: new RunningAttempts(this.clock),
       idle: new IdleCache(2 ** 28),
       refusals: new Refusals(),

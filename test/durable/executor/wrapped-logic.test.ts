@@ -21,7 +21,7 @@ import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { NodeTurns } from '../../../src/durable/machine/turns.ts';
+import { NodePermits } from '../../../src/durable/machine/turns.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { VirtualClock } from './world.ts';
 
@@ -41,7 +41,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     steps: null,
     wasHalted: false,
     clock,
-    turns: new NodeTurns(),
+    turns: new NodePermits(),
     gate: new AttemptGate(clock),
     attempts: new RunningAttempts(clock),
     codec: new RecordCodec({ toParts: () => null, fromParts: () => undefined }),

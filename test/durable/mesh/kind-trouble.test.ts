@@ -2,11 +2,11 @@
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, createMachine, fromPromise, raise, setup } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
-import { AwakePlaces } from '../../../src/durable/entity/awake-places.ts';
+import { AwakeSlots } from '../../../src/durable/entity/awake-places.ts';
 import type { Entity } from '../../../src/durable/entity/entity.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
-import { TroubleCount } from '../../../src/durable/mesh/kind-trouble.ts';
+import { KindHealth } from '../../../src/durable/mesh/kind-trouble.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { list, Site, upTo } from '../entities/site.ts';
@@ -199,7 +199,7 @@ test('a long wait for a place is told, though an earlier one ends and later ones
   const entity = (key: string) => ({ place: { key } }) as Entity;
   const [a, b, c, d] = [entity('a'), entity('b'), entity('c'), entity('d')];
   const told: Entity[] = [];
-  const places = new AwakePlaces(1, clock, (each) => told.push(each));
+  const places = new AwakeSlots(1, clock, (each) => told.push(each));
   places.enter(a);
   places.enter(b);
   clock.advance(30_000);
@@ -276,7 +276,7 @@ test('the versions of a large kind are counted with pauses, beside the answers',
       return { older: 5, next: pages.length < 3 ? 'key' : null };
     },
   };
-  const count = new TroubleCount({ name: 'orders', version: 2, feeds: [] }, store, clock);
+  const count = new KindHealth({ name: 'orders', version: 2, feeds: [] }, store, clock);
   const oldAfter = async (ms: number) => {
     const answer = count.get();
     for (let passed = 0; passed < ms; passed += 100) {
@@ -298,7 +298,7 @@ test('a count that had to wait for its store hides new trouble for at most 30 s'
     feedLag: async () => [],
     versions: async () => ({ older: 0, next: null }),
   };
-  const count = new TroubleCount({ name: 'orders', version: 1, feeds: [] }, store, clock);
+  const count = new KindHealth({ name: 'orders', version: 1, feeds: [] }, store, clock);
   const slow = count.get();
   clock.advance(8_000);
   await slow;

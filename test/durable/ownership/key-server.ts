@@ -1,6 +1,6 @@
 import type { ShardHost, StoreReach } from '../../../src/durable/ownership/shard-host.ts';
 import {
-  type ReadAnswer,
+  type ReadResult,
   randomId,
   type StoreSession,
   type Tag,
@@ -47,7 +47,7 @@ interface Activation {
 }
 
 export interface KeyServerOwnership {
-  readonly life: number | null;
+  readonly leaseId: number | null;
   ownerOf(kind: string, shard: number): { readonly epoch: number };
   refused(kind: string, shard: number, epoch: number): void;
 }
@@ -254,6 +254,6 @@ export class KeyServer implements ShardHost {
   }
 }
 
-function listIn({ body }: ReadAnswer): readonly Added[] {
+function listIn({ body }: ReadResult): readonly Added[] {
   return body === null ? [] : JSON.parse(Buffer.from(body).toString());
 }

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { LifeTable } from '../../../src/durable/ownership/life-table.ts';
+import { LeaseTable } from '../../../src/durable/ownership/life-table.ts';
 import { OWNERSHIP_TIMING } from '../../../src/durable/ownership/timing.ts';
-import type { Life } from '../../../src/durable/store/entity-store.ts';
+import type { LeaseId } from '../../../src/durable/store/entity-store.ts';
 
 const OWN = 1;
 const OTHER = 2;
 
-function row(life: Life, beat: number, version = 1) {
+function row(life: LeaseId, beat: number, version = 1) {
   return { life, name: `n${life}`, beat, serves: [{ kind: 'orders', version }] };
 }
 
 /** Renewals at these times; the other life's counter moves in those marked so. */
 function watched(...renewals: readonly (readonly [atMs: number, isMoved: boolean])[]) {
-  const table = new LifeTable(OWNERSHIP_TIMING);
+  const table = new LeaseTable(OWNERSHIP_TIMING);
   table.own = OWN;
   let beat = 5;
   for (const [atMs, isMoved] of renewals) {
@@ -25,34 +25,34 @@ function watched(...renewals: readonly (readonly [atMs: number, isMoved: boolean
 describe('the lives that others renew', () => {
   it('are silent when the counter stood still for 4 s', () => {
     const table = watched([0, true], [1_000, false], [2_000, false], [3_000, false]);
-    expect(table.nextSilenceAtMs).toBe(4_000);
-    expect(table.silent(3_999)).toEqual([]);
-    expect(table.silent(4_000)).toEqual([row(OTHER, 6)]);
+    expect(table.nextExpiryAtMs).toBe(4_000);
+    expect(table.expired(3_999)).toEqual([]);
+    expect(table.expired(4_000)).toEqual([row(OTHER, 6)]);
   });
 
   it('are not silent while the counter moves', () => {
     const table = watched([0, true], [1_000, false], [2_000, true], [3_000, false], [4_000, false]);
-    expect(table.silent(4_000)).toEqual([]);
-    expect(table.nextSilenceAtMs).toBe(6_000);
+    expect(table.expired(4_000)).toEqual([]);
+    expect(table.nextExpiryAtMs).toBe(6_000);
   });
 
   it('get a new window when this node was away itself', () => {
     const table = watched([0, true], [1_000, false], [2_000, false], [3_600, false]);
-    expect(table.silent(4_000)).toEqual([]);
-    expect(table.nextSilenceAtMs).toBe(7_600);
+    expect(table.expired(4_000)).toEqual([]);
+    expect(table.nextExpiryAtMs).toBe(7_600);
   });
 
   it('are not judged while this node is away', () => {
     const table = watched([0, true], [1_000, false], [2_000, false]);
-    expect(table.silent(5_000)).toEqual([]);
+    expect(table.expired(5_000)).toEqual([]);
   });
 
   it('never include the own one', () => {
-    const table = new LifeTable(OWNERSHIP_TIMING);
+    const table = new LeaseTable(OWNERSHIP_TIMING);
     table.own = OWN;
     for (const atMs of [0, 1_000, 2_000, 3_000, 4_000]) table.read([row(OWN, 1)], atMs);
-    expect(table.silent(4_000)).toEqual([]);
-    expect(table.nextSilenceAtMs).toBe(Number.POSITIVE_INFINITY);
+    expect(table.expired(4_000)).toEqual([]);
+    expect(table.nextExpiryAtMs).toBe(Number.POSITIVE_INFINITY);
   });
 
   it('stay ended, although a renewal under way still names them', () => {
@@ -72,7 +72,7 @@ describe('the lives that others renew', () => {
   });
 
   it('are news when one comes, goes, or serves something else', () => {
-    const table = new LifeTable(OWNERSHIP_TIMING);
+    const table = new LeaseTable(OWNERSHIP_TIMING);
     expect(table.read([row(OWN, 1)], 0)).toBe(true);
     expect(table.read([row(OWN, 2)], 1_000)).toBe(false);
     expect(table.read([row(OWN, 3), row(OTHER, 1)], 2_000)).toBe(true);

@@ -1,7 +1,7 @@
 /** Ways to own shards that look right. Each is planted, and has to be found. */
 import { afterEach, describe, expect, it, test, vi } from 'vitest';
 import { OWNERSHIP_TIMING } from '../../../src/durable/ownership/timing.ts';
-import type { EntityName, Life } from '../../../src/durable/store/entity-store.ts';
+import type { EntityName, LeaseId } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { inGate } from '../../support/gate.ts';
@@ -76,7 +76,7 @@ describe('the campaign finds', () => {
     [
       'nodes that do not prove that they live',
       'ended',
-      () => ({ timing: { hurryMs: OWNERSHIP_TIMING.renewMs } }),
+      () => ({ timing: { rapidRenewMs: OWNERSHIP_TIMING.renewMs } }),
     ],
   ];
   it.each(inGate(mistakes, mistakes.slice(0, 1)))(
@@ -132,7 +132,7 @@ function ignoreCounters(): WorldOptions {
 /** The store itself ends lives whose last renewal is too old by its date. */
 function endLivesByDate(clock: TestClock): void {
   const { renew } = MemoryTables.prototype;
-  const renewedAt = new Map<Life, number>();
+  const renewedAt = new Map<LeaseId, number>();
   vi.spyOn(MemoryTables.prototype, 'renew').mockImplementation(function (this: MemoryTables, life) {
     const now = clock.wallNow();
     for (const [other, at] of renewedAt) {
@@ -148,7 +148,7 @@ function endLivesByDate(clock: TestClock): void {
  * the row of its record.
  */
 function judgeOwnersEarly(clock: TestClock): void {
-  const former = new Map<string, { readonly life: Life | null; readonly untilMs: number }>();
+  const former = new Map<string, { readonly life: LeaseId | null; readonly untilMs: number }>();
   const idOf = ({ kind, shard }: { kind: string; shard: number }) => `${shard} ${kind}`;
   const ownerIn = (tables: MemoryTables, id: string) =>
     tables.shards().find((row) => idOf(row) === id)?.life ?? null;

@@ -287,7 +287,7 @@ describe('without the store', () => {
     const world = new World();
     const node = await world.add('a', { fate: () => ({ lost: 'refused' }) });
     await world.run(5_000);
-    expect(node.ownership.life).toBeNull();
+    expect(node.ownership.leaseId).toBeNull();
     node.fate = null;
     expect(await world.run(1_000, () => world.isEven())).toBe(true);
   });
@@ -295,13 +295,13 @@ describe('without the store', () => {
   it('one node alone loses its shards to the others, and joins again', async () => {
     const world = await started('abc');
     const a = nodeOf(world, 'a');
-    const { life } = a.ownership;
+    const { leaseId: life } = a.ownership;
     a.fate = () => ({ lost: 'request' });
     await world.run(6_500);
     expect(nodeOf(world, 'b').ownership.ownerOf(KIND, a.mine()[0] ?? -1).node).not.toBe('a');
     a.fate = null;
     expect(await world.run(3_000, () => world.isEven())).toBe(true);
-    expect(a.ownership.life).not.toBe(life);
+    expect(a.ownership.leaseId).not.toBe(life);
   });
 });
 
@@ -329,7 +329,7 @@ describe('what other nodes say', () => {
   ])('is ignored when it is %s', async (_, message) => {
     const world = await started('ab');
     const [a] = world.running;
-    a?.ownership.heard(message, 'b');
+    a?.ownership.receive(message, 'b');
     await world.run(1_000);
     expect(world.isEven()).toBe(true);
     expect(a?.ownership.ownerOf(KIND, 24)).toEqual({ node: null, epoch: 0 });
@@ -343,8 +343,8 @@ describe('what other nodes say', () => {
     await world.run(500);
     const shard = a.mine().find((each) => a.keys.told.includes(`prepare ${KIND} ${each}`)) ?? -1;
     const { epoch } = a.ownership.ownerOf(KIND, shard);
-    const life = nodeOf(world, 'b').ownership.life;
-    a.ownership.heard({ type: 'owner', life, shards: [[KIND, shard, epoch + 1]] }, 'b');
+    const life = nodeOf(world, 'b').ownership.leaseId;
+    a.ownership.receive({ type: 'owner', life, shards: [[KIND, shard, epoch + 1]] }, 'b');
     expect(a.mine()).not.toContain(shard);
     await world.run(1_000);
     expect(a.keys.told.filter((text) => text.startsWith('finish')).join()).not.toMatch(
@@ -357,10 +357,10 @@ describe('a session that only one side has lost', () => {
   it('costs no life, since others pass the doubt on', async () => {
     const world = await started('abc');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
-    const { life } = b.ownership;
+    const { leaseId: life } = b.ownership;
     world.partUnnoticed(a, b);
     await world.run(5_000);
-    expect(b.ownership.life).toBe(life);
+    expect(b.ownership.leaseId).toBe(life);
     expect(world.wrongs).toEqual([]);
   });
 });
@@ -372,7 +372,7 @@ it('a node that has left does nothing more', async () => {
   await world.run(1_500);
   const before = world.statements.length;
   expect(a.clock.pending).toBe(0);
-  a.ownership.heard({ type: 'hello', life: 5, isReply: false }, 'b');
+  a.ownership.receive({ type: 'hello', life: 5, isReply: false }, 'b');
   a.ownership.serve('late', 1);
   await a.ownership.leave(1_000);
   await world.run(5_000);

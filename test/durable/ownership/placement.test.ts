@@ -1,13 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { evenOut, heirOf } from '../../../src/durable/ownership/placement.ts';
+import { evenOut, preferredSuccessor } from '../../../src/durable/ownership/placement.ts';
 import { candidatesFor, rankOf } from '../../../src/durable/ownership/ranks.ts';
-import type { Life } from '../../../src/durable/store/entity-store.ts';
+import type { LeaseId } from '../../../src/durable/store/entity-store.ts';
 
 const KIND = 'orders';
 
 describe('candidates for the shards of a kind', () => {
-  const row = (life: Life, ...serves: readonly (readonly [kind: string, version: number])[]) => ({
+  const row = (
+    life: LeaseId,
+    ...serves: readonly (readonly [kind: string, version: number])[]
+  ) => ({
     life,
     name: `n${life}`,
     beat: 0,
@@ -41,15 +44,15 @@ const lives = fc.uniqueArray(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }
 
 describe('the heir of a free shard', () => {
   it('is nobody without lives', () => {
-    expect(heirOf(KIND, 1, [])).toBeNull();
+    expect(preferredSuccessor(KIND, 1, [])).toBeNull();
   });
 
   it('is the same on every node, whatever the order of the lives', () => {
     fc.assert(
       fc.property(lives, fc.nat(255), (some, shard) => {
-        const heir = heirOf(KIND, shard, some);
+        const heir = preferredSuccessor(KIND, shard, some);
         expect(some).toContain(heir);
-        expect(heirOf(KIND, shard, [...some].reverse())).toBe(heir);
+        expect(preferredSuccessor(KIND, shard, [...some].reverse())).toBe(heir);
       }),
     );
   });
@@ -57,10 +60,10 @@ describe('the heir of a free shard', () => {
   it('stays when another life ends', () => {
     fc.assert(
       fc.property(lives, fc.nat(255), (some, shard) => {
-        const heir = heirOf(KIND, shard, some);
+        const heir = preferredSuccessor(KIND, shard, some);
         for (const gone of some.filter((life) => life !== heir)) {
           expect(
-            heirOf(
+            preferredSuccessor(
               KIND,
               shard,
               some.filter((life) => life !== gone),
@@ -72,10 +75,10 @@ describe('the heir of a free shard', () => {
   });
 
   it('is each life about as often', () => {
-    const counts = new Map<Life | null, number>();
+    const counts = new Map<LeaseId | null, number>();
     const some = [11, 2 ** 40 + 3, 2 ** 52 + 9, 77];
     for (let shard = 0; shard < 1_000; shard += 1) {
-      const heir = heirOf(KIND, shard, some);
+      const heir = preferredSuccessor(KIND, shard, some);
       counts.set(heir, (counts.get(heir) ?? 0) + 1);
     }
     expect(Math.min(...counts.values())).toBeGreaterThan(200);
@@ -83,7 +86,7 @@ describe('the heir of a free shard', () => {
 });
 
 describe('evening out', () => {
-  it.each<[string, readonly (Life | null)[], readonly Life[], readonly Life[]]>([
+  it.each<[string, readonly (LeaseId | null)[], readonly LeaseId[], readonly LeaseId[]]>([
     ['leaves even shares alone', [1, 2, 1, 2], [1, 2], [1, 2, 1, 2]],
     ['leaves the odd shard where it is', [1, 2, 2], [1, 2], [1, 2, 2]],
     [

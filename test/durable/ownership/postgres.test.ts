@@ -52,10 +52,10 @@ describePostgres('ownership on PostgreSQL', () => {
       clock: systemClock,
       random: systemRandom,
       mesh: {
-        say: (message, to) => {
+        send: (message, to) => {
           for (const [name, member] of members) {
             if (name !== node && (to ?? name) === name) {
-              systemClock.setTimeout(() => member.ownership.heard(message, node), 0);
+              systemClock.setTimeout(() => member.ownership.receive(message, node), 0);
             }
           }
         },

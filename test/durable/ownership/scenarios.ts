@@ -123,7 +123,7 @@ export async function disturbed(
   options: WorldOptions,
 ): Promise<string | null> {
   const world = await threeNodes(options);
-  const lives = () => world.running.map(({ ownership }) => ownership.life).join();
+  const lives = () => world.running.map(({ ownership }) => ownership.leaseId).join();
   const before = lives();
   await disturb(world);
   await world.run(5_000);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ShardHost } from '../../../src/durable/ownership/shard-host.ts';
 import { ShardTable } from '../../../src/durable/ownership/shard-table.ts';
-import type { Life } from '../../../src/durable/store/entity-store.ts';
+import type { LeaseId } from '../../../src/durable/store/entity-store.ts';
 
 const KIND = 'orders';
 const OWN = 1;
@@ -20,10 +20,15 @@ function table() {
     reached: () => {},
   };
   const shards = new ShardTable(host);
-  shards.live(OWN);
-  const read = (life: Life | null, epoch: number, askedAt = shards.turn(), isFree = false) =>
-    shards.read([{ kind: KIND, shard: 3, life, epoch, isFree, isMarked: true }], askedAt, 50);
-  const learn = (life: Life, epoch: number) => shards.learn({ kind: KIND, shard: 3, life, epoch });
+  shards.setOwnLease(OWN);
+  const read = (
+    life: LeaseId | null,
+    epoch: number,
+    askedAt = shards.nextSequence(),
+    isFree = false,
+  ) => shards.read([{ kind: KIND, shard: 3, life, epoch, isFree, isMarked: true }], askedAt, 50);
+  const learn = (life: LeaseId, epoch: number) =>
+    shards.learn({ kind: KIND, shard: 3, life, epoch });
   const known = () => shards.get(KIND, 3);
   return { told, shards, read, learn, known };
 }
@@ -48,7 +53,7 @@ describe('what a node knows of a shard', () => {
 
   it('is not undone by a map that was asked for earlier', () => {
     const { told, shards, read, learn } = table();
-    const askedAt = shards.turn();
+    const askedAt = shards.nextSequence();
     learn(OWN, 5);
     read(OTHER, 4, askedAt);
     read(null, 5, askedAt, true);
@@ -77,7 +82,7 @@ describe('what a node knows of a shard', () => {
   it('is in doubt until the next map', () => {
     const { told, shards, read, known } = table();
     read(OWN, 4);
-    const askedAt = shards.turn();
+    const askedAt = shards.nextSequence();
     shards.doubt(KIND, 3);
     read(OWN, 4, askedAt);
     expect(known()).toMatchObject({ life: null, state: 'remote' });
@@ -88,14 +93,14 @@ describe('what a node knows of a shard', () => {
   it('goes with the life', () => {
     const { told, shards, read } = table();
     read(OWN, 4);
-    shards.live(null);
-    shards.live(7);
+    shards.setOwnLease(null);
+    shards.setOwnLease(7);
     expect(told).toEqual(['gained 3 at 4', 'lost 3']);
   });
 
   it('remembers since when a shard is free', () => {
     const { shards, read, known } = table();
-    read(OTHER, 4, shards.turn(), true);
+    read(OTHER, 4, shards.nextSequence(), true);
     expect(known()).toMatchObject({ life: null, freeSinceMs: 50 });
     read(OTHER, 5);
     expect(known()).toMatchObject({ life: OTHER, freeSinceMs: null });

@@ -1,16 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { createActor, initialTransition, transition } from 'xstate';
-import {
-  type StandingEvent,
-  standingMachine,
-} from '../../../src/durable/ownership/standing-chart.ts';
+import { type LeaseEvent, leaseMachine } from '../../../src/durable/ownership/standing-chart.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { eventTable, leafOf } from '../../machines/event-table.ts';
 
-const joined: StandingEvent = { type: 'joined', life: 7 };
-const leave: StandingEvent = { type: 'leave', limitMs: 1_000 };
+const joined: LeaseEvent = { type: 'joined', life: 7 };
+const leave: LeaseEvent = { type: 'leave', limitMs: 1_000 };
 
-const EVENTS: Record<string, StandingEvent> = {
+const EVENTS: Record<string, LeaseEvent> = {
   joined,
   ended: { type: 'ended' },
   leave,
@@ -18,16 +15,16 @@ const EVENTS: Record<string, StandingEvent> = {
   over: { type: 'over' },
 };
 
-const GIVEN: Record<string, readonly StandingEvent[]> = {
+const GIVEN: Record<string, readonly LeaseEvent[]> = {
   joining: [],
   serving: [joined],
   handing: [joined, leave],
   ending: [joined, leave, { type: 'emptied' }],
 };
 
-function reach(events: readonly StandingEvent[]) {
-  let [snapshot, actions] = initialTransition(standingMachine);
-  for (const event of events) [snapshot, actions] = transition(standingMachine, snapshot, event);
+function reach(events: readonly LeaseEvent[]) {
+  let [snapshot, actions] = initialTransition(leaseMachine);
+  for (const event of events) [snapshot, actions] = transition(leaseMachine, snapshot, event);
   const names = actions.map(({ type }) => type).filter((name) => !name.startsWith('xstate.'));
   return { snapshot, names };
 }
@@ -69,7 +66,7 @@ describe('the standing of a node', () => {
     const clock = new TestClock();
     const done: string[] = [];
     const note = (name: string) => () => done.push(`${clock.now()} ${name}`);
-    const machine = standingMachine.provide({
+    const machine = leaseMachine.provide({
       actions: {
         takeLife: note('takeLife'),
         serve: note('serve'),
@@ -96,7 +93,7 @@ describe('the standing of a node', () => {
 
   it('fails loudly without its effects', () => {
     const errors: unknown[] = [];
-    const actor = createActor(standingMachine);
+    const actor = createActor(leaseMachine);
     actor.subscribe({ error: (error) => errors.push(error) });
     actor.start();
     expect(errors.map(String)).toEqual(['Error: no takeLife action was provided for the standing']);

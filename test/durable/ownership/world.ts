@@ -62,7 +62,7 @@ export class WorldNode {
       clock: this.clock,
       random,
       mesh: {
-        say: (message, to) => world.say(this, message, to),
+        send: (message, to) => world.say(this, message, to),
         probe: (other) => world.probe(this, other),
       },
       host: this.keys,
@@ -204,7 +204,7 @@ export class World {
       if (this.random.float() < (this.options.messageLoss ?? 0)) continue;
       const copy: unknown = JSON.parse(JSON.stringify(message));
       node.clock.deliver(() => {
-        if (this.#sessions.has(idOf(from, node))) node.ownership.heard(copy, from.name);
+        if (this.#sessions.has(idOf(from, node))) node.ownership.receive(copy, from.name);
       }, 0.5);
     }
   }
@@ -290,7 +290,7 @@ export class World {
         return renewal;
       },
       end: async (life, beat) => {
-        const victim = [...this.nodes.values()].find(({ ownership }) => ownership.life === life);
+        const victim = [...this.nodes.values()].find(({ ownership }) => ownership.leaseId === life);
         const { renewedAtMs = 0, disturbedAtMs = 0 } = victim ?? {};
         const isHealthy = this.clock.now() - Math.max(renewedAtMs, 0) < 1_200;
         const isCalm = this.clock.now() - disturbedAtMs > 1_500;

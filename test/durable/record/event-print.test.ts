@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { eventPrint } from '../../../src/durable/record/event-print.ts';
+import { eventHash } from '../../../src/durable/record/event-print.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 
 const codec = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
-const printOf = (event: object) => eventPrint(event, codec);
+const printOf = (event: object) => eventHash(event, codec);
 
 test('equal events have one print, whatever the order of their fields', () => {
   const event = { type: 'pay', order: { id: 7, tags: ['a', 'b'] } };

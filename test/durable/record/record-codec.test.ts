@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { eventPrint } from '../../../src/durable/record/event-print.ts';
+import { eventHash } from '../../../src/durable/record/event-print.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { Reader } from '../../../src/wire/payload/reader.ts';
 
@@ -70,7 +70,7 @@ test('parts are made in their order, with limits of their own, and may use the c
 });
 
 test('the print of an event leaves out the fields of its errors, as a message does', () => {
-  const print = (error: Error) => eventPrint({ type: 'failed', error }, codec);
+  const print = (error: Error) => eventHash({ type: 'failed', error }, codec);
   const sent = Object.assign(new Error('bad'), { name: 'TypeError' });
   expect(print(Object.assign(new TypeError('bad'), { status: 503 }))).toBe(print(sent));
 });

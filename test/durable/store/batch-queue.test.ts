@@ -16,7 +16,7 @@ function newQueue(width = 1, bytes = 0, earlyBatch?: number) {
   const queue = new BatchQueue<string, string>({
     store: 'test',
     clock,
-    width,
+    concurrency: width,
     maxBatch: 500,
     ...(earlyBatch !== undefined && { earlyBatch }),
     bytesOf: (item) => (item.startsWith('large') ? 20_000_000 : bytes),
@@ -221,7 +221,7 @@ describe('a batch queue', () => {
     const queue = new BatchQueue<string, string>({
       store: 'test',
       clock,
-      width: 1,
+      concurrency: 1,
       maxBatch: 500,
       bytesOf: () => 0,
       run: (items) => {

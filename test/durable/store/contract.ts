@@ -3,8 +3,8 @@ import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import {
   type DueEntity,
   type EntityStore,
-  type InboxPlace,
-  type Life,
+  type InboxPosition,
+  type LeaseId,
   type ReadRequest,
   type RecordColumns,
   type RelayBatch,
@@ -16,7 +16,7 @@ import {
   type WaitingQuery,
   type WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
-import type { DeadFilter } from '../../../src/durable/store/letters.ts';
+import type { DeadLetterFilter } from '../../../src/durable/store/letters.ts';
 import { DURABLE } from '../../../src/limits.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { systemRandom } from '../../../src/system/random.ts';
@@ -60,7 +60,7 @@ export function newMessage(key: string, body: string, changes: Partial<SentRow> 
 
 /** A write of a record that is not there yet. */
 export function newRecord(
-  life: Life,
+  life: LeaseId,
   key: string,
   changes: Partial<WriteRequest> = {},
 ): WriteRequest {
@@ -79,7 +79,7 @@ export function newRecord(
   };
 }
 
-function load(life: Life, key: string, changes: Partial<ReadRequest> = {}): ReadRequest {
+function load(life: LeaseId, key: string, changes: Partial<ReadRequest> = {}): ReadRequest {
   return { kind: KIND, key, shard: SHARD, life, was: null, ...changes };
 }
 
@@ -147,14 +147,14 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
-  async function join(on: StoreSession, name = 'a'): Promise<Life> {
+  async function join(on: StoreSession, name = 'a'): Promise<LeaseId> {
     const life = newId();
     await on.join(life, name, [{ kind: KIND, version: 1 }], SHARDS);
     return life;
   }
 
   /** A life that owns all shards. */
-  async function owner(on: StoreSession): Promise<Life> {
+  async function owner(on: StoreSession): Promise<LeaseId> {
     const life = await join(on);
     expect(await on.claim(life, await on.shards())).toHaveLength(SHARDS);
     return life;
@@ -891,7 +891,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       await send([newMessage('a', '1'), newMessage('b', '2'), newMessage('a', '3')]);
       await refuse('a', 1_000);
       await refuse('b', 2_000);
-      const page = async (limit: number, filter: DeadFilter) =>
+      const page = async (limit: number, filter: DeadLetterFilter) =>
         (await on.deadLetters(KIND, limit, filter)).map(({ body }) => plain(body));
       const [, after] = await on.deadLetters(KIND, 2);
       expect(await page(2, {})).toEqual(['2', '3']);
@@ -1656,7 +1656,7 @@ async function waitingKeys(
   changes: Partial<WaitingQuery> = {},
 ): Promise<WaitingPage['keys']> {
   const found: WaitingPage['keys'][number][] = [];
-  let after: InboxPlace | null = null;
+  let after: InboxPosition | null = null;
   for (let page = 0; page < 99; page += 1) {
     const { keys, next }: WaitingPage = await on.waiting({ ...POLL, ...changes, after });
     found.push(...keys);

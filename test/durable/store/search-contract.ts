@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { indexChanges } from '../../../src/durable/entity/indexed-fields.ts';
 import type {
-  Life,
+  LeaseId,
   RecordColumns,
   StoreSession,
   WriteRequest,
@@ -28,7 +28,7 @@ const ALL: Search = {
   before: null,
 };
 
-type NewRecord = (life: Life, key: string, changes?: Partial<WriteRequest>) => WriteRequest;
+type NewRecord = (life: LeaseId, key: string, changes?: Partial<WriteRequest>) => WriteRequest;
 
 export function searchContract(session: () => Promise<StoreSession>, newRecord: NewRecord): void {
   async function shop() {

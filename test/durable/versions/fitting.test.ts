@@ -11,7 +11,7 @@ import {
   sendTo,
 } from 'xstate';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
-import { fitRecord } from '../../../src/durable/executor/fit.ts';
+import { reconcileRecord } from '../../../src/durable/executor/fit.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import type { Migrations } from '../../../src/durable/index.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
@@ -121,7 +121,7 @@ test('a spawned child of format 1 does not become a new invocation of its actor'
     messages: [],
   };
   const kind = { name: 'k', machine, version: 1, migrations: {}, policies: LEGACY_POLICIES };
-  const fit = fitRecord(record, 1, kind);
+  const fit = reconcileRecord(record, 1, kind);
   expect(Object.keys(fit.record.root.children ?? {})).toEqual(['w1']);
   expect(fit.misfits).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);
 });

@@ -1,7 +1,7 @@
 /** E6: the owners of a shard write one after the other, and no life is ended that goes on. */
 import type {
   EntityName,
-  Life,
+  LeaseId,
   Renewal,
   Served,
   ShardClaim,
@@ -33,7 +33,7 @@ interface Known {
 /** Keeps a record of its own, whatever the tables believe. */
 export class WatchedTables extends MemoryTables {
   readonly #host: TablesHost;
-  readonly #lives = new Map<Life, Known>();
+  readonly #lives = new Map<LeaseId, Known>();
   /** The last epoch of each life in each shard. */
   readonly #tenures = new Map<string, number>();
   /** The epoch in which each entity was written last. */
@@ -59,20 +59,20 @@ export class WatchedTables extends MemoryTables {
     return nodes;
   }
 
-  override join(life: Life, name: string, serves: readonly Served[], shards: number): void {
+  override join(life: LeaseId, name: string, serves: readonly Served[], shards: number): void {
     super.join(life, name, serves, shards);
     const beat = this.#lives.get(life)?.beat ?? 0;
     this.#lives.set(life, { node: name, renewedAtMs: this.#host.now(), beat });
   }
 
-  override renew(life: Life): Renewal {
+  override renew(life: LeaseId): Renewal {
     const known = this.#lives.get(life);
     const renewedAtMs = this.#host.now();
     if (known) this.#lives.set(life, { ...known, renewedAtMs, beat: known.beat + 1 });
     return super.renew(life);
   }
 
-  override end(life: Life, beat: number | null): boolean {
+  override end(life: LeaseId, beat: number | null): boolean {
     const isOver = super.end(life, beat);
     const known = this.#lives.get(life);
     // A node ends its own life without a beat.
@@ -81,11 +81,11 @@ export class WatchedTables extends MemoryTables {
     return isOver;
   }
 
-  override claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  override claim(life: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#owned(life, super.claim(life, shards));
   }
 
-  override give(to: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  override give(to: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#owned(to, super.give(to, shards));
   }
 
@@ -101,7 +101,7 @@ export class WatchedTables extends MemoryTables {
     return true;
   }
 
-  #owned(life: Life, claims: readonly ShardClaim[]): readonly ShardClaim[] {
+  #owned(life: LeaseId, claims: readonly ShardClaim[]): readonly ShardClaim[] {
     for (const claim of claims) this.#tenures.set(tenureOf(claim, life), claim.epoch);
     return claims;
   }
@@ -115,6 +115,6 @@ export class WatchedTables extends MemoryTables {
   }
 }
 
-function tenureOf({ kind, shard }: Pick<EntityName, 'kind' | 'shard'>, life: Life): string {
+function tenureOf({ kind, shard }: Pick<EntityName, 'kind' | 'shard'>, life: LeaseId): string {
   return `${shard} ${life} ${kind}`;
 }

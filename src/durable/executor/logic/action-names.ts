@@ -27,7 +27,7 @@ import {
 import type { StoredAction } from '../../record/entity-record.ts';
 import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
-import { ActorPlace, withActors } from './places.ts';
+import { ActorPlaceholder, withActors } from './places.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;
@@ -72,7 +72,7 @@ export class ActionNames {
   again(
     stored: StoredAction,
     host: EffectHost,
-    actorAt: (place: ActorPlace) => AnyActorRef,
+    actorAt: (place: ActorPlaceholder) => AnyActorRef,
   ): Effect {
     const { name, key, step, at, id } = stored;
     const exec = this.#find(name, this.#root, this.#rootName);
@@ -83,7 +83,7 @@ export class ActionNames {
     }
     // The machine of the action may not have been wrapped yet.
     if (!this.#names.has(exec)) this.#names.set(exec, name);
-    const self = actorAt(new ActorPlace(at, id));
+    const self = actorAt(new ActorPlaceholder(at, id));
     const restored = <T>(value: T) => withActors(value, actorAt, (error) => host.warn(error));
     const event = restored(stored.event);
     const context = stored.context ? restored(stored.context.value) : self.getSnapshot().context;

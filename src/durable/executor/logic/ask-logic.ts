@@ -16,7 +16,7 @@ import type { Asked } from '../../machine/other-entities.ts';
 import type { Answer } from '../../record/entity-record.ts';
 import { keyFault } from '../../store/storable.ts';
 import { hostOf } from './hosts.ts';
-import { type CodeState, ended, firstState, GO_ON, tellSelf, without } from './invoked-state.ts';
+import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
 
 /**
  * The event that delivers a reply. A timeout is a delayed event of this type that carries a
@@ -59,7 +59,7 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
       const host = hostOf(scope);
       // The record had a promise under this id, or a migration has added the invocation.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
-      else tellSelf(scope, { type: GO_ON });
+      else sendToSelf(scope, { type: GO_ON });
     },
     transition: (state: CodeState, event, scope) => {
       if (state.status !== 'active') return state;

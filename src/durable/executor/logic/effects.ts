@@ -7,7 +7,7 @@ import type { Delayed } from '../../../xstate/actions.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
-import type { NodeTurns } from '../../machine/turns.ts';
+import type { NodePermits } from '../../machine/turns.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 
@@ -68,7 +68,7 @@ export interface EffectHost {
   /** The record being restored was marked as halted or unreadable. */
   readonly wasHalted: boolean;
   readonly clock: Clock;
-  readonly turns: NodeTurns;
+  readonly turns: NodePermits;
   readonly gate: AttemptGate;
   readonly attempts: RunningAttempts;
   /** Encodes values that contain no actors of the entity. */

@@ -36,7 +36,7 @@ export function without(stored: object, ...fields: readonly ('step' | 'asked')[]
   return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
 }
 
-export function tellSelf({ self, system }: AnyActorScope, event: AnyEventObject): void {
+export function sendToSelf({ self, system }: AnyActorScope, event: AnyEventObject): void {
   relay(system, self, self, event);
 }
 

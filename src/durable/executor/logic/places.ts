@@ -25,7 +25,7 @@ export interface EndedState {
 const STOPPED: EndedState = { status: 'stopped' };
 
 /** Represents an actor of the entity in a stored value, until that actor has been restored. */
-export class ActorPlace {
+export class ActorPlaceholder {
   /** Null for an actor that had ended when the record was written. */
   readonly path: ActorPath | null;
   /** The id as the application gave it, which may be a number. */
@@ -53,19 +53,21 @@ export class ActorPlace {
 }
 
 /** Decodes an ended actor from `[id]` or `[id, state, number]`. Undefined for other input. */
-export function endedPlace([id, state, number]: readonly unknown[]): ActorPlace | undefined {
+export function endedPlaceholder([id, state, number]: readonly unknown[]):
+  | ActorPlaceholder
+  | undefined {
   if (!isActorId(id)) return undefined;
   const isState = typeof state === 'object' && state !== null && 'status' in state;
   // In format 1, only the id distinguishes ended actors.
-  if (!isState) return new ActorPlace(null, id, STOPPED, `id ${id}`);
+  if (!isState) return new ActorPlaceholder(null, id, STOPPED, `id ${id}`);
   const identity = typeof number === 'number' ? `number ${number}` : null;
-  return new ActorPlace(null, id, state as EndedState, identity);
+  return new ActorPlaceholder(null, id, state as EndedState, identity);
 }
 
 const ended = new WeakMap<object, EndedState>();
 
 /** Creates a stub for an actor that has ended. It has the last snapshot and drops all events. */
-export function endedActor(place: ActorPlace, root: AnyActorRef, warn: Warn): AnyActorRef {
+export function endedActor(place: ActorPlaceholder, root: AnyActorRef, warn: Warn): AnyActorRef {
   const { id, givenId, state } = place;
   const actor: AnyActorRef = createEmptyActor();
   rename({ self: actor }, givenId);
@@ -107,7 +109,7 @@ export function keptStateOf(actor: object): EndedState | undefined {
   return ended.get(actor);
 }
 
-type ActorAt = (place: ActorPlace) => unknown;
+type ActorAt = (place: ActorPlaceholder) => unknown;
 
 /**
  * Replaces each placeholder with its actor, and returns the same value if it contains none. `warn`
@@ -119,7 +121,7 @@ export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
 
 function replaced(value: unknown, actorAt: ActorAt, warn: Warn | undefined): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof ActorPlace) return actorAt(value);
+  if (value instanceof ActorPlaceholder) return actorAt(value);
   if (warn && value instanceof Error) watchLeftOut(value, warn);
   const inside = (part: unknown) => replaced(part, actorAt, warn);
   if (Array.isArray(value)) {

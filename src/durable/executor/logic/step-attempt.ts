@@ -7,9 +7,9 @@ import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits.ts';
 import type { Timer } from '../../../ports.ts';
 import { type AttemptArgs, runAttempt, type StepRules } from '../../machine/attempts.ts';
-import type { Turn } from '../../machine/turns.ts';
+import type { Permit } from '../../machine/turns.ts';
 import type { EffectHost } from './effects.ts';
-import { tellSelf } from './invoked-state.ts';
+import { sendToSelf } from './invoked-state.ts';
 
 /**
  * The events of a step's actor. Like `GO_ON`, they have a prefix that external events cannot use.
@@ -30,7 +30,7 @@ export function stepName({ src, id }: AnyActorRef): string {
   return typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
 }
 
-export class StepAttempt implements Turn {
+export class StepAttempt implements Permit {
   readonly #rules: StepRules;
   readonly #scope: AnyActorScope;
   readonly #host: EffectHost;
@@ -188,7 +188,7 @@ export class StepAttempt implements Turn {
   }
 
   #send(type: string, data?: unknown): void {
-    if (!this.#host.isDeaf && this.#isActive) tellSelf(this.#scope, { type, data });
+    if (!this.#host.isDeaf && this.#isActive) sendToSelf(this.#scope, { type, data });
   }
 
   /**

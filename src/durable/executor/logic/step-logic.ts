@@ -19,7 +19,7 @@ import { isLastError, retryDelayMs, type StepRules } from '../../machine/attempt
 import { ownKeyOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
-import { type CodeState, ended, firstState, GO_ON, tellSelf, without } from './invoked-state.ts';
+import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
 import { STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
 
 const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
@@ -109,7 +109,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       const host = hostOf(scope);
       // The parent receives no events while it is restored, so the step resumes afterwards.
       if (host.isRestoring) host.goOnAt(scope.self, step?.retryAt ?? host.clock.wallNow());
-      else tellSelf(scope, { type: GO_ON });
+      else sendToSelf(scope, { type: GO_ON });
     },
     transition: (state: CodeState, { type, data }, scope) => {
       if (state.status !== 'active') return state;

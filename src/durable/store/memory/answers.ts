@@ -1,6 +1,6 @@
 import { DURABLE } from '../../../limits.ts';
-import type { StoredAnswer } from '../entity-store.ts';
-import { compareTexts } from '../orders.ts';
+import type { StoredReceipt } from '../entity-store.ts';
+import { compareStrings } from '../orders.ts';
 import { SortedSet } from './sorted-set.ts';
 
 class ReceiptRow {
@@ -11,7 +11,7 @@ class ReceiptRow {
   readonly until: number;
   answer: Uint8Array;
 
-  constructor(entity: string, { id, print, until, answer }: StoredAnswer, born: number | null) {
+  constructor(entity: string, { id, print, until, answer }: StoredReceipt, born: number | null) {
     this.entity = entity;
     this.born = born;
     this.id = id;
@@ -20,24 +20,24 @@ class ReceiptRow {
     this.answer = new Uint8Array(answer);
   }
 
-  copy(): StoredAnswer {
+  copy(): StoredReceipt {
     return { id: this.id, print: this.print, until: this.until, answer: this.answer.slice() };
   }
 }
 
 /** The receipts of events with an idempotency key. `entity` is a string made of kind and key. */
-export class Answers {
+export class ReceiptTable {
   /** The receipts by entity, then by idempotency key. */
   readonly #entities = new Map<string, Map<string, ReceiptRow>>();
   readonly #byExpiry = new SortedSet<ReceiptRow>(
-    (a, b) => a.until - b.until || compareTexts(a.entity, b.entity) || compareTexts(a.id, b.id),
+    (a, b) => a.until - b.until || compareStrings(a.entity, b.entity) || compareStrings(a.id, b.id),
   );
 
   get(entity: string): ReadonlyMap<string, ReceiptRow> | undefined {
     return this.#entities.get(entity);
   }
 
-  set(entity: string, answer: StoredAnswer, born: number | null): void {
+  set(entity: string, answer: StoredReceipt, born: number | null): void {
     const rows = this.#entities.get(entity) ?? new Map<string, ReceiptRow>();
     const replaced = rows.get(answer.id);
     if (replaced !== undefined) this.#byExpiry.delete(replaced);

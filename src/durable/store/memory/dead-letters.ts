@@ -1,8 +1,13 @@
 import { DURABLE } from '../../../limits.ts';
-import type { DeadRow, RefusedRow } from '../entity-store.ts';
+import type { DeadLetterRow, RefusedRow } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
-import { type DeadFilter, type DeadPlace, type DeadTaking, NEWEST } from '../letters.ts';
-import { compareTexts } from '../orders.ts';
+import {
+  type DeadLetterFilter,
+  type DeadLetterPosition,
+  NEWEST,
+  type TakeDeadRequest,
+} from '../letters.ts';
+import { compareStrings } from '../orders.ts';
 import type { Message } from './inbox.ts';
 import { SortedSet } from './sorted-set.ts';
 
@@ -11,14 +16,14 @@ interface Addressee {
   readonly key: string;
 }
 
-type DeadLetter = DeadRow & Addressee & Pick<Message, 'once' | 'bytes'>;
+type DeadLetter = DeadLetterRow & Addressee & Pick<Message, 'once' | 'bytes'>;
 
-function byAge(a: DeadPlace, b: DeadPlace): number {
+function byAge(a: DeadLetterPosition, b: DeadLetterPosition): number {
   return a.at - b.at || a.id - b.id;
 }
 
 function byAddressee(a: Addressee, b: Addressee): number {
-  return compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key);
+  return compareStrings(a.kind, b.kind) || compareStrings(a.key, b.key);
 }
 
 /** The refused messages of one cluster. */
@@ -26,7 +31,7 @@ export class DeadLetters {
   readonly #byAddressee = new SortedSet<DeadLetter>((a, b) => byAddressee(a, b) || a.id - b.id);
   readonly #oldestFirst = new SortedSet<DeadLetter>(byAge);
   readonly #newestOfKind = new SortedSet<DeadLetter>(
-    (a, b) => compareTexts(a.kind, b.kind) || b.at - a.at || b.id - a.id,
+    (a, b) => compareStrings(a.kind, b.kind) || b.at - a.at || b.id - a.id,
   );
   readonly #indexes = [this.#byAddressee, this.#oldestFirst, this.#newestOfKind];
 
@@ -40,7 +45,11 @@ export class DeadLetters {
     for (const index of this.#indexes) index.add(letter);
   }
 
-  newest(kind: string, limit: number, { key, after = NEWEST }: DeadFilter): readonly DeadRow[] {
+  newest(
+    kind: string,
+    limit: number,
+    { key, after = NEWEST }: DeadLetterFilter,
+  ): readonly DeadLetterRow[] {
     const { rows } = firstMessages(this.#before(kind, key, after), limit);
     return rows.map(({ key, id, at, reason, error, body, event }) => {
       return { key, id, at, reason, error, body: body?.slice() ?? null, event };
@@ -48,13 +57,13 @@ export class DeadLetters {
   }
 
   count(kind: string): number {
-    const isReached = (letter: DeadLetter) => compareTexts(letter.kind, kind) >= 0;
+    const isReached = (letter: DeadLetter) => compareStrings(letter.kind, kind) >= 0;
     const isOfKind = (letter: DeadLetter) => letter.kind === kind;
     return this.#newestOfKind.range(isReached, isOfKind, Number.POSITIVE_INFINITY).length;
   }
 
   /** Removes the oldest matching dead letters, and returns them in id order. */
-  take({ kind, key, places, lastId: given }: DeadTaking) {
+  take({ kind, key, places, lastId: given }: TakeDeadRequest) {
     const named = places && new Set(places.map(({ at, id }) => `${at} ${id}`));
     const all = [...this.#before(kind, key, NEWEST)].reverse();
     const lastId = given ?? all.reduce((highest, { id }) => Math.max(highest, id), 0);
@@ -65,9 +74,13 @@ export class DeadLetters {
   }
 
   /** Yields the dead letters that are older than `position`, newest first. */
-  *#before(kind: string, key: string | undefined, position: DeadPlace): Generator<DeadLetter> {
+  *#before(
+    kind: string,
+    key: string | undefined,
+    position: DeadLetterPosition,
+  ): Generator<DeadLetter> {
     const isReached = (each: DeadLetter) =>
-      (compareTexts(each.kind, kind) || byAge(position, each)) > 0;
+      (compareStrings(each.kind, kind) || byAge(position, each)) > 0;
     for (const letter of this.#newestOfKind.from(isReached)) {
       if (letter.kind !== kind) return;
       if (key === undefined || letter.key === key) yield letter;
@@ -82,7 +95,7 @@ export class DeadLetters {
    * Removes an entity's dead letters whose idempotency key has since been processed. Plain SQL
    * inserts that key without the `=` prefix.
    */
-  removeOutrun(kind: string, key: string, ids: readonly string[]): void {
+  removeProcessed(kind: string, key: string, ids: readonly string[]): void {
     const hasRun = ({ once, body }: DeadLetter) =>
       once !== null && ids.includes(body ? once : `=${once}`);
     this.#remove(this.#to(kind, key).filter(hasRun));

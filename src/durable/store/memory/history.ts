@@ -1,7 +1,7 @@
 import { DURABLE } from '../../../limits.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
-import { compareTexts } from '../orders.ts';
+import { compareStrings } from '../orders.ts';
 import { SortedSet } from './sorted-set.ts';
 
 interface Owner {
@@ -13,7 +13,7 @@ interface Owner {
 type Transition = HistoryRow & Owner;
 
 function byOwner(a: Owner, b: Owner): number {
-  return compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key) || a.born - b.born;
+  return compareStrings(a.kind, b.kind) || compareStrings(a.key, b.key) || a.born - b.born;
 }
 
 function bySeq(a: Transition, b: Transition): number {
@@ -24,7 +24,7 @@ function bySeq(a: Transition, b: Transition): number {
 export class History {
   readonly #bySeq = new SortedSet<Transition>(bySeq);
   readonly #byTime = new SortedSet<Transition>(
-    (a, b) => compareTexts(a.kind, b.kind) || a.at - b.at || bySeq(a, b),
+    (a, b) => compareStrings(a.kind, b.kind) || a.at - b.at || bySeq(a, b),
   );
   /** The retention period in ms, by kind. */
   readonly #retentionMs = new Map<string, number>();
@@ -69,7 +69,7 @@ export class History {
   clean(now: number): number {
     let left: number = DURABLE.maxCleaned;
     for (const [kind, keepMs] of this.#retentionMs) {
-      const isReached = (row: Transition) => compareTexts(row.kind, kind) >= 0;
+      const isReached = (row: Transition) => compareStrings(row.kind, kind) >= 0;
       const isOld = (row: Transition) => row.kind === kind && row.at < Math.floor(now) - keepMs;
       left -= this.#remove(this.#byTime.range(isReached, isOld, left));
     }

@@ -1,25 +1,25 @@
 import { DURABLE } from '../../../limits.ts';
 import { ByKind } from '../../containers/by-kind.ts';
-import type { InboxPlace, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';
+import type { InboxPosition, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
-import { compareTexts } from '../orders.ts';
+import { compareStrings } from '../orders.ts';
 import { bytesOfMessage } from '../storable.ts';
 import { SortedSet } from './sorted-set.ts';
 
 type RelayedRow = RelayBatch['rows'][number];
 
-export interface Message extends InboxRow, InboxPlace {
+export interface Message extends InboxRow, InboxPosition {
   readonly kind: string;
   readonly bytes: number;
   isParked: boolean;
 }
 
 function byKind(a: WaitingKind, b: WaitingKind): number {
-  return compareTexts(a.kind, b.kind) || Number(a.isParked) - Number(b.isParked);
+  return compareStrings(a.kind, b.kind) || Number(a.isParked) - Number(b.isParked);
 }
 
-function byPosition(a: InboxPlace, b: InboxPlace): number {
-  return a.shard - b.shard || compareTexts(a.key, b.key);
+function byPosition(a: InboxPosition, b: InboxPosition): number {
+  return a.shard - b.shard || compareStrings(a.key, b.key);
 }
 
 function copyOf({ shard, key, once, body, event }: RelayedRow): RelayedRow {
@@ -32,7 +32,7 @@ const NOTHING = { rows: [], hasMore: false } as const;
 export class Inbox {
   readonly #byId = new Map<number, Message>();
   readonly #byKey = new SortedSet<Message>(
-    (a, b) => compareTexts(a.kind, b.kind) || compareTexts(a.key, b.key) || a.id - b.id,
+    (a, b) => compareStrings(a.kind, b.kind) || compareStrings(a.key, b.key) || a.id - b.id,
   );
   readonly #byPosition = new SortedSet<Message>(
     (a, b) => byKind(a, b) || byPosition(a, b) || a.id - b.id,
@@ -64,7 +64,7 @@ export class Inbox {
   /** The first rows of an entity. With a null `key`, the first rows of the kind, in key order. */
   rowsOf(kind: string, key: string | null, limit: number): readonly Message[] {
     const compare = (each: Message) =>
-      compareTexts(each.kind, kind) || (key === null ? 0 : compareTexts(each.key, key));
+      compareStrings(each.kind, kind) || (key === null ? 0 : compareStrings(each.key, key));
     return this.#byKey.range(
       (each) => compare(each) >= 0,
       (each) => compare(each) === 0,
@@ -75,7 +75,7 @@ export class Inbox {
   /** The first rows of a kind, the parked ones last. */
   firstOf(kind: string, limit: number): readonly Message[] {
     return this.#byPosition.range(
-      (each) => compareTexts(each.kind, kind) >= 0,
+      (each) => compareStrings(each.kind, kind) >= 0,
       (each) => each.kind === kind,
       limit,
     );
@@ -126,14 +126,14 @@ export class Inbox {
     return [...found.from(() => true)];
   }
 
-  placeAfter(kind: WaitingKind, from: InboxPlace): InboxPlace | undefined {
+  seekAfter(kind: WaitingKind, from: InboxPosition): InboxPosition | undefined {
     const found = this.#byPosition.first(
       (each) => (byKind(each, kind) || byPosition(each, from)) > 0,
     );
     return found && byKind(found, kind) === 0 ? found : undefined;
   }
 
-  park(kind: string, positions: readonly InboxPlace[]): number {
+  park(kind: string, positions: readonly InboxPosition[]): number {
     let left: number = DURABLE.maxCleaned;
     for (const position of positions) {
       const order = (each: Message) =>
@@ -169,7 +169,7 @@ export class Inbox {
 
   *#restOfRound(kind: string): Generator<Message> {
     const lastId = this.#rounds.get(kind) ?? 0;
-    for (const message of this.#byKey.from((each) => compareTexts(each.kind, kind) >= 0)) {
+    for (const message of this.#byKey.from((each) => compareStrings(each.kind, kind) >= 0)) {
       if (message.kind !== kind) return;
       if (message.id <= lastId) yield message;
     }

@@ -1,6 +1,6 @@
 /** Implements `Searches` on the rows in memory, including the equivalent of `chartmesh_field`. */
-import type { Life, ShardRow, WriteRequest } from '../entity-store.ts';
-import { byAge, compareTexts } from '../orders.ts';
+import type { LeaseId, ShardRow, WriteRequest } from '../entity-store.ts';
+import { byAge, compareStrings } from '../orders.ts';
 import {
   type Conditions,
   type FieldValue,
@@ -8,13 +8,13 @@ import {
   type FoundRow,
   meets,
   type Search,
-  type ShapeNote,
-  type ShapeNotes,
-  type ShapeScan,
+  type SignatureNote,
+  type SignatureNotes,
+  type SignatureScan,
   type SinceSearch,
-  type Sort,
-  shapeText,
-  sortText,
+  type StateGroup,
+  schemaSignature,
+  stateGroupId,
 } from '../search.ts';
 import type { Row } from './row.ts';
 
@@ -23,14 +23,14 @@ export interface SearchedTables {
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
   shardsOf(kind: string): readonly Pick<ShardRow, 'life' | 'isMarked'>[];
-  isLiving(leaseId: Life): boolean;
+  isLeaseActive(leaseId: LeaseId): boolean;
 }
 
 export class MemorySearches {
   readonly #tables: SearchedTables;
   /** The field index: entity keys by kind, field and value. */
   readonly #keys = new Map<string, Set<string>>();
-  readonly #notes = new Map<string, readonly ShapeNote[]>();
+  readonly #notes = new Map<string, readonly SignatureNote[]>();
 
   constructor(tables: SearchedTables) {
     this.#tables = tables;
@@ -46,7 +46,7 @@ export class MemorySearches {
       this.#keys.set(idOf(kind, row), (this.#keys.get(idOf(kind, row)) ?? new Set()).add(key));
     }
     if (!notesShape) return;
-    const shape = shapeText(columns);
+    const shape = schemaSignature(columns);
     const gone = this.shapes(kind).notes.filter((note) => note.shape === shape && note.isGone);
     this.noteShapes(kind, [{ shape, writer: `${life}` }], gone);
   }
@@ -62,33 +62,40 @@ export class MemorySearches {
       const keys = matching.slice(0, limit).map(({ key, length }) => ({ key, bytes: length ?? 0 }));
       return { keys, totals: [], reached };
     }
-    const totals = new Map<string, Sort & { count: number }>();
+    const totals = new Map<string, StateGroup & { count: number }>();
     for (const group of matching.map(stateGroupOf)) {
-      totals.set(sortText(group), {
+      totals.set(stateGroupId(group), {
         ...group,
-        count: (totals.get(sortText(group))?.count ?? 0) + 1,
+        count: (totals.get(stateGroupId(group))?.count ?? 0) + 1,
       });
     }
     return { keys: [], totals: [...totals.values()], reached };
   }
 
-  scanShapes(kind: string, after: string, steps: number): ShapeScan {
+  scanShapes(kind: string, after: string, steps: number): SignatureScan {
     const { rows, reached } = walk(this.#tables.rowsOf(kind), after, steps);
-    const first = new Map(rows.reverse().map(({ key, columns }) => [shapeText(columns), key]));
+    const first = new Map(
+      rows.reverse().map(({ key, columns }) => [schemaSignature(columns), key]),
+    );
     return { shapes: [...first].map(([shape, key]) => ({ shape, key })), reached };
   }
 
-  shapes(kind: string): ShapeNotes {
+  shapes(kind: string): SignatureNotes {
     const shards = this.#tables.shardsOf(kind);
     const notes = (this.#notes.get(kind) ?? []).map(({ shape, writer }) => {
       const leaseId = Number(writer);
-      const mayWrite = this.#tables.isLiving(leaseId) || shards.some((row) => row.life === leaseId);
+      const mayWrite =
+        this.#tables.isLeaseActive(leaseId) || shards.some((row) => row.life === leaseId);
       return { shape, writer, isGone: !mayWrite };
     });
     return { notes, isOpen: shards.length === 0 || shards.some(({ isMarked }) => !isMarked) };
   }
 
-  noteShapes(kind: string, added: readonly ShapeNote[], removed: readonly ShapeNote[]): void {
+  noteShapes(
+    kind: string,
+    added: readonly SignatureNote[],
+    removed: readonly SignatureNote[],
+  ): void {
     const kept = (this.#notes.get(kind) ?? []).filter((note) =>
       [...added, ...removed].every((n) => n.shape !== note.shape || n.writer !== note.writer),
     );
@@ -129,20 +136,20 @@ function matches(row: Row, conditions: Conditions): boolean {
   return (
     meets(row.columns, conditions) &&
     !conditions.skippedStates.includes(row.columns.state) &&
-    !conditions.skippedSorts.includes(sortText(stateGroupOf(row)))
+    !conditions.skippedSorts.includes(stateGroupId(stateGroupOf(row)))
   );
 }
 
 function walk(all: readonly Row[], after: string, steps: number) {
   const rows = all
-    .filter(({ key }) => compareTexts(key, after) > 0)
-    .sort((a, b) => compareTexts(a.key, b.key))
+    .filter(({ key }) => compareStrings(key, after) > 0)
+    .sort((a, b) => compareStrings(a.key, b.key))
     .slice(0, steps);
   const reached = rows[steps - 1]?.key ?? null;
   return { rows: rows.filter(({ length }) => length !== null), reached };
 }
 
-function stateGroupOf({ columns: { state, version, status } }: Row): Sort {
+function stateGroupOf({ columns: { state, version, status } }: Row): StateGroup {
   return { state, version, isOld: status === null };
 }
 

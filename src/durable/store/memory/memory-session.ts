@@ -2,10 +2,16 @@ import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { Deferred } from '../../containers/deferred.ts';
-import { isLarge, WaitingRoom } from '../batch-queue.ts';
-import type { ReadAnswer, ReadRequest, WriteRequest } from '../entity-store.ts';
+import { isLarge, PendingLimiter } from '../batch-queue.ts';
+import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';
 import type { FeedTransaction } from '../feed-session.ts';
-import { bytesOfWrite, checkRead, rowsOfWrite, storableWrite, timeLimitMs } from '../storable.ts';
+import {
+  bytesOfWrite,
+  checkRead,
+  rowsOfWrite,
+  storableWrite,
+  timeoutForSizeMs,
+} from '../storable.ts';
 import { type Operation, TableSession } from '../table-session.ts';
 import { type MemoryFeedHost, MemoryFeedTransaction } from './memory-feeds.ts';
 import type { MemoryTables } from './memory-tables.ts';
@@ -49,9 +55,9 @@ export class MemorySession extends TableSession {
   /** Statements without a fault, which run together at the end of the tick. */
   readonly #ready: Statement[] = [];
   /** Pending requests have the same limits as in a session on a real database. */
-  readonly #reads = new WaitingRoom();
-  readonly #writes = new WaitingRoom();
-  readonly #largeWrites = new WaitingRoom();
+  readonly #reads = new PendingLimiter();
+  readonly #writes = new PendingLimiter();
+  readonly #largeWrites = new PendingLimiter();
   #isClosed = false;
 
   constructor(tables: MemoryTables, clock: Clock, server: MemoryServer) {
@@ -61,7 +67,7 @@ export class MemorySession extends TableSession {
     this.#server = server;
   }
 
-  async read(request: ReadRequest): Promise<ReadAnswer> {
+  async read(request: ReadRequest): Promise<ReadResult> {
     checkRead(request);
     return this.#admit(this.#reads, 0, () => this.run('read', (tables) => tables.read(request)));
   }
@@ -73,7 +79,7 @@ export class MemorySession extends TableSession {
       const bytes = bytesOfWrite(storable);
       const rows = rowsOfWrite(storable);
       return this.#admit(isLarge(bytes, rows) ? this.#largeWrites : this.#writes, bytes, () => {
-        return this.run('write', (tables) => tables.write(storable), timeLimitMs(bytes, rows));
+        return this.run('write', (tables) => tables.write(storable), timeoutForSizeMs(bytes, rows));
       });
     } catch (error) {
       return Promise.reject(error);
@@ -106,7 +112,7 @@ export class MemorySession extends TableSession {
   }
 
   #admit<Answer>(
-    limiter: WaitingRoom,
+    limiter: PendingLimiter,
     bytes: number,
     send: () => Promise<Answer>,
   ): Promise<Answer> {

@@ -3,18 +3,18 @@ import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { systemRandom } from '../../../system/random.ts';
 import { ByKind } from '../../containers/by-kind.ts';
 import type {
-  DeadRow,
+  DeadLetterRow,
   DueEntity,
   EntityName,
   EntityStatus,
   HistoryQuery,
   HistoryRow,
-  InboxPlace,
+  InboxPosition,
   KindTotals,
-  Life,
-  LifeRow,
-  ReadAnswer,
+  LeaseId,
+  LeaseRow,
   ReadRequest,
+  ReadResult,
   RelayBatch,
   Renewal,
   ScannedRecord,
@@ -30,18 +30,18 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
-import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
-import { byDue, compareTexts } from '../orders.ts';
+import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
+import { byDue, compareStrings } from '../orders.ts';
 import type {
   KindTrouble,
-  StayQuery,
-  Stays,
+  StuckCount,
+  StuckQuery,
   TroubleQuery,
   VersionPage,
   VersionQuery,
 } from '../survey.ts';
 import type { Tables } from '../table-session.ts';
-import { Answers } from './answers.ts';
+import { ReceiptTable } from './answers.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { History } from './history.ts';
 import { Inbox } from './inbox.ts';
@@ -50,10 +50,10 @@ import { MemoryFeeds } from './memory-feeds.ts';
 import { MemorySearches } from './memory-searches.ts';
 import { Row } from './row.ts';
 import { SortedSet } from './sorted-set.ts';
-import { staysOf, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './survey.ts';
 
 interface ShardState extends ShardClaim {
-  readonly life: Life | null;
+  readonly life: LeaseId | null;
   readonly isMarked: boolean;
 }
 
@@ -69,8 +69,8 @@ export class MemoryTables implements Tables {
   /** The store's wall-clock time in ms. The session sets it before each statement. */
   now = 0;
   readonly #nodes = new ListedNodes();
-  readonly #lives = new Map<Life, LifeRow>();
-  readonly #ended = new Set<Life>();
+  readonly #leases = new Map<LeaseId, LeaseRow>();
+  readonly #ended = new Set<LeaseId>();
   readonly #shards = new ByKind<number, ShardState>();
   readonly #entities = new ByKind<string, Row>();
   /** The entities that have a due time, by kind and shard. */
@@ -78,17 +78,17 @@ export class MemoryTables implements Tables {
   readonly #forgotten = new SortedSet<Row>(
     (a, b) =>
       a.columns.since - b.columns.since ||
-      compareTexts(a.kind, b.kind) ||
-      compareTexts(a.key, b.key),
+      compareStrings(a.kind, b.kind) ||
+      compareStrings(a.key, b.key),
   );
-  readonly #once = new Answers();
+  readonly #once = new ReceiptTable();
   readonly #inbox = new Inbox();
   readonly feeds = new MemoryFeeds(this.#inbox);
   readonly #searches = new MemorySearches({
     rowsOf: (kind) => this.#entities.values().filter((row) => row.kind === kind),
     rowOf: (kind, key) => this.#entities.get(kind, key),
     shardsOf: (kind) => this.#shards.values().filter((row) => row.kind === kind),
-    isLiving: (life) => this.#lives.has(life),
+    isLeaseActive: (life) => this.#leases.has(life),
   });
   readonly #dead = new DeadLetters();
   readonly #history = new History();
@@ -112,7 +112,7 @@ export class MemoryTables implements Tables {
     return this.#nodes.read(this.now);
   }
 
-  join(life: Life, name: string, serves: readonly Served[], shards: number): void {
+  join(life: LeaseId, name: string, serves: readonly Served[], shards: number): void {
     for (const { kind } of serves) {
       for (let shard = 0; shard < shards; shard += 1) {
         if (this.#shards.get(kind, shard) !== undefined) continue;
@@ -120,20 +120,20 @@ export class MemoryTables implements Tables {
       }
     }
     if (this.#ended.has(life)) return;
-    const beat = this.#lives.get(life)?.beat ?? 0;
-    this.#lives.set(life, { life, name, beat, serves: serves.map((each) => ({ ...each })) });
+    const beat = this.#leases.get(life)?.beat ?? 0;
+    this.#leases.set(life, { life, name, beat, serves: serves.map((each) => ({ ...each })) });
   }
 
-  renew(life: Life): Renewal {
-    const row = this.#lives.get(life);
-    if (row !== undefined) this.#lives.set(life, { ...row, beat: row.beat + 1 });
-    return { isMine: row !== undefined, lives: [...this.#lives.values()] };
+  renew(life: LeaseId): Renewal {
+    const row = this.#leases.get(life);
+    if (row !== undefined) this.#leases.set(life, { ...row, beat: row.beat + 1 });
+    return { isMine: row !== undefined, lives: [...this.#leases.values()] };
   }
 
-  end(life: Life, beat: number | null): boolean {
-    const row = this.#lives.get(life);
+  end(life: LeaseId, beat: number | null): boolean {
+    const row = this.#leases.get(life);
     if (row !== undefined && beat !== null && row.beat !== beat) return false;
-    this.#lives.delete(life);
+    this.#leases.delete(life);
     this.#ended.add(life);
     return true;
   }
@@ -142,21 +142,21 @@ export class MemoryTables implements Tables {
     return this.#shards.values().map((row) => ({ ...row, isFree: this.#isFree(row) }));
   }
 
-  claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  claim(life: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#assignShards(life, shards, (row) => this.#isFree(row));
   }
 
-  give(to: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  give(to: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#assignShards(to, shards, () => true);
   }
 
-  mark(life: Life): void {
+  mark(life: LeaseId): void {
     for (const row of this.#shards.values()) {
       if (row.life === life) this.#shards.set(row.kind, row.shard, { ...row, isMarked: true });
     }
   }
 
-  read(request: ReadRequest): ReadAnswer {
+  read(request: ReadRequest): ReadResult {
     const { kind, key, shard, was, once = [], inbox = 0 } = request;
     const row = this.#entities.get(kind, key);
     const hasChanged = row !== undefined && row.tag !== was;
@@ -189,7 +189,7 @@ export class MemoryTables implements Tables {
     }
     for (const answer of once) this.#once.set(idOf(kind, key), answer, erases ?? columns.born);
     for (const id of ran) this.#inbox.take(kind, key, id);
-    if (request.ranOnce?.length) this.#dead.removeOutrun(kind, key, request.ranOnce);
+    if (request.ranOnce?.length) this.#dead.removeProcessed(kind, key, request.ranOnce);
     for (const refusal of refused) {
       const row = this.#inbox.take(kind, key, refusal.id);
       if (row !== null) this.#dead.add(row, refusal);
@@ -271,7 +271,7 @@ export class MemoryTables implements Tables {
   }
 
   waiting(query: WaitingQuery): WaitingPage {
-    const { keys, next } = walkInbox(query, (from) => this.#inbox.placeAfter(query, from));
+    const { keys, next } = walkInbox(query, (from) => this.#inbox.seekAfter(query, from));
     return {
       keys: keys.map((each) => ({ ...each, status: this.#statusOf(query.kind, each.key) })),
       next,
@@ -284,7 +284,7 @@ export class MemoryTables implements Tables {
     return row.columns.status ?? (row.columns.halted === null ? null : 'halted');
   }
 
-  park(kind: string, positions: readonly InboxPlace[]): number {
+  park(kind: string, positions: readonly InboxPosition[]): number {
     return this.#inbox.park(kind, positions);
   }
 
@@ -318,11 +318,15 @@ export class MemoryTables implements Tables {
     this.#inbox.add(kind, { ...row, event: null }, this.now);
   }
 
-  deadLetters(kind: string, limit: number, filter: DeadFilter = {}): readonly DeadRow[] {
+  deadLetters(
+    kind: string,
+    limit: number,
+    filter: DeadLetterFilter = {},
+  ): readonly DeadLetterRow[] {
     return this.#dead.newest(kind, limit, filter);
   }
 
-  takeDead(taking: DeadTaking): TakenLetters {
+  takeDead(taking: TakeDeadRequest): TakeDeadResult {
     const { letters, lastId } = this.#dead.take(taking);
     for (const letter of taking.isResent ? letters : []) {
       this.#inbox.add(taking.kind, { ...letter, shard: -1 }, this.now);
@@ -352,8 +356,8 @@ export class MemoryTables implements Tables {
     return { ...troubleOf(this.#present(query.kind), messages, query), deadLetters };
   }
 
-  stays(query: StayQuery): Stays {
-    return staysOf(this.#present(query.kind), query);
+  stays(query: StuckQuery): StuckCount {
+    return countStuck(this.#present(query.kind), query);
   }
 
   versions(query: VersionQuery): VersionPage {
@@ -370,7 +374,7 @@ export class MemoryTables implements Tables {
     const keys = this.#present(kind).map(({ key }) => key);
     let page: ScannedRecord[] = [];
     let bytes = 0;
-    for (const key of keys.sort(compareTexts)) {
+    for (const key of keys.sort(compareStrings)) {
       const { body, columns } = this.#entities.get(kind, key) ?? {};
       if (!body) continue;
       page.push({ key, body, fields: columns?.fields });
@@ -427,11 +431,11 @@ export class MemoryTables implements Tables {
   }
 
   #assignShards(
-    to: Life,
+    to: LeaseId,
     shards: readonly ShardClaim[],
     allowed: (row: ShardState) => boolean,
   ): readonly ShardClaim[] {
-    if (!this.#lives.has(to)) return [];
+    if (!this.#leases.has(to)) return [];
     return shards.flatMap(({ kind, shard, epoch }) => {
       const row = this.#shards.get(kind, shard);
       if (row === undefined || row.epoch !== epoch || !allowed(row)) return [];
@@ -441,7 +445,7 @@ export class MemoryTables implements Tables {
   }
 
   #isFree({ life }: ShardState): boolean {
-    return life === null || !this.#lives.has(life);
+    return life === null || !this.#leases.has(life);
   }
 
   #owns({ kind, shard, life }: EntityName): boolean {

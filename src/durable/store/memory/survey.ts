@@ -1,13 +1,13 @@
 /**
  * Implements `Statistics` in memory. Each function takes the rows of one kind, without tombstones.
  */
-import { compareTexts } from '../orders.ts';
+import { compareStrings } from '../orders.ts';
 import {
   FIRST_DELAY,
+  type HaltedGroup,
   type KindTrouble,
-  type StayQuery,
-  type Stays,
-  type StoppedGroup,
+  type StuckCount,
+  type StuckQuery,
   type TroubleQuery,
   type VersionPage,
   type VersionQuery,
@@ -46,19 +46,19 @@ export function troubleOf(
   };
 }
 
-function groupsOf(rows: readonly Row[]): readonly StoppedGroup[] {
-  const groups = new Map<string, StoppedGroup>();
+function groupsOf(rows: readonly Row[]): readonly HaltedGroup[] {
+  const groups = new Map<string, HaltedGroup>();
   for (const row of rows) {
     const cause = { halted: row.columns.halted ?? '', isUnreadable: isUnreadable(row) };
     const name = JSON.stringify(cause);
     const { count = 0, key = row.key } = groups.get(name) ?? {};
-    const first = compareTexts(key, row.key) < 0 ? key : row.key;
+    const first = compareStrings(key, row.key) < 0 ? key : row.key;
     groups.set(name, { ...cause, count: count + 1, key: first });
   }
-  return [...groups.values()].sort((a, b) => b.count - a.count || compareTexts(a.key, b.key));
+  return [...groups.values()].sort((a, b) => b.count - a.count || compareStrings(a.key, b.key));
 }
 
-export function staysOf(rows: readonly Row[], query: StayQuery): Stays {
+export function countStuck(rows: readonly Row[], query: StuckQuery): StuckCount {
   const { states, before, plannedAfter, maxRows } = query;
   const old = rows
     .filter(({ columns }) => states.includes(columns.state) && columns.since < before)
@@ -72,8 +72,8 @@ export function staysOf(rows: readonly Row[], query: StayQuery): Stays {
 export function versionsOf(rows: readonly Row[], query: VersionQuery): VersionPage {
   const { version, after, maxRows } = query;
   const page = rows
-    .filter(({ key }) => compareTexts(key, after) > 0)
-    .sort((a, b) => compareTexts(a.key, b.key))
+    .filter(({ key }) => compareStrings(key, after) > 0)
+    .sort((a, b) => compareStrings(a.key, b.key))
     .slice(0, maxRows);
   const older = page.filter(({ columns }) => columns.version < version).length;
   return { older, next: page[maxRows - 1]?.key ?? null };

@@ -78,11 +78,11 @@ export class Dialer {
     return this.#pool.listenerCount('connect') > 0;
   }
 
-  get connectLimitMs(): number {
+  get connectTimeoutMs(): number {
     return Number(this.#pool.options.connectionTimeoutMillis) || DURABLE.connectTimeoutMs;
   }
 
-  get statementLimitMs(): number {
+  get statementTimeoutMs(): number {
     return Number(this.#pool.options.statement_timeout) || Number.POSITIVE_INFINITY;
   }
 

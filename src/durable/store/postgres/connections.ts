@@ -34,7 +34,7 @@ interface Connection {
 }
 
 /** A connection checked out by one caller for a whole transaction. */
-export interface Lent {
+export interface CheckedOutConnection {
   /**
    * Runs a query, and rejects with the original `pg` error if it fails. After `limitMs` without a
    * reply, it closes the connection and rejects with a `StoreError`.
@@ -44,7 +44,7 @@ export interface Lent {
    * Returns the connection for reuse if `isClean` (no transaction is open), and closes it
    * otherwise. Calls after the first do nothing.
    */
-  giveBack(isClean: boolean): void;
+  release(isClean: boolean): void;
 }
 
 const SESSION_INFO = `
@@ -139,7 +139,7 @@ export class Connections {
   }
 
   /** @throws StoreError */
-  async lend(): Promise<Lent> {
+  async checkOut(): Promise<CheckedOutConnection> {
     if (!this.#tryAcquireSlot()) await this.#waitForSlot();
     let connection: Connection;
     try {
@@ -150,7 +150,7 @@ export class Connections {
       throw error;
     }
     let isCheckedOut = true;
-    const giveBack = (isClean: boolean) => {
+    const release = (isClean: boolean) => {
       if (!isCheckedOut) return;
       isCheckedOut = false;
       if (isClean) this.#release(connection);
@@ -166,12 +166,12 @@ export class Connections {
       } catch (error) {
         if (StoreError.is(error)) {
           this.#abandoned.add(comment);
-          giveBack(false);
+          release(false);
         }
         throw error;
       }
     };
-    return { query, giveBack };
+    return { query, release };
   }
 
   /** Waits for the running statements, then closes all connections. */
@@ -198,9 +198,9 @@ export class Connections {
       text,
       values,
       prepared: isFrequent ? prepared : null,
-      serverLimitMs: Math.min(
+      serverTimeoutMs: Math.min(
         limitMs * SERVER_TIMEOUT_RATIO,
-        this.#options.dialer.statementLimitMs,
+        this.#options.dialer.statementTimeoutMs,
       ),
       searchPath: this.#searchPath,
       isStrict,
@@ -286,7 +286,7 @@ export class Connections {
     const { dialer, clock } = this.#options;
     if (this.#saturated !== null && clock.now() < this.#saturated.until)
       throw this.#saturated.error;
-    const limitMs = dialer.connectLimitMs;
+    const limitMs = dialer.connectTimeoutMs;
     const timedOut = () =>
       new Error(`no connection within ${limitMs} ms (\`connectionTimeoutMillis\` of the pool)`);
     let connection: Connection | undefined;
@@ -324,7 +324,7 @@ export class Connections {
     const { dialer } = this.#options;
     await dialer.connect(connection.client);
     const query = (text: string, ...values: readonly Parameter[]) =>
-      this.#query(connection, text, values, dialer.connectLimitMs);
+      this.#query(connection, text, values, dialer.connectTimeoutMs);
     const [[name, pid, isolation] = []] = await query(SESSION_INFO);
     connection.isStrict = isolation !== 'read committed';
     connection.comment = `/* chartmesh ${name} */`;

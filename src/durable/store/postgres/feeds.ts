@@ -8,7 +8,7 @@ import {
   type WaitingStep,
 } from '../feed-session.ts';
 import type { PlainQuery } from './client.ts';
-import type { Lent } from './connections.ts';
+import type { CheckedOutConnection } from './connections.ts';
 import { failureOf } from './failure.ts';
 import { NOW, WAITING_KINDS } from './sql.ts';
 import type { Row } from './statement.ts';
@@ -78,7 +78,7 @@ select count(*) from dropped`;
 /** Query options that return columns as strings, bypassing the application's `pg` type parsers. */
 const AS_STRINGS = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } };
 
-export interface FeedPlace {
+export interface FeedTarget {
   readonly cluster: string;
   readonly queue: string;
   /**
@@ -93,12 +93,12 @@ export interface FeedPlace {
  * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
-  readonly #connection: Lent;
-  readonly #target: FeedPlace;
+  readonly #connection: CheckedOutConnection;
+  readonly #target: FeedTarget;
   readonly #limitMs: number;
   #hasSavepoint = false;
 
-  private constructor(connection: Lent, target: FeedPlace, limitMs: number) {
+  private constructor(connection: CheckedOutConnection, target: FeedTarget, limitMs: number) {
     this.#connection = connection;
     this.#target = target;
     this.#limitMs = limitMs;
@@ -106,8 +106,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
 
   /** @throws StoreError */
   static async begin(
-    connection: Lent,
-    target: FeedPlace,
+    connection: CheckedOutConnection,
+    target: FeedTarget,
     limitMs: number,
   ): Promise<FeedTransaction> {
     const transaction = new PostgresFeedTransaction(connection, target, limitMs);
@@ -163,12 +163,12 @@ export class PostgresFeedTransaction implements FeedTransaction {
    */
   async commit(): Promise<void> {
     await this.#run('select; commit', this.#limitMs + FEEDS.graceMs);
-    this.#connection.giveBack(true);
+    this.#connection.release(true);
   }
 
   async abandon(): Promise<void> {
     await this.#run('rollback').then(
-      () => this.#connection.giveBack(true),
+      () => this.#connection.release(true),
       () => {},
     );
   }
@@ -183,7 +183,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
       const last = [await this.#connection.query(query, limitMs)].flat().at(-1);
       return last?.rows.map((row) => Object.values(row).map(String)) ?? [];
     } catch (error) {
-      this.#connection.giveBack(false);
+      this.#connection.release(false);
       throw StoreError.is(error) ? error : failureOf(error);
     }
   }

@@ -1,13 +1,13 @@
 /** SQL for posted events and dead letters, following the conventions in `sql.ts`. */
 import { DURABLE } from '../../../limits.ts';
-import type { DeadRow } from '../entity-store.ts';
+import type { DeadLetterRow } from '../entity-store.ts';
 import {
-  type DeadFilter,
-  type DeadTaking,
+  type DeadLetterFilter,
   NEWEST,
   ONCE_FIELD,
   type PostedRow,
-  type TakenLetters,
+  type TakeDeadRequest,
+  type TakeDeadResult,
 } from '../letters.ts';
 import { int8Array } from './binary-array.ts';
 import { bytesIn } from './columns.ts';
@@ -31,7 +31,7 @@ export async function post(run: Run, row: PostedRow): Promise<void> {
  * SQL for the `event` column of the dead letter made from inbox row `i`. It embeds the idempotency
  * key, for which the dead letter table has no column.
  */
-export const BURIED_EVENT = `case
+export const DEAD_LETTER_EVENT = `case
   when i.body is not null and starts_with(i.once, '=') then jsonb_build_object('${ONCE_FIELD}', i.once)
   when i.body is not null then null
   when i.once is not null then i.event || jsonb_build_object('${ONCE_FIELD}', i.once)
@@ -41,7 +41,7 @@ export const BURIED_EVENT = `case
  * SQL for a dead letter's idempotency key, in the form of a receipt id. Messages inserted with
  * plain SQL lack the `=` prefix, so it is added here.
  */
-export const ONCE_OF_LETTER = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
+export const DEAD_LETTER_RECEIPT_ID = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
 
 const EVENT = `case when body is null then event - '${ONCE_FIELD}' end`;
 
@@ -50,7 +50,7 @@ select ctid place, at, id, coalesce(octet_length(body), pg_column_size(event)) b
 from chartmesh_dead where cluster = $1 and kind = $2`;
 
 /** Builds the query for the selected dead letters of a kind, and its parameters from `$3` on. */
-function deadLetterQuery({ key, places }: Pick<DeadTaking, 'key' | 'places'>) {
+function deadLetterQuery({ key, places }: Pick<TakeDeadRequest, 'key' | 'places'>) {
   if (places !== undefined) {
     return {
       text: `select d.* from unnest($3::bigint[], $4::bigint[]) p (at, id) cross join lateral (
@@ -77,8 +77,8 @@ export async function deadLetters(
   run: Run,
   kind: string,
   limit: number,
-  { key, after = NEWEST }: DeadFilter,
-): Promise<readonly DeadRow[]> {
+  { key, after = NEWEST }: DeadLetterFilter,
+): Promise<readonly DeadLetterRow[]> {
   const { text, values } = deadLetterQuery({ key });
   const [at, id, maxRows] = [3, 4, 5].map((index) => `$${index + values.length}::bigint`);
   const first = firstOf(text, `(at, id) < (${at}, ${id})`, 'at desc, id desc', `${maxRows}`);
@@ -91,7 +91,7 @@ export async function deadLetters(
   return rows.map(parseDeadLetter).sort((a, b) => b.at - a.at || b.id - a.id);
 }
 
-function parseDeadLetter([key, id, at, reason, error, body, event = null]: Row): DeadRow {
+function parseDeadLetter([key, id, at, reason, error, body, event = null]: Row): DeadLetterRow {
   return {
     key: key ?? '',
     id: Number(id),
@@ -108,7 +108,7 @@ const RESENT = `, resent as (
   select $1, $2, key, event ->> '${ONCE_FIELD}', body, ${EVENT} from taken order by id
 )`;
 
-export async function takeDead(run: Run, taking: DeadTaking): Promise<TakenLetters> {
+export async function takeDead(run: Run, taking: TakeDeadRequest): Promise<TakeDeadResult> {
   const { kind, lastId, isResent } = taking;
   const { text, values } = deadLetterQuery(taking);
   const first = firstOf(text, 'id <= (select id from last)', 'at, id', `${DURABLE.maxCleaned}`);

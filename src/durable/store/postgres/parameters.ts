@@ -25,7 +25,7 @@ export class Parameters {
     return this.#add(int8Array(rows.map(of)), 'bigint[]');
   }
 
-  texts<Row>(rows: readonly Row[], of: (row: Row) => string | null): string {
+  strings<Row>(rows: readonly Row[], of: (row: Row) => string | null): string {
     return this.#add(textArray(rows.map(of)), 'text[]');
   }
 

@@ -3,15 +3,15 @@ import type { Clock, ListedNode, NodeEntry } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import { CheckedSession, type Generated } from '../checked-session.ts';
 import type {
-  DeadRow,
+  DeadLetterRow,
   DueEntity,
   HistoryQuery,
   HistoryRow,
-  InboxPlace,
+  InboxPosition,
   KindTotals,
-  Life,
-  ReadAnswer,
+  LeaseId,
   ReadRequest,
+  ReadResult,
   RelayBatch,
   Renewal,
   Served,
@@ -25,7 +25,7 @@ import type {
   WriteRequest,
 } from '../entity-store.ts';
 import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
-import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
+import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import { type Call, invoke } from '../operations.ts';
 import {
   bytesOfMessage,
@@ -33,12 +33,12 @@ import {
   checkRead,
   rowsOfWrite,
   storableWrite,
-  timeLimitMs,
+  timeoutForSizeMs,
 } from '../storable.ts';
 import type {
   KindTrouble,
-  StayQuery,
-  Stays,
+  StuckCount,
+  StuckQuery,
   TroubleQuery,
   VersionPage,
   VersionQuery,
@@ -53,19 +53,19 @@ import { Reads } from './reads.ts';
 import { PostgresSearches } from './searches.ts';
 import * as sql from './sql.ts';
 import type { Parameter, Row, Run } from './statement.ts';
-import { staysOf, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './survey.ts';
 import type { Tables } from './tables.ts';
-import { inAscii, storableCargo } from './texts.ts';
+import { inAscii, storableRelayRow } from './texts.ts';
 import { writeRecords } from './writes.ts';
 
 const NAME = 'postgres';
 
 /** Timeout for statements that transfer messages whose size is not known in advance. */
-const UNKNOWN_SIZE_TIMEOUT_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
+const UNKNOWN_SIZE_TIMEOUT_MS = timeoutForSizeMs(DURABLE.maxBodyBytes, 0);
 
 export interface SessionConnections {
   /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
-  readonly lives: Connections;
+  readonly leases: Connections;
   /**
    * Used to poll for messages and due entities. These queries become slow while an old snapshot
    * keeps vacuum from removing dead rows.
@@ -88,7 +88,7 @@ export class PostgresSession extends CheckedSession {
     return invoke<Generated, Promise<unknown>>(this.#statements, call);
   }
 
-  read(request: ReadRequest): Promise<ReadAnswer> {
+  read(request: ReadRequest): Promise<ReadResult> {
     return this.#statements.read(request);
   }
 
@@ -129,7 +129,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   #closing: Promise<void> | null = null;
 
   constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
-    const { lives, polls, others } = connections;
+    const { leases: lives, polls, others } = connections;
     this.id = tables.id;
     this.#cluster = cluster;
     this.#holdsUnicode = tables.holdsUnicode;
@@ -150,7 +150,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     this.#writes = new BatchQueue({
       store: NAME,
       clock,
-      width: 2,
+      concurrency: 2,
       maxBatch: DURABLE.maxBatch,
       earlyBatch: DURABLE.earlyBatch,
       run: (requests) => writeRecords(others, cluster, requests),
@@ -182,13 +182,18 @@ class Statements implements Omit<StoreSession, 'list'> {
     }));
   }
 
-  async join(life: Life, name: string, serves: readonly Served[], shards: number): Promise<void> {
+  async join(
+    life: LeaseId,
+    name: string,
+    serves: readonly Served[],
+    shards: number,
+  ): Promise<void> {
     const kinds = textArray(serves.map(({ kind }) => kind));
     const values = [this.#cluster, `${life}`, name, JSON.stringify(serves), kinds, `${shards}`];
     await this.#leases.run(sql.JOIN, values);
   }
 
-  async renew(life: Life): Promise<Renewal> {
+  async renew(life: LeaseId): Promise<Renewal> {
     const rows = await this.#leases.run(sql.RENEW, [this.#cluster, `${life}`]);
     const isMine = rows[0]?.[4] === 't';
     const lives = rows.map(([id = null, name, beat = null, serves]) => ({
@@ -202,7 +207,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     return { isMine, lives: isMine ? lives : lives.filter((row) => row.life !== life) };
   }
 
-  async end(life: Life, beat: number | null): Promise<boolean> {
+  async end(life: LeaseId, beat: number | null): Promise<boolean> {
     const values = [this.#cluster, `${life}`, beat === null ? null : `${beat}`];
     const [row] = await this.#leases.run(sql.END, values);
     return row?.[0] === 't';
@@ -221,19 +226,19 @@ class Statements implements Omit<StoreSession, 'list'> {
     });
   }
 
-  claim(life: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
+  claim(life: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
     return this.#assignShards(sql.CLAIM, life, shards);
   }
 
-  give(to: Life, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
+  give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
     return this.#assignShards(sql.GIVE, to, shards);
   }
 
-  async mark(life: Life): Promise<void> {
+  async mark(life: LeaseId): Promise<void> {
     await this.#others.run(sql.MARK, [this.#cluster, `${life}`]);
   }
 
-  async read(request: ReadRequest): Promise<ReadAnswer> {
+  async read(request: ReadRequest): Promise<ReadResult> {
     checkRead(request);
     return this.#reads.read(request);
   }
@@ -296,7 +301,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     };
   }
 
-  async park(kind: string, places: readonly InboxPlace[]): Promise<number> {
+  async park(kind: string, places: readonly InboxPosition[]): Promise<number> {
     const [row] = await this.#poll(sql.PARK, [
       kind,
       int8Array(places.map(({ shard }) => shard)),
@@ -309,8 +314,8 @@ class Statements implements Omit<StoreSession, 'list'> {
     const relay = [this.#cluster, kind];
     const numbers = [arrived === null ? null : `${arrived}`, `${Math.ceil(now)}`];
     await this.#runSlow(sql.OPEN_RELAY, relay);
-    await this.#runSlow(sql.PACK, [...relay, ...numbers, this.id], UNKNOWN_SIZE_TIMEOUT_MS);
-    const batchRows = await this.#runSlow(sql.CARGO, relay, UNKNOWN_SIZE_TIMEOUT_MS);
+    await this.#runSlow(sql.CREATE_BATCH, [...relay, ...numbers, this.id], UNKNOWN_SIZE_TIMEOUT_MS);
+    const batchRows = await this.#runSlow(sql.READ_BATCH, relay, UNKNOWN_SIZE_TIMEOUT_MS);
     const rows = batchRows.map(([, shard, key, once = null, body, event = null]) => {
       return { shard: Number(shard), key: key ?? '', once, body: bytesIn(body), event };
     });
@@ -319,7 +324,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async unpack(kind: string, source: string, batch: RelayBatch): Promise<void> {
-    const rows = batch.rows.map(storableCargo);
+    const rows = batch.rows.map(storableRelayRow);
     const bytes = rows.reduce((sum, row) => sum + bytesOfMessage(row), 0);
     const values = [
       this.#cluster,
@@ -332,7 +337,7 @@ class Statements implements Omit<StoreSession, 'list'> {
       bytesArray(rows.map(({ body }) => body)),
       textArray(rows.map(({ event }) => event)),
     ];
-    await this.#runSlow(sql.UNPACK, values, timeLimitMs(bytes, rows.length));
+    await this.#runSlow(sql.RECEIVE_BATCH, values, timeoutForSizeMs(bytes, rows.length));
   }
 
   async history(query: HistoryQuery): Promise<readonly HistoryRow[]> {
@@ -349,7 +354,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async post(row: PostedRow): Promise<void> {
-    const limitMs = timeLimitMs(row.body.length, 1);
+    const limitMs = timeoutForSizeMs(row.body.length, 1);
     await letters.post(
       (text, values) => this.#others.run(text, [this.#cluster, ...values], limitMs),
       row,
@@ -359,12 +364,12 @@ class Statements implements Omit<StoreSession, 'list'> {
   async deadLetters(
     kind: string,
     limit: number,
-    filter: DeadFilter = {},
-  ): Promise<readonly DeadRow[]> {
+    filter: DeadLetterFilter = {},
+  ): Promise<readonly DeadLetterRow[]> {
     return letters.deadLetters(this.#runDeadLetterQuery, kind, limit, filter);
   }
 
-  async takeDead(taking: DeadTaking): Promise<TakenLetters> {
+  async takeDead(taking: TakeDeadRequest): Promise<TakeDeadResult> {
     return letters.takeDead(this.#runDeadLetterQuery, taking);
   }
 
@@ -389,8 +394,8 @@ class Statements implements Omit<StoreSession, 'list'> {
     return troubleOf(this.#runStatistics, query);
   }
 
-  async stays(query: StayQuery): Promise<Stays> {
-    return staysOf(this.#runStatistics, query);
+  async stays(query: StuckQuery): Promise<StuckCount> {
+    return countStuck(this.#runStatistics, query);
   }
 
   async versions(query: VersionQuery): Promise<VersionPage> {
@@ -423,7 +428,7 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   async beginFeed(queue: string, limitMs: number): Promise<FeedTransaction> {
     const target = { cluster: this.#cluster, queue, table: this.#inbox };
-    return PostgresFeedTransaction.begin(await this.#feeds.lend(), target, limitMs);
+    return PostgresFeedTransaction.begin(await this.#feeds.checkOut(), target, limitMs);
   }
 
   readonly find: StoreSession['find'] = (...args) => this.#searches.find(...args);
@@ -454,7 +459,7 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   async #assignShards(
     statement: string,
-    life: Life,
+    life: LeaseId,
     shards: readonly ShardClaim[],
   ): Promise<readonly ShardClaim[]> {
     const rows = await this.#others.run(statement, [

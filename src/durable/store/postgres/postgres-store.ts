@@ -75,7 +75,7 @@ async function open(
     const polls = connectionsOf(dialer, schema, 1, clock);
     const others = connectionsOf(dialer, schema, RECORD_CONNECTIONS, clock);
     const feeds = connectionsOf(dialer, schema, FEEDS.maxConnections, clock);
-    return new PostgresSession(cluster, tables, { lives, polls, others, feeds }, clock);
+    return new PostgresSession(cluster, tables, { leases: lives, polls, others, feeds }, clock);
   } catch (error) {
     await lives.close();
     throw error;

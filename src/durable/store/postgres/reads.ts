@@ -7,9 +7,9 @@
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
-import type { InboxRow, ReadAnswer, ReadRequest, StoredAnswer } from '../entity-store.ts';
+import type { InboxRow, ReadRequest, ReadResult, StoredReceipt } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
-import { timeLimitMs } from '../storable.ts';
+import { timeoutForSizeMs } from '../storable.ts';
 import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { Parameters, rowsOf } from './parameters.ts';
 import { entityOf } from './sql.ts';
@@ -24,7 +24,7 @@ interface Attempt {
 }
 
 /** The result of a read, or its size in bytes if it exceeded the budget. */
-type Found = ReadAnswer | number;
+type Found = ReadResult | number;
 
 const { firstReadBytes, largeReadBytes, maxBatch, maxBatchBytes } = DURABLE;
 
@@ -39,7 +39,7 @@ export class Reads {
       new BatchQueue<Attempt, Found>({
         store: 'postgres',
         clock,
-        width: 1,
+        concurrency: 1,
         maxBatch: size,
         run: (attempts) => readRecords(by, cluster, attempts, budgetOf(attempts)),
         bytesOf: () => 0,
@@ -54,7 +54,7 @@ export class Reads {
   }
 
   /** @throws StoreError */
-  async read(request: ReadRequest): Promise<ReadAnswer> {
+  async read(request: ReadRequest): Promise<ReadResult> {
     let found = await this.#first.add({ request, bytes: 0 });
     while (typeof found === 'number') {
       const queue = found > largeReadBytes ? this.#large : this.#medium;
@@ -87,8 +87,8 @@ function select(part: string, bytes: string, fits: string, columns: readonly str
 
 function recordsOf(requests: readonly ReadRequest[], to: Parameters, budget: string): string {
   const requested = rowsOf('k', {
-    kind: to.texts(requests, ({ kind }) => kind),
-    key: to.texts(requests, ({ key }) => key),
+    kind: to.strings(requests, ({ kind }) => kind),
+    key: to.strings(requests, ({ key }) => key),
     shard: to.numbers(requests, ({ shard }) => shard),
     life: to.numbers(requests, ({ life }) => life),
     was: to.numbers(requests, ({ was }) => was),
@@ -126,9 +126,9 @@ function receiptsOf(
   if (ids.length === 0) return null;
   const requested = rowsOf('k', {
     request: to.numbers(ids, ({ request }) => request),
-    kind: to.texts(ids, ({ kind }) => kind),
-    key: to.texts(ids, ({ key }) => key),
-    id: to.texts(ids, ({ id }) => id),
+    kind: to.strings(ids, ({ kind }) => kind),
+    key: to.strings(ids, ({ key }) => key),
+    id: to.strings(ids, ({ id }) => id),
   });
   const fits = `octet_length(answer) <= ${budget}`;
   const columns = ['k.id', 'print', 'until', `case when ${fits} then encode(answer, 'base64') end`];
@@ -155,8 +155,8 @@ function messagesOf(
   if (inboxes.length === 0) return null;
   const requested = rowsOf('k', {
     request: to.numbers(inboxes, ({ request }) => request),
-    kind: to.texts(inboxes, ({ kind }) => kind),
-    key: to.texts(inboxes, ({ key }) => key),
+    kind: to.strings(inboxes, ({ kind }) => kind),
+    key: to.strings(inboxes, ({ key }) => key),
     wanted: to.numbers(inboxes, ({ inbox }) => inbox),
   });
   const fits = `through <= ${budget}`;
@@ -194,7 +194,7 @@ async function readRecords(
   const parts = [recordsOf, receiptsOf, messagesOf].flatMap(
     (part) => part(requests, parameters, limit) ?? [],
   );
-  const limitMs = timeLimitMs(
+  const limitMs = timeoutForSizeMs(
     sum(attempts, ({ bytes }) => bytes),
     sum(requests, ({ once }) => once?.length ?? 0),
   );
@@ -237,7 +237,7 @@ function foundIn(rows: readonly Row[], { inbox = 0 }: ReadRequest): Found {
   };
 }
 
-function parseColumns(json: string): ReadAnswer['columns'] {
+function parseColumns(json: string): ReadResult['columns'] {
   const [state, since, version, halted, status, born, revision, attempts, due, feeds, fields] =
     JSON.parse(json);
   return {
@@ -255,7 +255,7 @@ function parseColumns(json: string): ReadAnswer['columns'] {
   };
 }
 
-function parseReceipt([id, print, until, answer]: Row): StoredAnswer {
+function parseReceipt([id, print, until, answer]: Row): StoredReceipt {
   return {
     id: id ?? '',
     print: print ?? '',

@@ -4,7 +4,7 @@ import { DURABLE } from '../../../limits.ts';
 import { clustersWithSql } from '../clusters-sql.ts';
 import type { ScannedRecord } from '../entity-store.ts';
 import { fieldsIn } from '../search.ts';
-import { timeLimitMs } from '../storable.ts';
+import { timeoutForSizeMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
 import { checkUsable, find } from './tables.ts';
 
@@ -18,7 +18,7 @@ select key, encode(body, 'base64'), fields from (
   ) e
 ) e where before < ${DURABLE.scanBytes} order by key`;
 
-const LIMIT_MS = timeLimitMs(DURABLE.maxBodyBytes, 0);
+const LIMIT_MS = timeoutForSizeMs(DURABLE.maxBodyBytes, 0);
 
 /**
  * Yields the records in pages, then closes the connections.

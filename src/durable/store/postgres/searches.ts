@@ -5,11 +5,11 @@ import {
   type FoundRow,
   type Search,
   type Searches,
-  type ShapeNote,
-  type ShapeNotes,
-  type ShapeScan,
+  type SignatureNote,
+  type SignatureNotes,
+  type SignatureScan,
   type SinceSearch,
-  shapeText,
+  schemaSignature,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
 import { Parameters, rowsOf } from './parameters.ts';
@@ -29,7 +29,7 @@ function dialectOf(to: Parameters): sql.Dialect {
     cluster: '$1',
     text: (value) => to.text(value),
     number: (value) => to.number(value),
-    isAmong: (expression, texts) => `(${expression} = any (${to.texts(texts, (text) => text)}))`,
+    isAmong: (expression, texts) => `(${expression} = any (${to.strings(texts, (text) => text)}))`,
     contains: (expression, text) => `strpos(${expression}, ${to.text(text)}) > 0`,
     field: (name) => `(e.fields ->> ${to.text(name)})`,
     entities: (index, condition) => `${along(index, condition)} where true`,
@@ -93,16 +93,16 @@ export class PostgresSearches implements Searches {
     return { keys: [], totals, reached };
   }
 
-  async scanShapes(kind: string, after: string, steps: number): Promise<ShapeScan> {
+  async scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan> {
     const [[reached = null] = []] = await this.#query((to) => sql.lastKey(kind, after, steps, to));
-    const rows = await this.#query((to) => sql.shapesIn(kind, after, reached, to));
+    const rows = await this.#query((to) => sql.signaturesIn(kind, after, reached, to));
     return {
       shapes: rows.map(([shape, key]) => ({ shape: shape ?? '', key: key ?? '' })),
       reached,
     };
   }
 
-  async shapes(kind: string): Promise<ShapeNotes> {
+  async shapes(kind: string): Promise<SignatureNotes> {
     const rows = await this.#run(SHAPES, [this.#cluster, kind]);
     const notes = rows.flatMap(([shape, writer, isGone]) =>
       typeof shape === 'string' ? { shape, writer: writer ?? '', isGone: isGone === 't' } : [],
@@ -110,12 +110,16 @@ export class PostgresSearches implements Searches {
     return { notes, isOpen: rows.some(([shape, , isOpen]) => shape === null && isOpen === 't') };
   }
 
-  async noteShapes(kind: string, added: readonly ShapeNote[], removed: readonly ShapeNote[]) {
+  async noteShapes(
+    kind: string,
+    added: readonly SignatureNote[],
+    removed: readonly SignatureNote[],
+  ) {
     const to = new Parameters(this.#cluster);
-    const rows = (notes: readonly ShapeNote[]) =>
+    const rows = (notes: readonly SignatureNote[]) =>
       rowsOf('p', {
-        shape: to.texts(notes, ({ shape }) => shape),
-        writer: to.texts(notes, ({ writer }) => writer),
+        shape: to.strings(notes, ({ shape }) => shape),
+        writer: to.strings(notes, ({ writer }) => writer),
       });
     const text = `
       with removed as (
@@ -145,10 +149,10 @@ export function fieldParts(isStored: string) {
     if (rows.length === 0) return null;
     return `${rowsOf('p', {
       tag: to.numbers(rows, ({ write }) => write.tag),
-      kind: to.texts(rows, ({ write }) => write.kind),
-      key: to.texts(rows, ({ write }) => write.key),
-      field: to.texts(rows, ({ row }) => row.field),
-      value: to.texts(rows, ({ row }) => row.value),
+      kind: to.strings(rows, ({ write }) => write.kind),
+      key: to.strings(rows, ({ write }) => write.key),
+      field: to.strings(rows, ({ row }) => row.field),
+      value: to.strings(rows, ({ row }) => row.value),
     })} where ${isStored}`;
   };
   const unindexed = (writes: readonly WriteRequest[], to: Parameters) => {
@@ -179,8 +183,8 @@ indexed as (
 notes as (
   select distinct kind, shape, life::text from ${rowsOf('p', {
     tag: to.numbers(noting, ({ tag }) => tag),
-    kind: to.texts(noting, ({ kind }) => kind),
-    shape: to.texts(noting, ({ columns }) => shapeText(columns)),
+    kind: to.strings(noting, ({ kind }) => kind),
+    shape: to.strings(noting, ({ columns }) => schemaSignature(columns)),
     life: to.numbers(noting, ({ life }) => life),
   })} where ${isStored}
 ), noted as (

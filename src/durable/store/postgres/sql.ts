@@ -187,7 +187,7 @@ with parked as (
 )
 select count(*) from parked`;
 
-/** Creates the relay row, whose row lock serializes concurrent `PACK` statements. */
+/** Creates the relay row, whose row lock serializes concurrent `CREATE_BATCH` statements. */
 export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
@@ -204,7 +204,7 @@ const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.
  * the minimum number for the next batch, and $5 the store id. The batch, in the `cargo` column,
  * also records the last inbox id of its round (see `StoreSession.pack`).
  */
-export const PACK = `
+export const CREATE_BATCH = `
 with relay as (
   select (cargo -> 0 ->> 6)::bigint last_id from chartmesh_relay
   where cluster = $1 and kind = $2 and source = '' and (cargo is null or batch = $3::bigint)
@@ -235,12 +235,12 @@ update chartmesh_relay set
     from packed, round)
 where cluster = $1 and kind = $2 and source = '' and exists (select from relay)`;
 
-export const CARGO = `
+export const READ_BATCH = `
 select batch, c.item ->> 0, c.item ->> 1, c.item ->> 2, c.item ->> 3, c.item ->> 4, c.item ->> 5
 from chartmesh_relay, jsonb_array_elements(cargo) with ordinality c (item, n)
 where cluster = $1 and kind = $2 and source = '' order by c.n`;
 
-export const UNPACK = `
+export const RECEIVE_BATCH = `
 with relay as (
   insert into chartmesh_relay as r (cluster, kind, source, batch) values ($1, $2, $3, $4::bigint)
   on conflict (cluster, kind, source) do update set batch = excluded.batch

@@ -30,7 +30,7 @@ export interface Statement {
    */
   readonly prepared: PreparedStatements | null;
   /** The `statement_timeout` in ms, after which the server aborts and rolls back the statement. */
-  readonly serverLimitMs: number;
+  readonly serverTimeoutMs: number;
   /** The `search_path` for this statement. Null keeps that of the connection. */
   readonly searchPath: string | null;
   /** True if the connection's default isolation level is not `read committed`. */
@@ -97,12 +97,12 @@ export class LimitedStatement {
   }
 
   submit(connection: WireConnection): void {
-    const { comment, text, values, prepared, serverLimitMs, searchPath, isStrict } =
+    const { comment, text, values, prepared, serverTimeoutMs, searchPath, isStrict } =
       this.#statement;
     const settings = prepared ? PREPARED_SETTINGS : SETTINGS;
     connection.stream.cork?.();
     if (isStrict) this.#send(connection, '', READ_COMMITTED, []);
-    this.#send(connection, '', settings, [`${Math.ceil(serverLimitMs)}`, searchPath]);
+    this.#send(connection, '', settings, [`${Math.ceil(serverTimeoutMs)}`, searchPath]);
     this.#send(connection, comment, text, values);
     connection.sync();
     connection.stream.uncork?.();

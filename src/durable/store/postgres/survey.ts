@@ -2,8 +2,8 @@
 import {
   FIRST_DELAY,
   type KindTrouble,
-  type StayQuery,
-  type Stays,
+  type StuckCount,
+  type StuckQuery,
   type TroubleQuery,
   type VersionPage,
   type VersionQuery,
@@ -99,7 +99,7 @@ export async function troubleOf(run: Run, query: TroubleQuery): Promise<KindTrou
   return { halted, unreadable, groups, deadLetters, late, lateSince: numberIn(counts[4]) };
 }
 
-export async function staysOf(run: Run, query: StayQuery): Promise<Stays> {
+export async function countStuck(run: Run, query: StuckQuery): Promise<StuckCount> {
   const { kind, states, before, plannedAfter, maxRows } = query;
   const times = [whole(before), plannedAfter === null ? null : whole(plannedAfter)];
   const [[seen, count] = []] = await run(STAYS, [kind, textArray(states), ...times, `${maxRows}`]);

@@ -27,7 +27,7 @@ function escaped(text: string): string {
  * Another store may hold an event that the PostgreSQL inbox would reject. In that case the JSON
  * string is moved to the message body, which the receiver cannot decode and keeps as a dead letter.
  */
-export function storableCargo(row: RelayRow): RelayRow {
+export function storableRelayRow(row: RelayRow): RelayRow {
   if (row.event === null || isEvent(row.event)) return row;
   return { ...row, body: row.body ?? Buffer.from(row.event), event: null };
 }

@@ -6,9 +6,9 @@
  */
 import { DURABLE } from '../../../limits.ts';
 import type { WriteRequest } from '../entity-store.ts';
-import { timeLimitOfWritesMs } from '../storable.ts';
+import { timeoutOfWritesMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
-import { BURIED_EVENT, ONCE_OF_LETTER } from './letters.ts';
+import { DEAD_LETTER_EVENT, DEAD_LETTER_RECEIPT_ID } from './letters.ts';
 import { Parameters, rowsOf } from './parameters.ts';
 import { fieldParts } from './searches.ts';
 import { entityOf, erasing } from './sql.ts';
@@ -44,23 +44,23 @@ updated as (
 const records: Part = (writes, to) => `
 w as (
   select * from ${rowsOf('w', {
-    kind: to.texts(writes, ({ kind }) => kind),
-    key: to.texts(writes, ({ key }) => key),
+    kind: to.strings(writes, ({ kind }) => kind),
+    key: to.strings(writes, ({ key }) => key),
     shard: to.numbers(writes, ({ shard }) => shard),
     life: to.numbers(writes, ({ life }) => life),
     was: to.numbers(writes, ({ was }) => was),
     tag: to.numbers(writes, ({ tag }) => tag),
     due: to.numbers(writes, ({ due }) => due),
-    state: to.texts(writes, ({ columns }) => columns.state),
+    state: to.strings(writes, ({ columns }) => columns.state),
     since: to.numbers(writes, ({ columns }) => columns.since),
     version: to.numbers(writes, ({ columns }) => columns.version),
-    halted: to.texts(writes, ({ columns }) => columns.halted),
-    status: to.texts(writes, ({ columns }) => columns.status),
+    halted: to.strings(writes, ({ columns }) => columns.halted),
+    status: to.strings(writes, ({ columns }) => columns.status),
     born: to.numbers(writes, ({ columns }) => columns.born),
     revision: to.numbers(writes, ({ columns }) => columns.revision),
     attempts: to.numbers(writes, ({ columns }) => columns.attempts),
-    feeds: to.texts(writes, ({ columns }) => columns.feeds ?? null),
-    fields: `${to.texts(writes, ({ columns: { fields } }) => (fields ? JSON.stringify(fields) : null))}::jsonb[]`,
+    feeds: to.strings(writes, ({ columns }) => columns.feeds ?? null),
+    fields: `${to.strings(writes, ({ columns: { fields } }) => (fields ? JSON.stringify(fields) : null))}::jsonb[]`,
     body: to.bytes(writes, ({ body }) => body),
   })}
   where life = (
@@ -75,8 +75,8 @@ answers as (
   select * from ${rowsOf('p', {
     ...entityColumns(rows, to),
     born: to.numbers(rows, ({ write }) => write.erases ?? write.columns.born),
-    id: to.texts(rows, ({ row }) => row.id),
-    print: to.texts(rows, ({ row }) => row.print),
+    id: to.strings(rows, ({ row }) => row.id),
+    print: to.strings(rows, ({ row }) => row.print),
     until: to.numbers(rows, ({ row }) => row.until),
     answer: to.bytes(rows, ({ row }) => row.answer),
   })} where ${IS_STORED}
@@ -96,10 +96,10 @@ sent as (
   insert into chartmesh_inbox (cluster, kind, key, shard, once, body)
   select $1, kind, key, shard, once, body from ${rowsOf('p', {
     tag: to.numbers(rows, ({ tag }) => tag),
-    kind: to.texts(rows, ({ row }) => row.kind),
-    key: to.texts(rows, ({ row }) => row.key),
+    kind: to.strings(rows, ({ row }) => row.kind),
+    key: to.strings(rows, ({ row }) => row.key),
     shard: to.numbers(rows, ({ row }) => row.shard),
-    once: to.texts(rows, ({ row }) => row.once),
+    once: to.strings(rows, ({ row }) => row.once),
     body: to.bytes(rows, ({ row }) => row.body),
   })} where ${IS_STORED} order by n
 )`;
@@ -152,14 +152,14 @@ const refused: Part = (writes, to) => {
   return `
 refused as (
   insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, body, event)
-  select $1, p.kind, p.key, p.born, p.id, p.at, p.reason, p.error, i.body, ${BURIED_EVENT}
+  select $1, p.kind, p.key, p.born, p.id, p.at, p.reason, p.error, i.body, ${DEAD_LETTER_EVENT}
   from ${rowsOf('p', {
     ...entityColumns(rows, to),
     born: to.numbers(rows, ({ write }) => write.columns.born ?? 0),
     id: to.numbers(rows, ({ row }) => row.id),
     at: to.numbers(rows, ({ row }) => row.at),
-    reason: to.texts(rows, ({ row }) => row.reason),
-    error: to.texts(rows, ({ row }) => row.error),
+    reason: to.strings(rows, ({ row }) => row.reason),
+    error: to.strings(rows, ({ row }) => row.error),
   })} cross join lateral (
     select cluster, kind, key, once, body, event from chartmesh_inbox where id = p.id limit 1
   ) i
@@ -175,14 +175,14 @@ refused as (
 const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));
   if (rows.length === 0) return null;
-  const ids = `${to.texts(rows, ({ write }) => JSON.stringify(write.ranOnce))}::jsonb[]`;
+  const ids = `${to.strings(rows, ({ write }) => JSON.stringify(write.ranOnce))}::jsonb[]`;
   return `
 outrun as (
   delete from chartmesh_dead where ctid = any (array(
     select d.place from ${rowsOf('p', { ...entityColumns(rows, to), ids })} cross join lateral (
       select ctid place from chartmesh_dead
       where cluster = $1 and kind = p.kind and key between p.key and p.key
-        and p.ids ? (${ONCE_OF_LETTER})
+        and p.ids ? (${DEAD_LETTER_RECEIPT_ID})
       order by key, born, id offset 0
     ) d where ${IS_STORED}
   ))
@@ -221,8 +221,8 @@ job as (
 function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Parameters) {
   return {
     tag: to.numbers(rows, ({ write }) => write.tag),
-    kind: to.texts(rows, ({ write }) => write.kind),
-    key: to.texts(rows, ({ write }) => write.key),
+    kind: to.strings(rows, ({ write }) => write.kind),
+    key: to.strings(rows, ({ write }) => write.key),
   };
 }
 
@@ -258,7 +258,7 @@ export async function writeRecords(
   requests: readonly WriteRequest[],
 ): Promise<readonly boolean[]> {
   const { text, values } = writeStatement(cluster, requests);
-  const rows = await connections.run(text, values, timeLimitOfWritesMs(requests), true);
+  const rows = await connections.run(text, values, timeoutOfWritesMs(requests), true);
   const stored = new Set(rows.map(([tag]) => Number(tag)));
   return requests.map(({ tag }) => stored.has(tag));
 }

@@ -58,12 +58,12 @@ export class FileWatch {
   }
 
   /** Increments the stored commit counter. Call it in every write transaction. */
-  raise(): void {
+  incrementCommits(): void {
     this.#connection.run('update chartmesh_store set commits = commits + 1');
   }
 
   /** Updates the expected commit counter. Call it right after a write transaction commits. */
-  raised(): void {
+  confirmCommit(): void {
     this.#commits += 1;
   }
 

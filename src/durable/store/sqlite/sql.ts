@@ -34,21 +34,21 @@ export const REMOVE_ENDED = `
 delete from chartmesh_life as l where cluster = :cluster and gone and life <> :life
   and not exists (select 1 from chartmesh_shard s where s.cluster = l.cluster and s.life = l.life)`;
 
-export const ADD_LIFE = `
+export const ADD_LEASE = `
 insert into chartmesh_life (cluster, life, name, serves) values (:cluster, :life, :name, :serves)
 on conflict (cluster, life) do update set serves = excluded.serves where not gone`;
 
 export const RENEW = `
 update chartmesh_life set beat = beat + 1 where cluster = :cluster and life = :life and not gone`;
 
-export const LIVES = `
+export const ACTIVE_LEASES = `
 select life, name, beat, serves from chartmesh_life where cluster = :cluster and not gone`;
 
 export const END = `
 update chartmesh_life set gone = 1
 where cluster = :cluster and life = :life and beat = coalesce(:beat, beat)`;
 
-export const IS_LIVING = `select 1 where ${isLeaseActive(':life')}`;
+export const IS_LEASE_ACTIVE = `select 1 where ${isLeaseActive(':life')}`;
 
 export const SHARDS = `
 select kind, shard, epoch, life, not ${isLeaseActive('s.life')} as free,
@@ -83,7 +83,7 @@ select tag, body, state, since, version, halted, due, status, born, revision, at
   fields
 from chartmesh_entity where ${OF_KEY}`;
 
-export const READ_ONCE = `
+export const READ_RECEIPT = `
 select id, print, until, answer from chartmesh_once
 where cluster = :cluster and kind = :kind and key = :key and id = :id`;
 
@@ -102,7 +102,7 @@ update chartmesh_entity set shard = :shard, state = :state, since = :since, due 
   fields = :fields
 where cluster = :cluster and kind = :kind and key = :key and tag = :was`;
 
-export const STORE_ONCE = `
+export const STORE_RECEIPT = `
 insert or replace into chartmesh_once (cluster, kind, key, id, print, until, answer, born)
 values (:cluster, :kind, :key, :id, :print, :until, :answer, :born)`;
 
@@ -143,7 +143,7 @@ export const TAKE = `
 delete from chartmesh_inbox where id = :id and cluster = :cluster
 returning shard, key, once, body, event`;
 
-export const BURY = `
+export const ADD_DEAD_LETTER = `
 insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, event, body)
 select cluster, kind, key, :born, id, :at, :reason, :error, case
     when body is not null and substr(once, 1, 1) = '=' then json_object('${ONCE_FIELD}', once)
@@ -156,7 +156,7 @@ from chartmesh_inbox where id = :id and ${OF_KEY}`;
  * Deletes dead letters whose idempotency key has since been processed. Messages inserted with plain
  * SQL lack the `=` prefix of a receipt id, so it is added for the comparison.
  */
-export const REMOVE_OUTRUN = `
+export const REMOVE_SUPERSEDED = `
 delete from chartmesh_dead where ${OF_KEY} and case when json_valid(event) then
   case when body is null then '=' else '' end || json_extract(event, '$.${ONCE_FIELD}')
 end in (select value from json_each(:ids))`;
@@ -183,7 +183,7 @@ update chartmesh_inbox set parked = 1 where id in (
   where ${OF_KEY} and parked = 0 and shard = :shard limit :limit
 )`;
 
-export const LEAVING_KINDS = `
+export const RELAYING_KINDS = `
 select kind from chartmesh_relay where cluster = :cluster and cargo is not null`;
 
 export const RELAY = `
@@ -229,7 +229,7 @@ delete from ${table} where rowid in (
 
 export const CLEAN_ENTITIES = clean('chartmesh_entity', 'body is null and since');
 
-export const CLEAN_ONCE = clean('chartmesh_once', 'until');
+export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 

@@ -101,7 +101,7 @@ export interface FeedFile {
  * statements would otherwise join a transaction that is waiting for a handler, and could be rolled
  * back with it.
  */
-export class FeedTurns {
+export class FeedScheduler {
   readonly #file: FeedFile;
   #second: Connection | null = null;
   #last: Promise<void> = Promise.resolve();

@@ -1,8 +1,8 @@
 import { DURABLE } from '../../../limits.ts';
 import type {
-  InboxPlace,
+  InboxPosition,
   InboxRow,
-  ReadAnswer,
+  ReadResult,
   RelayBatch,
   WaitingKind,
   WaitingPage,
@@ -44,7 +44,7 @@ export class SqliteInbox {
   }
 
   /** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
-  read(kind: string, key: string, limit: number): Pick<ReadAnswer, 'inbox' | 'hasMore'> {
+  read(kind: string, key: string, limit: number): Pick<ReadResult, 'inbox' | 'hasMore'> {
     if (limit === 0) return { inbox: [], hasMore: false };
     const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KEY, { kind, key, limit: limit + 1 });
     const { rows, hasMore } = firstMessages(sizes, limit);
@@ -64,7 +64,7 @@ export class SqliteInbox {
       }
       [next] = this.#statements.all<KindColumns>(sql.NEXT_KIND, { kind });
     }
-    for (const { kind } of this.#statements.all<{ kind: string }>(sql.LEAVING_KINDS)) {
+    for (const { kind } of this.#statements.all<{ kind: string }>(sql.RELAYING_KINDS)) {
       const at = kinds.findIndex((each) => each.kind === kind && !each.isParked);
       kinds[at === -1 ? kinds.length : at] = { kind, isParked: false, isPacked: true };
     }
@@ -75,24 +75,24 @@ export class SqliteInbox {
     const { kind } = query;
     const parked = Number(query.isParked);
     const { keys, next } = walkInbox(query, ({ shard, key }) => {
-      const [inShard] = this.#statements.all<InboxPlace>(sql.NEXT_KEY, {
+      const [inShard] = this.#statements.all<InboxPosition>(sql.NEXT_KEY, {
         kind,
         parked,
         shard,
         key,
       });
       return (
-        inShard ?? this.#statements.all<InboxPlace>(sql.NEXT_SHARD, { kind, parked, shard })[0]
+        inShard ?? this.#statements.all<InboxPosition>(sql.NEXT_SHARD, { kind, parked, shard })[0]
       );
     });
-    const withStatus = ({ shard, key }: InboxPlace): WaitingKey => {
+    const withStatus = ({ shard, key }: InboxPosition): WaitingKey => {
       const [row] = this.#statements.all<Pick<WaitingKey, 'status'>>(sql.STATUS, { kind, key });
       return { shard, key, status: row?.status ?? null };
     };
     return { keys: keys.map(withStatus), next };
   }
 
-  park(kind: string, places: readonly InboxPlace[]): number {
+  park(kind: string, places: readonly InboxPosition[]): number {
     let limit: number = DURABLE.maxCleaned;
     for (const { shard, key } of places) {
       if (limit > 0) limit -= this.#statements.run(sql.PARK, { kind, shard, key, limit });
@@ -102,7 +102,7 @@ export class SqliteInbox {
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {
     const { batch, cargo } = this.#relay(kind, '') ?? { batch: 0, cargo: null };
-    if (cargo !== null && batch !== arrived) return { number: batch, ...batchIn(cargo) };
+    if (cargo !== null && batch !== arrived) return { number: batch, ...parseBatch(cargo) };
     const limit = DURABLE.maxBatch;
     const [before]: readonly StoredRelayRow[] = JSON.parse(cargo ?? '[]');
     const { sizes, lastId } = this.#round(kind, before?.lastId);
@@ -150,7 +150,7 @@ function serializeBatch(rows: readonly RelayRow[], origin: string, lastId: numbe
   return JSON.stringify(rows.map((row) => ({ ...row, body: base64Of(row.body), origin, lastId })));
 }
 
-export function batchIn(cargo: string): Omit<RelayBatch, 'number'> {
+export function parseBatch(cargo: string): Omit<RelayBatch, 'number'> {
   const packed: readonly StoredRelayRow[] = JSON.parse(cargo);
   const rows = packed.map(({ shard, key, once, body, event }) => {
     return { shard, key, once, body: body === null ? null : Buffer.from(body, 'base64'), event };

@@ -1,20 +1,24 @@
 /** Posted events and dead letters on SQLite. Each function runs within a transaction. */
 import { DURABLE } from '../../../limits.ts';
-import type { DeadRow } from '../entity-store.ts';
+import type { DeadLetterRow } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
 import {
-  type DeadFilter,
-  type DeadPlace,
-  type DeadTaking,
+  type DeadLetterFilter,
+  type DeadLetterPosition,
   NEWEST,
   ONCE_FIELD,
   type PostedRow,
-  type TakenLetters,
+  type TakeDeadRequest,
+  type TakeDeadResult,
 } from '../letters.ts';
 import { SEND } from './sql.ts';
 import type { Statements } from './statements.ts';
 
-type Found = DeadPlace & { readonly place: number; readonly key: string; readonly bytes: number };
+type Found = DeadLetterPosition & {
+  readonly place: number;
+  readonly key: string;
+  readonly bytes: number;
+};
 
 const RECORD_CALL = `
 insert or ignore into chartmesh_once (cluster, kind, key, id, print, until, answer)
@@ -61,22 +65,22 @@ export function deadLetters(
   statements: Statements,
   kind: string,
   limit: number,
-  { key, after = NEWEST }: DeadFilter,
-): readonly DeadRow[] {
+  { key, after = NEWEST }: DeadLetterFilter,
+): readonly DeadLetterRow[] {
   const letters = deadLetterQuery(kind, key);
   const values = { ...letters.values, at: after.at, id: after.id, limit };
   const found = statements.all<Found>(key === undefined ? DEAD_LETTERS : pageOf(letters), values);
   const { rows } = firstMessages(found, limit);
-  return rows.flatMap(({ place }) => statements.all<DeadRow>(READ, { place }));
+  return rows.flatMap(({ place }) => statements.all<DeadLetterRow>(READ, { place }));
 }
 
-export function takeDead(statements: Statements, taking: DeadTaking): TakenLetters {
+export function takeDead(statements: Statements, taking: TakeDeadRequest): TakeDeadResult {
   const { kind, key, places, isResent } = taking;
   const { from, at, values } = deadLetterQuery(kind, key);
   const limit = DURABLE.maxCleaned;
   const highest = () => statements.all<{ id: number | null }>(`select max(id) id ${from}`, values);
   const lastId = taking.lastId ?? (places ? NEWEST.id : (highest()[0]?.id ?? 0));
-  const named = (place: DeadPlace) =>
+  const named = (place: DeadLetterPosition) =>
     statements.all<Found>(`${FOUND} ${from} and at = :at and id = :id`, { ...values, ...place });
   const oldest = `${FOUND} ${from} and id <= :lastId order by ${at}, id limit :limit`;
   const found =

@@ -5,11 +5,11 @@ import {
   type FoundKey,
   type FoundRow,
   type Search,
-  type ShapeNote,
-  type ShapeNotes,
-  type ShapeScan,
+  type SignatureNote,
+  type SignatureNotes,
+  type SignatureScan,
   type SinceSearch,
-  shapeText,
+  schemaSignature,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
 import type { Statements } from './statements.ts';
@@ -54,7 +54,7 @@ export class SqliteSearches {
     for (const row of index?.removed ?? []) this.#statements.run(REMOVE, { kind, key, ...row });
     for (const row of index?.added ?? []) this.#statements.run(ADD, { kind, key, ...row });
     if (!notesShape) return;
-    const note = { kind, field: '', value: shapeText(columns) };
+    const note = { kind, field: '', value: schemaSignature(columns) };
     this.#statements.run(REMOVE_GONE, note);
     this.#statements.run(ADD, { ...note, key: `${life}` });
   }
@@ -74,21 +74,25 @@ export class SqliteSearches {
     return { keys: [], totals, reached };
   }
 
-  scanShapes(kind: string, after: string, steps: number): ShapeScan {
+  scanShapes(kind: string, after: string, steps: number): SignatureScan {
     const reached = this.#query<Keyed>((to) => sql.lastKey(kind, after, steps, to))[0]?.key ?? null;
-    return { shapes: this.#query((to) => sql.shapesIn(kind, after, reached, to)), reached };
+    return { shapes: this.#query((to) => sql.signaturesIn(kind, after, reached, to)), reached };
   }
 
-  shapes(kind: string): ShapeNotes {
-    const rows = this.#statements.all<ShapeNote & { gone: number }>(SHAPES, { kind });
+  shapes(kind: string): SignatureNotes {
+    const rows = this.#statements.all<SignatureNote & { gone: number }>(SHAPES, { kind });
     return {
       notes: rows.map(({ gone, ...note }) => ({ ...note, isGone: gone === 1 })),
       isOpen: this.#statements.all<{ open: number }>(IS_OPEN, { kind })[0]?.open === 1,
     };
   }
 
-  noteShapes(kind: string, added: readonly ShapeNote[], removed: readonly ShapeNote[]): void {
-    const rowOf = ({ shape, writer }: ShapeNote) => ({
+  noteShapes(
+    kind: string,
+    added: readonly SignatureNote[],
+    removed: readonly SignatureNote[],
+  ): void {
+    const rowOf = ({ shape, writer }: SignatureNote) => ({
       kind,
       field: '',
       value: shape,

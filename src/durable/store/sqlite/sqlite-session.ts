@@ -1,7 +1,7 @@
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
-import type { ReadAnswer, ReadRequest, WriteRequest } from '../entity-store.ts';
+import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';
 import type { FeedTransaction } from '../feed-session.ts';
 import { OPERATIONS } from '../operations.ts';
 import {
@@ -9,13 +9,13 @@ import {
   checkRead,
   rowsOfWrite,
   storableWrite,
-  timeLimitOfWritesMs,
+  timeoutOfWritesMs,
 } from '../storable.ts';
 import { type Operation, TableSession, type Tables } from '../table-session.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf } from './failure.ts';
 import { FileWatch } from './file-watch.ts';
-import { FeedTurns } from './sqlite-feeds.ts';
+import { FeedScheduler } from './sqlite-feeds.ts';
 import { SqliteTables } from './sqlite-tables.ts';
 import { Transactions } from './transactions.ts';
 import type { WalFile } from './wal-file.ts';
@@ -36,9 +36,9 @@ export class SqliteSession extends TableSession {
   readonly #transactions: Transactions;
   readonly #wal: WalFile | null;
   readonly #watch: FileWatch;
-  readonly #reads: BatchQueue<ReadRequest, ReadAnswer>;
+  readonly #reads: BatchQueue<ReadRequest, ReadResult>;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
-  readonly #feeds: FeedTurns;
+  readonly #feeds: FeedScheduler;
   readonly #running = new Set<Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
@@ -49,7 +49,7 @@ export class SqliteSession extends TableSession {
     this.#watch = new FileWatch(connection);
     this.#tables = new SqliteTables(connection, cluster, id);
     this.#transactions = new Transactions(connection, clock);
-    this.#feeds = new FeedTurns({
+    this.#feeds = new FeedScheduler({
       connection,
       cluster,
       clock,
@@ -57,7 +57,7 @@ export class SqliteSession extends TableSession {
       sync: async () => wal?.sync(),
     });
     // One batch at a time is enough, because the connection cannot run concurrent transactions.
-    const options = { store: NAME, clock, width: 1, maxBatch: DURABLE.maxBlockingBatch };
+    const options = { store: NAME, clock, concurrency: 1, maxBatch: DURABLE.maxBlockingBatch };
     this.#reads = new BatchQueue({
       ...options,
       run: (requests) =>
@@ -68,14 +68,14 @@ export class SqliteSession extends TableSession {
       ...options,
       run: (requests) => {
         const work = (tables: Tables) => requests.map((each) => tables.write(each));
-        return this.#transact('write', work, timeLimitOfWritesMs(requests));
+        return this.#transact('write', work, timeoutOfWritesMs(requests));
       },
       bytesOf: bytesOfWrite,
       rowsOf: rowsOfWrite,
     });
   }
 
-  async read(request: ReadRequest): Promise<ReadAnswer> {
+  async read(request: ReadRequest): Promise<ReadResult> {
     checkRead(request);
     return this.#reads.add(request);
   }
@@ -148,11 +148,11 @@ export class SqliteSession extends TableSession {
       this.#watch.check('undone');
       const done = this.#transactions.run(begin, () => {
         const commits = this.#watch.count();
-        if (isWriting) this.#watch.raise();
-        this.#wal?.look(isWriting ? commits + 1 : commits);
+        if (isWriting) this.#watch.incrementCommits();
+        this.#wal?.detectCommits(isWriting ? commits + 1 : commits);
         return work(this.#tables);
       });
-      if (isWriting) this.#watch.raised();
+      if (isWriting) this.#watch.confirmCommit();
       return done;
     }, limitMs);
     if (!isWriting) {

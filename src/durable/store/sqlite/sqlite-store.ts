@@ -11,7 +11,7 @@ import { checkFile, checkFolder, pathOf } from './file.ts';
 import { clustersIn, recordsIn } from './records.ts';
 import { createTables, hasTable } from './schema.ts';
 import { type OpenFile, SqliteSession } from './sqlite-session.ts';
-import { repeatWhileBusy, Transactions } from './transactions.ts';
+import { retryWhileBusy, Transactions } from './transactions.ts';
 import { identityOfFile } from './user-transaction.ts';
 import { WalFile } from './wal-file.ts';
 
@@ -51,7 +51,7 @@ async function connect(path: string, clock: Clock, isReading = false): Promise<C
   const driver = await loadDriver();
   // Retry while busy: `libsql` reads the file on opening, and another process that is starting at
   // the same time may have locked it.
-  return repeatWhileBusy(clock, () => Connection.open(driver, path), DURABLE.openTimeoutMs);
+  return retryWhileBusy(clock, () => Connection.open(driver, path), DURABLE.openTimeoutMs);
 }
 
 /** `label` names the file in errors. */

@@ -1,16 +1,16 @@
 import { DURABLE, LISTING } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import type {
-  DeadRow,
+  DeadLetterRow,
   DueEntity,
   HistoryQuery,
   HistoryRow,
-  InboxPlace,
+  InboxPosition,
   KindTotals,
-  Life,
-  LifeRow,
-  ReadAnswer,
+  LeaseId,
+  LeaseRow,
   ReadRequest,
+  ReadResult,
   RelayBatch,
   Renewal,
   Served,
@@ -18,7 +18,7 @@ import type {
   ShardName,
   ShardRow,
   StateTotal,
-  StoredAnswer,
+  StoredReceipt,
   Tag,
   WaitingKind,
   WaitingPage,
@@ -26,13 +26,13 @@ import type {
   WriteRequest,
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
-import type { DeadFilter, DeadTaking, PostedRow, TakenLetters } from '../letters.ts';
-import { byDue, compareTexts } from '../orders.ts';
+import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
+import { byDue, compareStrings } from '../orders.ts';
 import { fieldsIn } from '../search.ts';
 import type {
   KindTrouble,
-  StayQuery,
-  Stays,
+  StuckCount,
+  StuckQuery,
   TroubleQuery,
   VersionPage,
   VersionQuery,
@@ -46,17 +46,17 @@ import { SqliteInbox } from './sqlite-inbox.ts';
 import * as letters from './sqlite-letters.ts';
 import { SqliteSearches } from './sqlite-searches.ts';
 import { Statements } from './statements.ts';
-import { staysOf, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './survey.ts';
 
 type NodeColumns = Omit<ListedNode, 'yields'> & { readonly yields: number };
-type LeaseColumns = Omit<LifeRow, 'serves'> & { readonly serves: string };
+type LeaseColumns = Omit<LeaseRow, 'serves'> & { readonly serves: string };
 type ShardColumns = Omit<ShardRow, 'isFree' | 'isMarked'> & {
   readonly free: number;
   readonly marked: number;
 };
-type Owner = { readonly life: Life | null; readonly marked: number | null };
-type StoredRecord = Pick<ReadAnswer, 'tag' | 'body'> &
-  Omit<NonNullable<ReadAnswer['columns']>, 'fields'> & { readonly fields: string | null };
+type Owner = { readonly life: LeaseId | null; readonly marked: number | null };
+type StoredRecord = Pick<ReadResult, 'tag' | 'body'> &
+  Omit<NonNullable<ReadResult['columns']>, 'fields'> & { readonly fields: string | null };
 type Due = Omit<DueEntity, 'isUnreadable'>;
 type Erased = { readonly kind: string; readonly key: string; readonly born: number };
 
@@ -95,24 +95,24 @@ export class SqliteTables implements Tables {
     return rows.map((row) => ({ ...row, yields: row.yields === 1 }));
   }
 
-  join(life: Life, name: string, serves: readonly Served[], shards: number): void {
+  join(life: LeaseId, name: string, serves: readonly Served[], shards: number): void {
     this.#statements.run(sql.REMOVE_ENDED, { life });
     for (const { kind } of serves) {
       for (let shard = 0; shard < shards; shard += 1)
         this.#statements.run(sql.ADD_SHARD, { kind, shard });
     }
-    this.#statements.run(sql.ADD_LIFE, { life, name, serves: JSON.stringify(serves) });
+    this.#statements.run(sql.ADD_LEASE, { life, name, serves: JSON.stringify(serves) });
   }
 
-  renew(life: Life): Renewal {
+  renew(life: LeaseId): Renewal {
     const isMine = this.#statements.run(sql.RENEW, { life }) > 0;
-    const lives = this.#statements.all<LeaseColumns>(sql.LIVES);
+    const lives = this.#statements.all<LeaseColumns>(sql.ACTIVE_LEASES);
     return { isMine, lives: lives.map((row) => ({ ...row, serves: JSON.parse(row.serves) })) };
   }
 
-  end(life: Life, beat: number | null): boolean {
+  end(life: LeaseId, beat: number | null): boolean {
     this.#statements.run(sql.END, { life, beat });
-    return this.#statements.all(sql.IS_LIVING, { life }).length === 0;
+    return this.#statements.all(sql.IS_LEASE_ACTIVE, { life }).length === 0;
   }
 
   shards(): readonly ShardRow[] {
@@ -124,26 +124,26 @@ export class SqliteTables implements Tables {
     }));
   }
 
-  claim(life: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  claim(life: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#assignShards(sql.CLAIM, life, shards);
   }
 
-  give(to: Life, shards: readonly ShardClaim[]): readonly ShardClaim[] {
+  give(to: LeaseId, shards: readonly ShardClaim[]): readonly ShardClaim[] {
     return this.#assignShards(sql.GIVE, to, shards);
   }
 
-  mark(life: Life): void {
+  mark(life: LeaseId): void {
     this.#statements.run(sql.MARK, { life });
   }
 
-  read({ kind, key, shard, life, was, once = [], inbox = 0 }: ReadRequest): ReadAnswer {
+  read({ kind, key, shard, life, was, once = [], inbox = 0 }: ReadRequest): ReadResult {
     const [owner] = this.#statements.all<Owner>(sql.OWNER, { kind, shard });
     return {
       isMine: owner?.life === life,
       isMarked: typeof owner?.marked === 'number',
       ...this.#record(kind, key, was),
       once: [...new Set(once)].flatMap((id) =>
-        this.#statements.all<StoredAnswer>(sql.READ_ONCE, { kind, key, id }),
+        this.#statements.all<StoredReceipt>(sql.READ_RECEIPT, { kind, key, id }),
       ),
       ...this.#inbox.read(kind, key, inbox),
     };
@@ -153,7 +153,7 @@ export class SqliteTables implements Tables {
     kind: string,
     key: string,
     was: Tag | null,
-  ): Pick<ReadAnswer, 'tag' | 'body' | 'columns'> {
+  ): Pick<ReadResult, 'tag' | 'body' | 'columns'> {
     const isKnown =
       was !== null &&
       this.#statements.all<{ tag: Tag }>(sql.READ_TAG, { kind, key })[0]?.tag === was;
@@ -175,7 +175,7 @@ export class SqliteTables implements Tables {
     if (erases !== undefined) this.#erase({ kind, key, born: erases });
     const born = erases ?? columns.born;
     for (const { id, print, until, answer } of once) {
-      this.#statements.run(sql.STORE_ONCE, {
+      this.#statements.run(sql.STORE_RECEIPT, {
         kind,
         key,
         id,
@@ -186,10 +186,22 @@ export class SqliteTables implements Tables {
       });
     }
     if (request.ranOnce?.length) {
-      this.#statements.run(sql.REMOVE_OUTRUN, { kind, key, ids: JSON.stringify(request.ranOnce) });
+      this.#statements.run(sql.REMOVE_SUPERSEDED, {
+        kind,
+        key,
+        ids: JSON.stringify(request.ranOnce),
+      });
     }
     for (const { id, at, reason, error } of refused) {
-      this.#statements.run(sql.BURY, { kind, key, id, at, reason, error, born: columns.born ?? 0 });
+      this.#statements.run(sql.ADD_DEAD_LETTER, {
+        kind,
+        key,
+        id,
+        at,
+        reason,
+        error,
+        born: columns.born ?? 0,
+      });
       this.#statements.run(sql.REMOVE, { kind, key, id });
     }
     for (const id of ran) this.#statements.run(sql.REMOVE, { kind, key, id });
@@ -279,7 +291,7 @@ export class SqliteTables implements Tables {
     return this.#inbox.waiting(query);
   }
 
-  park(kind: string, places: readonly InboxPlace[]): number {
+  park(kind: string, places: readonly InboxPosition[]): number {
     return this.#inbox.park(kind, places);
   }
 
@@ -303,11 +315,15 @@ export class SqliteTables implements Tables {
     letters.post(this.#statements, row);
   }
 
-  deadLetters(kind: string, limit: number, filter: DeadFilter = {}): readonly DeadRow[] {
+  deadLetters(
+    kind: string,
+    limit: number,
+    filter: DeadLetterFilter = {},
+  ): readonly DeadLetterRow[] {
     return letters.deadLetters(this.#statements, kind, limit, filter);
   }
 
-  takeDead(taking: DeadTaking): TakenLetters {
+  takeDead(taking: TakeDeadRequest): TakeDeadResult {
     return letters.takeDead(this.#statements, taking);
   }
 
@@ -329,8 +345,8 @@ export class SqliteTables implements Tables {
     return troubleOf(this.#statements, query);
   }
 
-  stays(query: StayQuery): Stays {
-    return staysOf(this.#statements, query);
+  stays(query: StuckQuery): StuckCount {
+    return countStuck(this.#statements, query);
   }
 
   versions(query: VersionQuery): VersionPage {
@@ -347,7 +363,7 @@ export class SqliteTables implements Tables {
     const values = { before: now - DURABLE.keepForgottenMs, limit };
     const expired =
       this.#statements.run(sql.CLEAN_ENTITIES, values) +
-      this.#statements.run(sql.CLEAN_ONCE, values);
+      this.#statements.run(sql.CLEAN_RECEIPTS, values);
     const dead = this.#statements.run(sql.CLEAN_DEAD, { before: now - DURABLE.keepDeadMs, limit });
     const budgets = sql.ERASE.map((text) => ({ text, left: limit }));
     for (const erased of this.#statements.all<Erased>(sql.ERASED, { limit })) {
@@ -383,7 +399,7 @@ export class SqliteTables implements Tables {
 
   #assignShards(
     statement: string,
-    life: Life,
+    life: LeaseId,
     shards: readonly ShardClaim[],
   ): readonly ShardClaim[] {
     return shards
@@ -402,5 +418,5 @@ export class SqliteTables implements Tables {
  */
 function keyBound(kind: string, row: Due | undefined): string | Uint8Array {
   if (row?.kind === kind) return row.key;
-  return row === undefined || compareTexts(kind, row.kind) > 0 ? '' : AFTER_ALL_KEYS;
+  return row === undefined || compareStrings(kind, row.kind) > 0 ? '' : AFTER_ALL_KEYS;
 }

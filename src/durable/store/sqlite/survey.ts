@@ -4,10 +4,10 @@
  */
 import {
   FIRST_DELAY,
+  type HaltedGroup,
   type KindTrouble,
-  type StayQuery,
-  type Stays,
-  type StoppedGroup,
+  type StuckCount,
+  type StuckQuery,
   type TroubleQuery,
   type VersionPage,
   type VersionQuery,
@@ -80,7 +80,7 @@ select count(*) as seen, count(*) filter (where isOlder) as older, max(key) as l
 
 type Counts = Pick<KindTrouble, 'halted' | 'unreadable' | 'deadLetters'>;
 type Late = Pick<KindTrouble, 'late' | 'lateSince'>;
-type Group = Omit<StoppedGroup, 'isUnreadable'> & { readonly isUnreadable: number };
+type Group = Omit<HaltedGroup, 'isUnreadable'> & { readonly isUnreadable: number };
 
 export function troubleOf(statements: Statements, query: TroubleQuery): KindTrouble {
   const { kind, dueBefore, sentBefore, maxRows, maxMessages, maxGroups } = query;
@@ -94,7 +94,7 @@ export function troubleOf(statements: Statements, query: TroubleQuery): KindTrou
   return { halted, unreadable, groups, deadLetters, late, lateSince };
 }
 
-export function staysOf(statements: Statements, query: StayQuery): Stays {
+export function countStuck(statements: Statements, query: StuckQuery): StuckCount {
   const values = { ...query, states: JSON.stringify(query.states) };
   const [found] = statements.all<{ seen: number; count: number }>(STAYS, values);
   return { count: found?.count ?? 0, isCut: found?.seen === query.maxRows };

@@ -11,7 +11,7 @@ const RETRY_MS = [1, 2, 4, 8];
 type Begin = 'begin' | 'begin immediate';
 
 /** @throws StoreError */
-export async function repeatWhileBusy<Result>(
+export async function retryWhileBusy<Result>(
   clock: Clock,
   work: () => Result,
   limitMs: number,
@@ -44,7 +44,7 @@ export class Transactions {
 
   /** Runs `work`, and retries while the file or the connection is busy. @throws StoreError */
   whenFree<Result>(work: () => Result, limitMs: number): Promise<Result> {
-    return repeatWhileBusy(this.#clock, () => this.#withoutWaiting(work), limitMs);
+    return retryWhileBusy(this.#clock, () => this.#withoutWaiting(work), limitMs);
   }
 
   /** Runs `work` in a transaction. Call it inside `whenFree`, which retries busy errors. */

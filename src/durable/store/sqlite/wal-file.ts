@@ -57,7 +57,7 @@ export class WalFile {
    * transaction, before `sync` or `synced`. `commits` is the commit counter of `FileWatch`, which
    * also reveals commits by other sessions on the same connection.
    */
-  look(commits: number): void {
+  detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');
     if (version === this.#version && commits === this.#commits) return;
     this.#version = version;

@@ -4,7 +4,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
-import { timeLimitMs } from '../../../../src/durable/store/storable.ts';
+import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
 import { DURABLE } from '../../../../src/limits.ts';
 import { blockOf } from '../../../readme/blocks.ts';
 import { runProgram } from '../../../readme/run-program.ts';
@@ -21,7 +21,7 @@ test('the page has the limits of the store', () => {
   expect(page).toContain(`the store allows ${connectTimeoutMs / 1_000} s`);
   expect(page).toContain(`up to ${maxBodyBytes / 2 ** 20} MiB each`);
   expect(page).toContain('one second, and 250 ms more for each MiB and for each 2,000 messages');
-  expect([timeLimitMs(0, 0), timeLimitMs(2 ** 20, 2_000)]).toEqual([1_000, 1_500]);
+  expect([timeoutForSizeMs(0, 0), timeoutForSizeMs(2 ** 20, 2_000)]).toEqual([1_000, 1_500]);
   expect([slowStatementMs, upgradePauseMs]).toEqual([5_000, 1_000]);
 });
 

@@ -30,7 +30,7 @@ describeSqlite('a frequent statement', () => {
     ['READ_INBOX', sql.READ_INBOX, `chartmesh_inbox_key (${OF_KEY})`],
     ['SIZES_OF_KIND', sql.SIZES_OF_KIND, 'chartmesh_inbox_key (cluster=? AND kind=?)'],
     ['REMOVE', sql.REMOVE, 'PRIMARY KEY (rowid=?)'],
-    ['BURY', sql.BURY, 'PRIMARY KEY (rowid=?)'],
+    ['ADD_DEAD_LETTER', sql.ADD_DEAD_LETTER, 'PRIMARY KEY (rowid=?)'],
     ['FIRST_KIND', sql.FIRST_KIND, 'chartmesh_inbox_poll (cluster=?)'],
     ['NEXT_KIND', sql.NEXT_KIND, 'chartmesh_inbox_poll (cluster=? AND kind>?)'],
     ['HAS_PARKED', sql.HAS_PARKED, `${OF_POLL})`],

@@ -281,7 +281,7 @@ describeSqlite('the store in a file of SQLite', () => {
       const written = session.write(newRecord(LIFE, 'a')).then(() => steps.push('written'));
       await expect.poll(() => datasync.mock.calls.length).toBe(1);
       const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
-      const looked = vi.spyOn(WalFile.prototype, 'look');
+      const looked = vi.spyOn(WalFile.prototype, 'detectCommits');
       const read = reader.read(request).then(({ tag }) => steps.push(`read ${tag !== null}`));
       // An answer that does not wait for the disk comes in the turn of the transaction.
       await expect.poll(() => looked.mock.calls.length).toBe(1);

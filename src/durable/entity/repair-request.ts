@@ -1,0 +1,20 @@
+/** The input of a repair. */
+
+/** An operator's changes to a halted or unreadable entity, which `repair.ts` applies. */
+export interface Repair {
+  /** Changes to the context. Objects are merged, and any other value replaces the current one. */
+  readonly changes: Readonly<Record<string, unknown>>;
+  /**
+   * Changes to the inputs of unfinished invocations, merged likewise, by their names in the plan.
+   */
+  readonly inputs: Readonly<Record<string, unknown>>;
+  /** The names of the invocations that get a new idempotency key. */
+  readonly newKeys: readonly string[];
+  /**
+   * The stamp of the plan that the operator has seen. Null requests a plan, and changes nothing.
+   */
+  readonly stamp: string | null;
+  /** If true, the plan does not redact secret fields. */
+  readonly reveals?: boolean;
+  readonly by: string | null;
+}

@@ -116,7 +116,7 @@ const OWNERSHIP = [
     name: 'owners: a node asks the first owner of a shard for ever',
     edits: [
       edit(
-        'src/durable/mesh/routes.ts',
+        'src/durable/routing/routes.ts',
         'if ((routes.get(shard)?.epoch ?? -1) <= epoch)',
         'if (!routes.has(shard))',
       ),

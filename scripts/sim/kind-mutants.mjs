@@ -146,11 +146,11 @@ export const KIND_MUTANTS = [
       ),
       edit(
         'src/durable/entity/entity-table.ts',
-        'if (!this.#sleepers.get(kind)?.waking.add(key, true)) this.poll.soon();',
+        'if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();',
         `const row = globalThis.copies.get(kind + '/' + key);
          if (row) this.entity(kind, key)?.add({ type: 'row', row }, null);
          globalThis.copies.delete(kind + '/' + key);
-         if (!this.#sleepers.get(kind)?.waking.add(key, true)) this.poll.soon();`,
+         if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();`,
       ),
       edit(
         QUEUE,

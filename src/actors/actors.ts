@@ -7,7 +7,7 @@ import type { DeadLetter } from '../inspect/dead-letter.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { NewsSource } from '../inventory/news.ts';
 import { isNodeId, type NodeId } from '../membership/node-id.ts';
-import type { MembershipStatus } from '../membership/standing.ts';
+import type { MembershipStatus } from '../membership/split-brain.ts';
 import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
 import type { ClusterStore } from '../ports.ts';
 import { ActorNode, type ActorNodeOwner } from './actor-node.ts';

@@ -5,7 +5,7 @@ import type { LocalCluster } from '../api/cluster.ts';
 import { parseConfig } from '../api/config/config.ts';
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { type MachineTotal, silentIn } from '../api/inventory/totals.ts';
-import { unservedIn } from '../durable/mesh/unserved.ts';
+import { unservedIn } from '../durable/admin/unserved.ts';
 import type { EntityStore } from '../durable/store/entity-store.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';

@@ -1,5 +1,5 @@
 /** `history`: the stored steps of an entity, the oldest first. */
-import { storedHistory } from '../durable/mesh/history.ts';
+import { storedHistory } from '../durable/query/history.ts';
 import type { HistoryEntry } from '../durable/record/step-entry.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';

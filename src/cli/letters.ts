@@ -1,7 +1,7 @@
 /** The dead letters that stores keep: `ls dead-letters`, `resend` and `discard`. */
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { deadLetterCalls } from '../durable/dead-letters.ts';
-import type { EntityDeadLetter } from '../durable/mesh/letter-queries.ts';
+import type { EntityDeadLetter } from '../durable/query/dead-letter-queries.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits.ts';
 import { systemClock } from '../system/clock.ts';

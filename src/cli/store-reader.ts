@@ -6,13 +6,13 @@ import type {
   InstanceQuery,
 } from '../api/inventory/reader.ts';
 import type { MachineTotal } from '../api/inventory/totals.ts';
-import { checkKey } from '../durable/entity/checked-texts.ts';
+import { KindHealth } from '../durable/admin/kind-health.ts';
+import { delayIn, invocationsIn } from '../durable/admin/stored-kind.ts';
+import { checkKey } from '../durable/entity/checked-strings.ts';
 import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
-import { listOldestFirst } from '../durable/lists/oldest-first.ts';
-import { isCut, valueIn } from '../durable/lists/stored-states.ts';
-import { KindHealth } from '../durable/mesh/kind-trouble.ts';
-import { delayIn, invocationsIn } from '../durable/mesh/stored-kind.ts';
+import { listOldestFirst } from '../durable/query/oldest-first.ts';
+import { isCut, valueIn } from '../durable/query/stored-states.ts';
 import { EnvelopeCodec } from '../durable/record/envelope.ts';
 import type { StoreSession } from '../durable/store/entity-store.ts';
 import { thrownText } from '../errors/short-text.ts';

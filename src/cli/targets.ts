@@ -10,7 +10,7 @@ import { NotKnownError } from '../api/inventory/not-known.ts';
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { silentIn } from '../api/inventory/totals.ts';
 import { entities, serviceOf } from '../durable/entities.ts';
-import { checkKey } from '../durable/entity/checked-texts.ts';
+import { checkKey } from '../durable/entity/checked-strings.ts';
 import { checkEntityOptions } from '../durable/options.ts';
 import { shortened } from '../errors/short-text.ts';
 import { NodeId } from '../membership/node-id.ts';

@@ -4,9 +4,9 @@ import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { checkKey } from './entity/checked-texts.ts';
-import type { Router } from './mesh/router.ts';
+import { checkKey } from './entity/checked-strings.ts';
 import { type RepairChanges, type RepairOptions, type RepairResult, repair } from './repair.ts';
+import type { Router } from './routing/router.ts';
 
 export interface RetryOptions extends AskOptions {
   /**

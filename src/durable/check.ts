@@ -6,9 +6,9 @@ import { fieldsOf } from '../fields.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
 import { type AnyKind, definitionOf, isKind } from './kind.ts';
-import { pause } from './ownership/waits.ts';
 import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
-import { DryRun } from './versions/rehearsal.ts';
+import { pause } from './support/timers.ts';
+import { DryRun } from './versions/dry-run.ts';
 import { type Progress, type Report, Tally, type Verdict } from './versions/report.ts';
 import { Rewriter } from './versions/rewriter.ts';
 

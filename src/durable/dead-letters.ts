@@ -5,8 +5,8 @@ import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits.ts';
-import type { EntityService } from './mesh/entity-service.ts';
-import { checkLimit, type EntityDeadLetter } from './mesh/letter-queries.ts';
+import { checkLimit, type EntityDeadLetter } from './query/dead-letter-queries.ts';
+import type { EntityService } from './service/entity-service.ts';
 
 export interface DeadLetterPage {
   /** Only the letters to this entity. */

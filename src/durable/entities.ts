@@ -17,8 +17,8 @@ import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import { type AdminCalls, adminCalls } from './admin.ts';
 import { type DeadLetterCalls, deadLetterCalls } from './dead-letters.ts';
-import { checkKey } from './entity/checked-texts.ts';
-import type { StatePath } from './executor/migration.ts';
+import { checkKey } from './entity/checked-strings.ts';
+import type { StatePath } from './executor/migration/migration.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 import type { Handler } from './feed/delivery.ts';
 import { dropFeed } from './feed/drop-feed.ts';
@@ -32,12 +32,12 @@ import {
   isKind,
   type NoKind,
 } from './kind.ts';
-import { checkFilter } from './lists/filter.ts';
-import { wholePage } from './lists/pages.ts';
 import { LiveKind, liveKinds } from './live.ts';
-import { EntityService } from './mesh/entity-service.ts';
 import { checkEntityOptions, type EntityOptions, type ServeOptions, storeIn } from './options.ts';
+import { checkFilter } from './query/filter.ts';
+import { wholePage } from './query/pages.ts';
 import type { HistoryEntry } from './record/step-entry.ts';
+import { EntityService } from './service/entity-service.ts';
 import type { EntityStore } from './store/entity-store.ts';
 import type { Transaction } from './store/transaction.ts';
 

@@ -55,13 +55,13 @@ export type {
   Migrations,
   OldState,
   StatePath,
-} from './executor/migration.ts';
+} from './executor/migration/migration.ts';
 export type { OpenQuestion, OpenStep } from './executor/shown-work.ts';
 export type { Feed, FeedOptions } from './feed/feeds.ts';
 export { defineKind, type Kind, type KindOptions } from './kind.ts';
 export type * from './machine/action-key.ts';
-export type { EntityDeadLetter } from './mesh/letter-queries.ts';
 export type { EntityOptions, ServeOptions } from './options.ts';
+export type { EntityDeadLetter } from './query/dead-letter-queries.ts';
 export type { HistoryEntry } from './record/step-entry.ts';
 export type { RepairChanges, RepairOptions, RepairResult } from './repair.ts';
 export { RepairError, type RepairErrorReason } from './repair-error.ts';

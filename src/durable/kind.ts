@@ -9,7 +9,7 @@ import { KIND_POLICIES, LEGACY_POLICIES } from './compat/policies.ts';
 import type { IndexValue } from './entity/indexed-fields.ts';
 import type { EntityKind } from './entity/kind.ts';
 import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
-import type { MigrationsTo } from './executor/migration.ts';
+import type { MigrationsTo } from './executor/migration/migration.ts';
 import { checkKindOptions, type EntityOptions, type Tuning } from './options.ts';
 
 /** A Standard Schema with the type of its result. */

@@ -4,11 +4,11 @@ import { check, type StandardSchema } from '../actors/running/standard-schema.ts
 import { EntityError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Clock, Random } from '../ports.ts';
-import { checkKey } from './entity/checked-texts.ts';
+import { checkKey } from './entity/checked-strings.ts';
 import type { Expectation } from './entity/expectation.ts';
 import type { ShownDelay, ShownState } from './entity/shown-state.ts';
 import type { OpenWork } from './executor/shown-work.ts';
-import type { Router } from './mesh/router.ts';
+import type { Router } from './routing/router.ts';
 
 /** A stored state, and its place among the others of its key. */
 export interface Seen {

@@ -5,9 +5,9 @@ import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE, HISTORY } from '../limits.ts';
-import { checkKey } from './entity/checked-texts.ts';
+import { checkKey } from './entity/checked-strings.ts';
 import { INDEX_RULE, isIndex } from './entity/indexed-fields.ts';
-import { checkMigrations, type Migrations } from './executor/migration.ts';
+import { checkMigrations, type Migrations } from './executor/migration/migration.ts';
 import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
 

@@ -4,10 +4,10 @@ import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
-import { checkBy, checkKey } from './entity/checked-texts.ts';
+import { checkBy, checkKey } from './entity/checked-strings.ts';
 import type { RepairPlan } from './entity/repair.ts';
-import type { Router } from './mesh/router.ts';
 import { RepairError } from './repair-error.ts';
+import type { Router } from './routing/router.ts';
 
 /** The fields of a context, at any depth. Objects are merged, and other values are replaced. */
 export type RepairChanges = Readonly<Record<string, unknown>>;

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import { delayOf, eventLabel, guardText, logicName } from './labels.ts';
-import { withInner } from './patience.ts';
+import { withInner } from './stuck-rule.ts';
 
 export interface ChartState {
   /** As XState has it, such as `order.paying.authorizing`. */

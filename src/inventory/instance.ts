@@ -2,9 +2,9 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyTransitionDefinition } from 'xstate';
 import { placeOf } from './chart.ts';
 import type { MachineRecord, Position } from './machine-record.ts';
-import { Visit } from './stays.ts';
 import { Steps, type Taken } from './steps.ts';
 import type { Recorder } from './tap.ts';
+import { Visit } from './visits.ts';
 
 /** Kept of a step: a loop of `always` may take many thousands of edges. */
 const MAX_EDGES = 32;

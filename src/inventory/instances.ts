@@ -2,7 +2,7 @@
 import { plannedBy } from '../xstate/systems.ts';
 import { type Instance, instanceOf } from './instance.ts';
 import type { MachineRecord } from './machine-record.ts';
-import type { StateRecord, Visit } from './stays.ts';
+import type { StateRecord, Visit } from './visits.ts';
 
 export interface InstanceFilter {
   /** The id of a state, or the end of it; null: any. */

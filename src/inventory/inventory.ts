@@ -17,13 +17,13 @@ import { findInstance, Instance, instanceOf, searchInstance } from './instance.t
 import { type InstanceFilter, type InstanceRows, listInstances } from './instances.ts';
 import { isStored } from './machine-id.ts';
 import { MachineRecord, type RecordHost } from './machine-record.ts';
-import { stuckAfterMs } from './patience.ts';
 import { redactedText } from './redacted-text.ts';
 import { isSecretName } from './redaction.ts';
-import type { StateRecord } from './stays.ts';
 import { PLAIN_CHART, type StoredInstances } from './stored.ts';
+import { stuckAfterMs } from './stuck-rule.ts';
 import { tap } from './tap.ts';
 import { type InstanceView, viewOf } from './view.ts';
+import type { StateRecord } from './visits.ts';
 
 export interface StateCounts {
   readonly count: number;

@@ -4,8 +4,8 @@ import { type Chart, chartOf } from './chart.ts';
 import { FailingSteps } from './failing-steps.ts';
 import { logicName } from './labels.ts';
 import { OWN } from './machine-id.ts';
-import { stuckRuleOf } from './patience.ts';
-import { StateRecord, type Visit } from './stays.ts';
+import { stuckRuleOf } from './stuck-rule.ts';
+import { StateRecord, type Visit } from './visits.ts';
 
 /** States that are active together. All instances in them share the object. */
 export interface Position {

@@ -1,5 +1,5 @@
 /** The trouble of the kinds that this node serves, as numbers of their whole stores. */
-import { atMost } from '../durable/ownership/waits.ts';
+import { atMost } from '../durable/support/timers.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { StoredInstances, StoredTrouble } from '../inventory/stored.ts';
 import type { Clock } from '../ports.ts';

@@ -12,7 +12,7 @@ import {
   spawnChild,
 } from 'xstate';
 import { serviceOf } from '../../src/durable/entities.ts';
-import type { MigrationFunction } from '../../src/durable/executor/migration.ts';
+import type { MigrationFunction } from '../../src/durable/executor/migration/migration.ts';
 import { defineKind, entities, invocationKey, memoryStore } from '../../src/durable/index.ts';
 import { MemorySession } from '../../src/durable/store/memory/memory-session.ts';
 import { StoreError } from '../../src/errors/stores.ts';

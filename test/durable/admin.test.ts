@@ -1,7 +1,7 @@
 /** `retry` and its options, as a program calls it. */
 import { expect, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
-import { readRequest, writeRequest } from '../../src/durable/mesh/frames.ts';
+import { readRequest, writeRequest } from '../../src/durable/routing/frames.ts';
 import { Site } from './entities/site.ts';
 
 async function jobsThat(work: (signal: AbortSignal) => Promise<void>) {

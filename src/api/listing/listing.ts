@@ -10,7 +10,7 @@ import { textOf } from '../../errors/short-text.ts';
 import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import { type MembershipStatus, SplitBrainResolver } from '../../membership/standing.ts';
+import { type MembershipStatus, SplitBrainResolver } from '../../membership/split-brain.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';

@@ -1,6 +1,6 @@
 /** Where the rows of the two stores differ, and a digest that tells whether a table has arrived. */
 import { createHash } from 'node:crypto';
-import { storableRelayRow } from '../../durable/store/postgres/texts.ts';
+import { storableRelayRow } from '../../durable/store/postgres/sanitize.ts';
 import { parseBatch } from '../../durable/store/sqlite/sqlite-inbox.ts';
 import type { SourceRow } from './source.ts';
 

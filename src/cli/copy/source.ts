@@ -1,10 +1,10 @@
 /** The SQLite file of a stopped cluster, locked against nodes while it is read. */
 import { FIXED_LEASE_MS, leaseMsOf } from '../../durable/ownership/lease.ts';
-import { pause } from '../../durable/ownership/waits.ts';
 import { Connection } from '../../durable/store/sqlite/connection.ts';
 import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver.ts';
 import { openFailureOf } from '../../durable/store/sqlite/failure.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
+import { pause } from '../../durable/support/timers.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { CopyError } from './copy-error.ts';

@@ -1,6 +1,6 @@
 /** Reads the cluster while somebody looks at the page, and for nobody else. */
 import { textOf, thrownText } from '../../errors/short-text.ts';
-import { stuckAfterMs } from '../../inventory/patience.ts';
+import { stuckAfterMs } from '../../inventory/stuck-rule.ts';
 import type { Clock, Timer } from '../../ports.ts';
 import { contentOf, type World, withFindings } from './content.ts';
 import { type Insight, insightOf } from './insight.ts';

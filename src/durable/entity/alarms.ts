@@ -3,8 +3,8 @@
  * when a crash has left work unfinished.
  */
 import type { Clock, Timer } from '../../ports.ts';
-import { Alarm } from '../ownership/waits.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
+import { Alarm } from '../support/timers.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 

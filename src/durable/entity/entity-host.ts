@@ -6,13 +6,13 @@ import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
+import type { NodePermits } from '../machine/permits.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
-import type { NodePermits } from '../machine/turns.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
+import type { CrashIsolation } from './crash-isolation.ts';
 import type { IdleCache } from './idle-cache.ts';
 import type { EntityKind } from './kind.ts';
-import type { CrashIsolation } from './probation.ts';
 import type { Refusals } from './refusals.ts';
 
 /** An entity's identity, and the lease and epoch under which this node owns its shard. */

@@ -9,21 +9,21 @@ import { explainedText, thrownText } from '../../errors/short-text.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
-import { Deferred } from '../containers/deferred.ts';
 import { AT_ONCE, type Execution, type Refusal, type Written } from '../executor/execution.ts';
 import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
-import { Alarm, backoffMs, pause } from '../ownership/waits.ts';
 import { isPersistent } from '../record/request-id.ts';
+import { Deferred } from '../support/deferred.ts';
+import { Alarm, backoffMs, pause } from '../support/timers.ts';
 import { Batch } from './batch.ts';
+import { MAX_ATTEMPTS, Suspect } from './crash-isolation.ts';
+import { DelegatedRequests } from './delegated-requests.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { requestIdOf } from './incoming.ts';
 import { launch } from './launch.ts';
-import { DelegatedRequests } from './lent-questions.ts';
-import { after, type Result, type State } from './life.ts';
+import { after, type Result, type State } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { answered, DONE, failed, MOVED, type Outcome } from './outcome.ts';
-import { MAX_ATTEMPTS, Suspect } from './probation.ts';
 import {
   type Caller,
   type Entry,

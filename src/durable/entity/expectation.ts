@@ -6,7 +6,7 @@
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
 import type { Execution } from '../executor/execution.ts';
-import { eventHash } from '../record/event-print.ts';
+import { eventHash } from '../record/event-hash.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
 
 /** Every field that is present must match the entity's current state. */

@@ -5,13 +5,13 @@
  */
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../ownership/waits.ts';
 import type {
   InboxPosition,
   StoreSession,
   WaitingKind,
   WaitingPage,
 } from '../store/entity-store.ts';
+import { Alarm } from '../support/timers.ts';
 import { shardOf } from './shard-of.ts';
 import type { Waking } from './waking.ts';
 

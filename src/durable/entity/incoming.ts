@@ -9,7 +9,7 @@ import type { Work } from '../../ports.ts';
 import type { Reply } from '../executor/asks.ts';
 import { type Execution, idOf, type Refusal } from '../executor/execution.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
-import { eventHash } from '../record/event-print.ts';
+import { eventHash } from '../record/event-hash.ts';
 import { type EventMessage, readMessage } from '../record/message.ts';
 import { isOnce, onceId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';

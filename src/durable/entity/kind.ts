@@ -1,7 +1,7 @@
 import type { StandardSchema } from '../../actors/running/standard-schema.ts';
 import type { Policies } from '../compat/policies.ts';
 import type { PreparedMachine } from '../executor/logic/prepare-machine.ts';
-import type { Migrations } from '../executor/migration.ts';
+import type { Migrations } from '../executor/migration/migration.ts';
 
 /** A kind of entity that this node serves. */
 export interface EntityKind {

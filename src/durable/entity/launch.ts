@@ -1,12 +1,12 @@
 /** Restores an entity's machine from its record, or starts a new one. */
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
-import { reconcileRecord } from '../executor/fit.ts';
+import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { StepLog } from '../executor/step-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { Repair } from './repair/request.ts';
 import { noteRepair, repaired, stampOf } from './repair.ts';
-import type { Repair } from './repair-request.ts';
 import { readersOf } from './step-rows.ts';
 import type { StoredEntity } from './stored-entity.ts';
 

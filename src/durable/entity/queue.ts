@@ -7,13 +7,13 @@ import type { EventObject } from 'xstate';
 import type { Delivered } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Work } from '../../ports.ts';
-import { ExpiringMap } from '../containers/brief-map.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import type { InboxRow } from '../store/entity-store.ts';
+import { ExpiringMap } from '../support/expiring-map.ts';
 import type { Expectation } from './expectation.ts';
 import { failed, type Outcome } from './outcome.ts';
-import type { Repair } from './repair-request.ts';
+import type { Repair } from './repair/request.ts';
 
 /** An `ask` or a `send` from the application. */
 export interface EventRequest {

@@ -8,16 +8,16 @@ import { isPlain } from '../../fields.ts';
 import { HIDDEN, isSecretName, shown } from '../../inventory/redaction.ts';
 import { isMachine } from '../../xstate/machines.ts';
 import type { Execution } from '../executor/execution.ts';
-import { type Reconciliation, reconcileRecord } from '../executor/fit.ts';
-import { halts } from '../executor/misfits.ts';
+import { halts } from '../executor/migration/incompatibilities.ts';
+import { type Reconciliation, reconcileRecord } from '../executor/migration/reconcile.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
-import { eventHash } from '../record/event-print.ts';
+import { eventHash } from '../record/event-hash.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
-import { merged, type Work, withContext } from './repair-inputs.ts';
-import type { Repair } from './repair-request.ts';
-import { withWaiting } from './repair-waiting.ts';
+import { merged, type Work, withContext } from './repair/inputs.ts';
+import type { Repair } from './repair/request.ts';
+import { withWaiting } from './repair/waiting.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
 /** The event type of a repair in the history and in feeds. No machine receives it. */

@@ -1,7 +1,7 @@
 import { afterIn, isAfter } from '../../xstate/ids.ts';
-import { reconcileRecord } from '../executor/fit.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
-import { halts, unreadable } from '../executor/misfits.ts';
+import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
+import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import type { StoredDelay } from '../record/entity-record.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';

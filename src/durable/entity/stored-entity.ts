@@ -6,7 +6,6 @@ import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
 import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
-import { backoffMs, pause } from '../ownership/waits.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
 import { isOnce, isPersistent, sortOfId } from '../record/request-id.ts';
@@ -20,6 +19,7 @@ import {
   type Tag,
   type WriteRequest,
 } from '../store/entity-store.ts';
+import { backoffMs, pause } from '../support/timers.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { fieldsFrom, indexChanges, livesWithNote } from './indexed-fields.ts';
 import type { RefusedCall } from './refusals.ts';

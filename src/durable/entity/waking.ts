@@ -4,7 +4,7 @@
  * its own queue, so that one kind's backlog does not delay the others.
  */
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../ownership/waits.ts';
+import { Alarm } from '../support/timers.ts';
 import type { Entity } from './entity.ts';
 
 /** The most woken entities that work at once. It is enough to fill the store's batches. */

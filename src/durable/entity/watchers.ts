@@ -1,6 +1,6 @@
 /** Tracks who waits for the next state of an entity, whether or not the entity is loaded. */
 import type { Clock } from '../../ports.ts';
-import { Deferred } from '../containers/deferred.ts';
+import { Deferred } from '../support/deferred.ts';
 import { ByShard } from './by-shard.ts';
 import { Endings } from './endings.ts';
 import type { EntityPlace } from './entity-host.ts';

@@ -3,9 +3,10 @@
  * retry. A caller retries when a connection breaks or the entity moves, and the receipt keeps the
  * event from running twice.
  */
-import { ExpiringMap } from '../containers/brief-map.ts';
+
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
 import { isPersistent } from '../record/request-id.ts';
+import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
  * Maximum of receipts in a record. Callers acknowledge theirs with their next event, so only a

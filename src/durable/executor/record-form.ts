@@ -8,7 +8,6 @@ import { isNodeId } from '../../membership/node-id.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import type { SizeLimits } from '../../wire/payload/writer.ts';
 import { isActorId } from '../../xstate/actors.ts';
-import { ExpiringMap } from '../containers/brief-map.ts';
 import type {
   ActorPath,
   Answer,
@@ -19,6 +18,7 @@ import type {
 } from '../record/entity-record.ts';
 import { addressIn, addressParts } from '../record/message.ts';
 import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
+import { ExpiringMap } from '../support/expiring-map.ts';
 import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';

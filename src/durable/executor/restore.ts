@@ -11,12 +11,12 @@ import type {
 } from '../record/entity-record.ts';
 import type { ActorTree } from './actor-tree.ts';
 import type { Delay, Spent } from './delays.ts';
-import type { Start } from './fit.ts';
 import type { ActionNames } from './logic/action-names.ts';
 import type { Effect, EffectHost } from './logic/effects.ts';
 import { invoking, MIGRATE_EVENT } from './logic/new-invocations.ts';
 import { isMarked, repeatedWithout, unmarked } from './logic/trimmed.ts';
-import { own } from './migrations.ts';
+import { own } from './migration/migrations.ts';
+import type { Start } from './migration/reconcile.ts';
 
 const VALUES = ['context', 'input', 'output', 'error'] as const;
 

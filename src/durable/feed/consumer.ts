@@ -10,9 +10,9 @@ import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
-import { Alarm } from '../ownership/waits.ts';
 import type { InboxPosition, StoreSession, WaitingPage } from '../store/entity-store.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
+import { Alarm } from '../support/timers.ts';
 import { Delivery, type DeliveryHost } from './delivery.ts';
 import { waitMsOf } from './retry-note.ts';
 

@@ -18,8 +18,8 @@ import {
   type StepRules,
   type Timers,
 } from './attempts.ts';
+import { type Permit, Permits } from './permits.ts';
 import { ownKeyOf } from './step-key.ts';
-import { type Permit, Permits } from './turns.ts';
 
 export interface StepOptions<TInput = unknown> {
   /**

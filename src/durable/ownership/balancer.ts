@@ -1,13 +1,13 @@
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
+import { Alarm } from '../support/timers.ts';
 import type { HandOver } from './hand-over.ts';
-import type { LeaseTable } from './life-table.ts';
+import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
 import { evenOut, preferredSuccessor } from './placement.ts';
 import { candidatesFor } from './ranks.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
-import { Alarm } from './waits.ts';
 
 export interface BalancerNeeds {
   readonly store: StoreSession;

@@ -1,7 +1,7 @@
 /** Tracks the shards that this node is handing over, and groups them into batches. */
 import type { Clock } from '../../ports.ts';
 import type { LeaseId } from '../store/entity-store.ts';
-import type { LeaseTable } from './life-table.ts';
+import type { LeaseTable } from './lease-table.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 

@@ -1,13 +1,13 @@
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
+import { Alarm, atMost } from '../support/timers.ts';
 import { BATCH_INTERVAL_MS, type Departure, Departures } from './departures.ts';
-import type { LeaseTable } from './life-table.ts';
+import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
-import { Alarm, atMost } from './waits.ts';
 
 /**
  * Attempts for a `give` that gets no reply. Retrying is safe, because the store checks the epochs.

@@ -8,14 +8,16 @@
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
-import { ByKind } from '../containers/by-kind.ts';
 import type { LeaseId, Renewal, StoreSession } from '../store/entity-store.ts';
+import { ByKind } from '../support/by-kind.ts';
 import { Balancer } from './balancer.ts';
-import { OwnershipProtocol } from './conversation.ts';
+import { ClonedStoreDetector } from './cloned-store.ts';
 import { HandOver } from './hand-over.ts';
 import { FIXED_LEASE_MS } from './lease.ts';
-import { LeaseTable } from './life-table.ts';
+import { type LeaseEvent, leaseMachine } from './lease-chart.ts';
+import { LeaseTable } from './lease-table.ts';
 import { MissingLinks } from './missing-links.ts';
+import { OwnershipProtocol } from './ownership-protocol.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
 import { candidatesFor, isOld } from './ranks.ts';
 import { ReachWatch } from './reach-watch.ts';
@@ -24,8 +26,6 @@ import { RenewalLoop } from './renewal-loop.ts';
 import type { ShardHost, StoreReach } from './shard-host.ts';
 import { ShardTable } from './shard-table.ts';
 import type { Stall } from './stall-watch.ts';
-import { type LeaseEvent, leaseMachine } from './standing-chart.ts';
-import { ClonedStoreDetector } from './strangers.ts';
 import { Suspicion } from './suspicion.ts';
 import { GRACE_PERIOD_SHARE, OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../../ports.ts';
+import { Alarm } from '../support/timers.ts';
 import { marginOf } from './lease.ts';
 import type { StoreReach } from './shard-host.ts';
 import { type Stall, StallWatch } from './stall-watch.ts';
-import { Alarm } from './waits.ts';
 
 /** The longest wait for a renewal after a stall. It equals the timeout of one statement. */
 const MAX_WAKE_MS = 1_000;

@@ -1,10 +1,10 @@
 import type { Clock, Random } from '../../ports.ts';
 import { type LeaseId, randomId, type Served, type StoreSession } from '../store/entity-store.ts';
-import { type LeaseTable, servesSameKinds } from './life-table.ts';
+import { pause } from '../support/timers.ts';
+import { type LeaseTable, servesSameKinds } from './lease-table.ts';
 import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
-import { pause } from './waits.ts';
 
 export interface RegistrationNeeds {
   readonly node: string;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, Renewal, StoreSession } from '../store/entity-store.ts';
+import { Alarm } from '../support/timers.ts';
 import type { OwnershipTiming } from './timing.ts';
-import { Alarm } from './waits.ts';
 
 export interface RenewalEvents {
   /** The store replied to a renewal of the current lease, which was sent at `sentAtMs`. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../ports.ts';
-import { Alarm } from './waits.ts';
+import { Alarm } from '../support/timers.ts';
 
 /** The interval of the timer, and also the minimum lateness that counts as a stall. */
 const TICK_MS = 250;

@@ -1,10 +1,10 @@
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, StoreSession } from '../store/entity-store.ts';
-import type { LeaseTable } from './life-table.ts';
+import { Alarm, pause } from '../support/timers.ts';
+import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
 import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
-import { Alarm, pause } from './waits.ts';
 
 /** Two attempts, because the last renewal of a dead process may be in flight during the first. */
 const ATTEMPTS = 2;

@@ -17,7 +17,7 @@ import type {
   TakeDeadResult,
 } from './letters.ts';
 import type { FieldChanges, Fields, Searches } from './search.ts';
-import type { Statistics } from './survey.ts';
+import type { Statistics } from './statistics.ts';
 
 /**
  * Identifies one lease of a node: a random 53-bit integer, never 0. Fields and columns that hold a

@@ -3,8 +3,8 @@ import { EntityError } from '../../errors/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { leaseMsOf } from '../ownership/lease.ts';
 import { isOld, versionOf } from '../ownership/ranks.ts';
-import { pause } from '../ownership/waits.ts';
 import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-store.ts';
+import { pause } from '../support/timers.ts';
 
 /** No lease has this id, so renewing it only reads the other leases. */
 const NOBODY: LeaseId = 0;

@@ -1,5 +1,10 @@
 /** Aggregates the incompatibilities of many entities in bounded memory. */
-import { type HaltingReason, halts, type Placed, type WarningReason } from '../executor/misfits.ts';
+import {
+  type HaltingReason,
+  halts,
+  type Placed,
+  type WarningReason,
+} from '../executor/migration/incompatibilities.ts';
 
 interface Counted<TReason> {
   readonly reason: TReason;

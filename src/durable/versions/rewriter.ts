@@ -10,11 +10,11 @@ import type { EntityKind } from '../entity/kind.ts';
 import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { MovedError, OutdatedError, type RowHost, StoredEntity } from '../entity/stored-entity.ts';
-import { backoffMs, pause } from '../ownership/waits.ts';
 import { answerTo } from '../record/message.ts';
 import type { ScannedRecord, StoreSession } from '../store/entity-store.ts';
+import { backoffMs, pause } from '../support/timers.ts';
+import type { DryRun } from './dry-run.ts';
 import { Owners } from './owners.ts';
-import type { DryRun } from './rehearsal.ts';
 import type { Verdict } from './report.ts';
 
 /**

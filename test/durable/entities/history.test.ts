@@ -25,7 +25,7 @@ import {
   migrateAll,
 } from '../../../src/durable/index.ts';
 import { definitionOf } from '../../../src/durable/kind.ts';
-import { storedHistory } from '../../../src/durable/mesh/history.ts';
+import { storedHistory } from '../../../src/durable/query/history.ts';
 import { readEntry } from '../../../src/durable/record/step-entry.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { createGuest } from '../../../src/index.ts';

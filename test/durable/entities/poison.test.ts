@@ -270,7 +270,7 @@ test('steps that only wait for a turn gather no attempts from kills', {
   for (const key of upTo(40)) site.get('jobs', `${key}`).send({ type: 'begin' });
   await site.sim.advance(100);
   for (let kills = 0; kills < 4; kills += 1) await site.crash();
-  // No entity waits for a place on probation.
+  // No entity waits in crash-loop isolation.
   const asks = upTo(40).map((key) =>
     site.get('jobs', `${key}`).ask({ type: 'x' }, { timeoutMs: 500 }),
   );

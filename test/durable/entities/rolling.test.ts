@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { assign, fromPromise, setup } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
 import { invocationKey } from '../../../src/durable/index.ts';
-import { pause } from '../../../src/durable/ownership/waits.ts';
+import { pause } from '../../../src/durable/support/timers.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 

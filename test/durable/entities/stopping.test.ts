@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { assign, fromCallback, fromPromise, setup } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
-import { pause } from '../../../src/durable/ownership/waits.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import { pause } from '../../../src/durable/support/timers.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';

@@ -3,17 +3,17 @@ import { assign, createMachine } from 'xstate';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { systemPorts } from '../../../src/api/config/cluster-ports.ts';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
+import { CrashIsolation } from '../../../src/durable/entity/crash-isolation.ts';
 import { EntityTable } from '../../../src/durable/entity/entity-table.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
-import { CrashIsolation } from '../../../src/durable/entity/probation.ts';
 import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
+import { NodePermits } from '../../../src/durable/machine/permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { NodePermits } from '../../../src/durable/machine/turns.ts';
 import type { Ownership } from '../../../src/durable/ownership/ownership.ts';
 import { EnvelopeCodec, NOTHING_FOREIGN } from '../../../src/durable/record/envelope.ts';
 import { memoryStore } from '../../../src/durable/store/memory/memory-store.ts';
@@ -79,7 +79,7 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
 test('no entity is left of a shard that is lost in the same turn', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
-  const owner = { life: 1, isMine: () => true, serve: () => {} };
+  const owner = { leaseId: 1, isMine: () => true, serve: () => {} };
   const ownership: Pick<Ownership, keyof typeof owner> = owner;
   const ignore = () => {};
   const table = new EntityTable(
@@ -127,7 +127,7 @@ test('no entity is left of a shard that is lost in the same turn', async () => {
 
   await store.end(1, null);
   await begin(2);
-  owner.life = 2;
+  owner.leaseId = 2;
   table.gained('orders', SHARD, 2);
   expect(await add(table, 'second')).toMatchObject({ type: 'answer' });
   expect(await table.read('orders', KEY)).toMatchObject({ state: { context: { count: 1 } } });

@@ -4,12 +4,12 @@ import type { AnyActorLogic, AnyActorScope, EventObject, Snapshot } from 'xstate
 import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
+import { CrashIsolation } from '../../../src/durable/entity/crash-isolation.ts';
 import { Entity } from '../../../src/durable/entity/entity.ts';
 import type { EntityHost } from '../../../src/durable/entity/entity-host.ts';
 import { IdleCache } from '../../../src/durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../src/durable/entity/kind.ts';
 import type { Outcome } from '../../../src/durable/entity/outcome.ts';
-import { CrashIsolation } from '../../../src/durable/entity/probation.ts';
 import type { Caller, EventRequest } from '../../../src/durable/entity/queue.ts';
 import { Refusals } from '../../../src/durable/entity/refusals.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
@@ -17,11 +17,11 @@ import {
   type PreparedMachine,
   prepareMachine,
 } from '../../../src/durable/executor/logic/prepare-machine.ts';
-import type { Migrations } from '../../../src/durable/executor/migration.ts';
+import type { Migrations } from '../../../src/durable/executor/migration/migration.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
+import { NodePermits } from '../../../src/durable/machine/permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
-import { NodePermits } from '../../../src/durable/machine/turns.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import { readMessage } from '../../../src/durable/record/message.ts';

@@ -1,8 +1,8 @@
 /** Records that do not fit a machine. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromPromise, type StateValue, setup } from 'xstate';
-import type { Migrations } from '../../../src/durable/executor/migration.ts';
-import { migratedState, stagesOf } from '../../../src/durable/executor/migrations.ts';
+import type { Migrations } from '../../../src/durable/executor/migration/migration.ts';
+import { migratedState, stagesOf } from '../../../src/durable/executor/migration/migrations.ts';
 import type { StoredActor } from '../../../src/durable/record/entity-record.ts';
 import { MemoryStore, openShop } from './process.ts';
 import { tick, VirtualClock } from './world.ts';

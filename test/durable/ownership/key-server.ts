@@ -148,7 +148,7 @@ export class KeyServer implements ShardHost {
 
   serve(request: KeyRequest): Promise<KeyAnswer> {
     const { ownership } = this;
-    const life = ownership?.life ?? null;
+    const life = ownership?.leaseId ?? null;
     if (!ownership || life === null) return Promise.resolve({ type: 'moved' });
     const { key, shard } = request;
     const { epoch } = ownership.ownerOf(this.#kind, shard);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { eventHash } from '../../../src/durable/record/event-print.ts';
+import { eventHash } from '../../../src/durable/record/event-hash.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { Reader } from '../../../src/wire/payload/reader.ts';
 

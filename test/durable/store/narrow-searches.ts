@@ -1,6 +1,6 @@
 /** Many orders, and searches that each have one narrow condition or soon fill their page. */
 import { expect } from 'vitest';
-import { search } from '../../../src/durable/lists/search-plan.ts';
+import { search } from '../../../src/durable/query/search-plan.ts';
 import type { Conditions, Searches } from '../../../src/durable/store/search.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 

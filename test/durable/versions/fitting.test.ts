@@ -11,8 +11,8 @@ import {
   sendTo,
 } from 'xstate';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
-import { reconcileRecord } from '../../../src/durable/executor/fit.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import { reconcileRecord } from '../../../src/durable/executor/migration/reconcile.ts';
 import type { Migrations } from '../../../src/durable/index.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { Deploy, kindOf, linesOf } from './deploy.ts';

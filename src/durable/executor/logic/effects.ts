@@ -6,8 +6,8 @@ import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
+import type { NodePermits } from '../../machine/permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
-import type { NodePermits } from '../../machine/turns.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 

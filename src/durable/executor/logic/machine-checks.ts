@@ -2,7 +2,7 @@
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { isStuckAfterMs } from '../../../inventory/patience.ts';
+import { isStuckAfterMs } from '../../../inventory/stuck-rule.ts';
 import { spawnedBy } from '../../../xstate/logic.ts';
 import {
   coreOf,

@@ -7,7 +7,7 @@ import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits.ts';
 import type { Timer } from '../../../ports.ts';
 import { type AttemptArgs, runAttempt, type StepRules } from '../../machine/attempts.ts';
-import type { Permit } from '../../machine/turns.ts';
+import type { Permit } from '../../machine/permits.ts';
 import type { EffectHost } from './effects.ts';
 import { sendToSelf } from './invoked-state.ts';
 

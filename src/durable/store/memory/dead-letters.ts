@@ -1,4 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
+import { compareStrings } from '../comparators.ts';
 import type { DeadLetterRow, RefusedRow } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
 import {
@@ -7,7 +8,6 @@ import {
   NEWEST,
   type TakeDeadRequest,
 } from '../letters.ts';
-import { compareStrings } from '../orders.ts';
 import type { Message } from './inbox.ts';
 import { SortedSet } from './sorted-set.ts';
 

@@ -1,7 +1,7 @@
 import { DURABLE } from '../../../limits.ts';
+import { compareStrings } from '../comparators.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
-import { compareStrings } from '../orders.ts';
 import { SortedSet } from './sorted-set.ts';
 
 interface Owner {

@@ -1,8 +1,8 @@
 import { DURABLE } from '../../../limits.ts';
-import { ByKind } from '../../containers/by-kind.ts';
+import { ByKind } from '../../support/by-kind.ts';
+import { compareStrings } from '../comparators.ts';
 import type { InboxPosition, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
-import { compareStrings } from '../orders.ts';
 import { bytesOfMessage } from '../storable.ts';
 import { SortedSet } from './sorted-set.ts';
 

@@ -1,6 +1,7 @@
 /** Implements `Searches` on the rows in memory, including the equivalent of `chartmesh_field`. */
+
+import { byAge, compareStrings } from '../comparators.ts';
 import type { LeaseId, ShardRow, WriteRequest } from '../entity-store.ts';
-import { byAge, compareStrings } from '../orders.ts';
 import {
   type Conditions,
   type FieldValue,

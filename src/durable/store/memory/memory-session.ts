@@ -1,7 +1,7 @@
 import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
-import { Deferred } from '../../containers/deferred.ts';
+import { Deferred } from '../../support/deferred.ts';
 import { isLarge, PendingLimiter } from '../batch-queue.ts';
 import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';
 import type { FeedTransaction } from '../feed-session.ts';

@@ -1,7 +1,8 @@
 import { DURABLE } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { systemRandom } from '../../../system/random.ts';
-import { ByKind } from '../../containers/by-kind.ts';
+import { ByKind } from '../../support/by-kind.ts';
+import { byDue, compareStrings } from '../comparators.ts';
 import type {
   DeadLetterRow,
   DueEntity,
@@ -31,7 +32,6 @@ import type {
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
-import { byDue, compareStrings } from '../orders.ts';
 import type {
   KindTrouble,
   StuckCount,
@@ -39,18 +39,18 @@ import type {
   TroubleQuery,
   VersionPage,
   VersionQuery,
-} from '../survey.ts';
+} from '../statistics.ts';
 import type { Tables } from '../table-session.ts';
-import { ReceiptTable } from './answers.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { History } from './history.ts';
 import { Inbox } from './inbox.ts';
 import { ListedNodes } from './listed-nodes.ts';
 import { MemoryFeeds } from './memory-feeds.ts';
 import { MemorySearches } from './memory-searches.ts';
+import { ReceiptTable } from './receipts.ts';
 import { Row } from './row.ts';
 import { SortedSet } from './sorted-set.ts';
-import { countStuck, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './statistics.ts';
 
 interface ShardState extends ShardClaim {
   readonly life: LeaseId | null;

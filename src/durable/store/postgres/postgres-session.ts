@@ -27,6 +27,14 @@ import type {
 import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import { type Call, invoke } from '../operations.ts';
+import type {
+  KindTrouble,
+  StuckCount,
+  StuckQuery,
+  TroubleQuery,
+  VersionPage,
+  VersionQuery,
+} from '../statistics.ts';
 import {
   bytesOfMessage,
   bytesOfWrite,
@@ -35,14 +43,6 @@ import {
   storableWrite,
   timeoutForSizeMs,
 } from '../storable.ts';
-import type {
-  KindTrouble,
-  StuckCount,
-  StuckQuery,
-  TroubleQuery,
-  VersionPage,
-  VersionQuery,
-} from '../survey.ts';
 import { bytesArray, int8Array, textArray } from './binary-array.ts';
 import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
@@ -50,12 +50,12 @@ import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction 
 import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
 import * as letters from './letters.ts';
 import { Reads } from './reads.ts';
+import { inAscii, storableRelayRow } from './sanitize.ts';
 import { PostgresSearches } from './searches.ts';
 import * as sql from './sql.ts';
 import type { Parameter, Row, Run } from './statement.ts';
 import { countStuck, troubleOf, versionsOf } from './survey.ts';
 import type { Tables } from './tables.ts';
-import { inAscii, storableRelayRow } from './texts.ts';
 import { writeRecords } from './writes.ts';
 
 const NAME = 'postgres';

@@ -7,7 +7,7 @@ import {
   type TroubleQuery,
   type VersionPage,
   type VersionQuery,
-} from '../survey.ts';
+} from '../statistics.ts';
 import { textArray } from './binary-array.ts';
 import { numberIn } from './columns.ts';
 import { entityOf } from './sql.ts';

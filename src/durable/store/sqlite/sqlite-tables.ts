@@ -1,5 +1,6 @@
 import { DURABLE, LISTING } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
+import { byDue, compareStrings } from '../comparators.ts';
 import type {
   DeadLetterRow,
   DueEntity,
@@ -27,7 +28,6 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
-import { byDue, compareStrings } from '../orders.ts';
 import { fieldsIn } from '../search.ts';
 import type {
   KindTrouble,
@@ -36,7 +36,7 @@ import type {
   TroubleQuery,
   VersionPage,
   VersionQuery,
-} from '../survey.ts';
+} from '../statistics.ts';
 import type { Tables } from '../table-session.ts';
 import { blobOf, type Connection } from './connection.ts';
 import * as sql from './sql.ts';

@@ -11,7 +11,7 @@ import {
   type TroubleQuery,
   type VersionPage,
   type VersionQuery,
-} from '../survey.ts';
+} from '../statistics.ts';
 import type { Statements } from './statements.ts';
 
 const OF_KIND = 'cluster = :cluster and kind = :kind';

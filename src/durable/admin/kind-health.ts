@@ -1,0 +1,120 @@
+/** The trouble of a kind, counted in its store. */
+import { causesOf } from '../../inventory/causes.ts';
+import {
+  type FeedLag,
+  MAX_COUNTED,
+  MAX_MESSAGES,
+  type StoredTrouble,
+} from '../../inventory/stored.ts';
+import type { Clock } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import type { StoreSession } from '../store/entity-store.ts';
+import { CachedResult } from '../support/cached-result.ts';
+import { atMost, pause } from '../support/timers.ts';
+
+/** The delays of a lost node run on another one within this time. */
+export const LATE_MS = 10_000;
+/** An idle node looks into its inbox only every 15 s, and a lost node may add to that. */
+const LATE_MESSAGE_MS = 60_000;
+/** Different texts that are put together by cause, which stops the event loop for some 30 ms. */
+const MAX_TEXTS = 2_000;
+/** More causes would be no summary. */
+const MAX_CAUSES = 20;
+/** A page of versions stops SQLite for some 10 ms. */
+const VERSION_PAGE = 2_000;
+/** After each page the store has four times as long for other work. */
+const VERSION_PAUSE = 4;
+/** So long an answer waits for the versions. A longer count goes on for later answers. */
+const VERSION_WAIT_MS = 500;
+/** A large kind without old versions gets new ones only through a rollback, so its count lasts. */
+const NONE_OLD_MS = 3_600_000;
+
+export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
+type CountedKind = Pick<EntityKind, 'name' | 'version' | 'feeds'>;
+
+export class KindHealth {
+  readonly #kind: CountedKind;
+  readonly #store: KindHealthStore;
+  readonly #clock: Clock;
+  readonly #trouble: CachedResult<Omit<StoredTrouble, 'oldVersions'>>;
+  readonly #versions: CachedResult<void>;
+  #oldVersions: number | null = null;
+  #noneOldUntil = Number.NEGATIVE_INFINITY;
+  #versionsBeganAt: number | null = null;
+
+  constructor(kind: CountedKind, store: KindHealthStore, clock: Clock) {
+    this.#kind = kind;
+    this.#store = store;
+    this.#clock = clock;
+    this.#trouble = new CachedResult(clock, () => this.#count());
+    // This count reads the whole kind, and its alert waits for a day.
+    this.#versions = new CachedResult(clock, () => this.#countVersions(), {
+      mostMs: Number.POSITIVE_INFINITY,
+    });
+  }
+
+  async get(): Promise<StoredTrouble> {
+    const [trouble, oldVersions] = await Promise.all([this.#trouble.get(), this.#old()]);
+    return { ...trouble, oldVersions };
+  }
+
+  async #count(): Promise<Omit<StoredTrouble, 'oldVersions'>> {
+    const { groups, ...counts } = await this.#store.trouble({
+      kind: this.#kind.name,
+      dueBefore: this.#clock.wallNow() - LATE_MS,
+      sentBefore: this.#clock.wallNow() - LATE_MESSAGE_MS,
+      maxRows: MAX_COUNTED,
+      maxMessages: MAX_MESSAGES,
+      maxGroups: MAX_TEXTS,
+    });
+    return { ...counts, causes: causesOf(groups).slice(0, MAX_CAUSES), feeds: await this.#feeds() };
+  }
+
+  /** Also feeds that the kind declares no more, while steps wait for them. */
+  async #feeds(): Promise<readonly FeedLag[]> {
+    const { name: own, feeds } = this.#kind;
+    const lags = (await this.#store.feedLag()).filter(({ kind }) => kind === own);
+    const names = new Set([...feeds, ...lags.map(({ feed }) => feed)]);
+    return [...names].map((name) => {
+      const {
+        waiting = 0,
+        heldUp = 0,
+        oldestMs = 0,
+      } = lags.find(({ feed }) => feed === name) ?? {};
+      const since = waiting > 0 ? this.#clock.wallNow() - oldestMs : null;
+      return { name, waiting, heldUp, since };
+    });
+  }
+
+  async #old(): Promise<number | null> {
+    const now = this.#clock.now();
+    if (this.#kind.version === 1 || now < this.#noneOldUntil) return 0;
+    const counted = this.#versions.get();
+    const waitMs = (this.#versionsBeganAt ?? now) + VERSION_WAIT_MS - now;
+    if (waitMs > 0) await atMost(this.#clock, waitMs, counted);
+    return this.#oldVersions;
+  }
+
+  async #countVersions(): Promise<void> {
+    const [clock, { name: kind, version }] = [this.#clock, this.#kind];
+    let older = 0;
+    this.#versionsBeganAt = clock.now();
+    try {
+      for (let after = ''; ; ) {
+        const sentAt = clock.now();
+        const page = await this.#store.versions({ kind, version, after, maxRows: VERSION_PAGE });
+        older += page.older;
+        if (page.next === null) {
+          if (older === 0 && after !== '') this.#noneOldUntil = clock.now() + NONE_OLD_MS;
+          break;
+        }
+        after = page.next;
+        await pause(clock, Math.ceil(VERSION_PAUSE * (clock.now() - sentAt)));
+      }
+      this.#oldVersions = older;
+    } catch {
+      // Readers see that the number is not known. The failure of the store is told with the rest.
+      this.#oldVersions = null;
+    }
+  }
+}

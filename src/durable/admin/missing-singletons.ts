@@ -1,0 +1,52 @@
+/**
+ * The entities of `keepAwake` that have no record. An entity that cannot begin is halted, but the
+ * store has no row to mark, so counts of rows miss the entity.
+ */
+import type { StoredTrouble } from '../../inventory/stored.ts';
+import type { Clock } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { readOf } from '../entity/read-of.ts';
+import type { StoreSession, Tag } from '../store/entity-store.ts';
+import { CachedResult } from '../support/cached-result.ts';
+import { LATE_MS } from './kind-health.ts';
+
+export class MissingSingletons {
+  readonly #kind: EntityKind;
+  readonly #store: Pick<StoreSession, 'read'>;
+  readonly #keys: CachedResult<readonly string[]>;
+  /** The tags of the records that were found, so that only a changed record is loaded again. */
+  readonly #tags = new Map<string, Tag>();
+
+  constructor(kind: EntityKind, store: Pick<StoreSession, 'read'>, clock: Clock) {
+    // A kind that has just started may not have its shards yet.
+    const dueAt = clock.now() + LATE_MS;
+    this.#kind = kind;
+    this.#store = store;
+    this.#keys = new CachedResult(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
+  }
+
+  /** Adds the entities without a record to the halted entities of `trouble`. */
+  async addTo(trouble: StoredTrouble): Promise<StoredTrouble> {
+    const keys = await this.#keys.get();
+    const [first] = keys;
+    if (first === undefined) return trouble;
+    const text = `not begun, so in no list: retry ${this.#kind.name}/${first} by its key, which tells why`;
+    const cause = { text, isUnreadable: false, count: keys.length, keys: [first] };
+    const causes = [...trouble.causes, cause].sort((a, b) => b.count - a.count);
+    return { ...trouble, halted: trouble.halted + keys.length, causes };
+  }
+
+  async #find(): Promise<readonly string[]> {
+    const keys = [...this.#kind.keepAwake];
+    const exists = await Promise.all(keys.map((key) => this.#exists(key)));
+    return keys.filter((_, at) => !exists[at]);
+  }
+
+  async #exists(key: string): Promise<boolean> {
+    const was = this.#tags.get(key) ?? null;
+    const { tag, body } = await this.#store.read({ ...readOf(this.#kind.name, key), was });
+    if (tag === null || (body === null && tag !== was)) return false;
+    this.#tags.set(key, tag);
+    return true;
+  }
+}

@@ -1,0 +1,361 @@
+/** The entities of a kind for people: all that the store has, asleep or awake. */
+import type { AnyActorRef, StateValue } from 'xstate';
+import { shortened, thrownText } from '../../errors/short-text.ts';
+import { storedStepOf } from '../../inventory/history.ts';
+import { Instance } from '../../inventory/instance.ts';
+import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
+import type { Inventory } from '../../inventory/inventory.ts';
+import { type MachineRecord, positionText } from '../../inventory/machine-record.ts';
+import { shown } from '../../inventory/redaction.ts';
+import {
+  LONG_STATE,
+  MAX_COUNTED,
+  type StoredInstances,
+  type StoredState,
+  type StoredTotals,
+  type StoredTrouble,
+  type Unserved,
+} from '../../inventory/stored.ts';
+import { stuckAfterMs, stuckRuleOf, withInner } from '../../inventory/stuck-rule.ts';
+import { recorderOf } from '../../inventory/tap.ts';
+import {
+  eventsFrom,
+  type InstanceView,
+  type Invocation,
+  type StoredHistory,
+  type StoredStep,
+  statesOf,
+  stepsOf,
+  type Work,
+} from '../../inventory/view.ts';
+import { HISTORY } from '../../limits.ts';
+import type { EntityTable } from '../entity/entity-table.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { AT_ONCE } from '../executor/execution.ts';
+import { isMachine } from '../executor/logic/prepare-machine.ts';
+import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
+import { reconcileRecord } from '../executor/migration/reconcile.ts';
+import { openWorkOf } from '../executor/shown-work.ts';
+import { type ListHost, listEntities } from '../query/listing.ts';
+import { listOldestFirst } from '../query/oldest-first.ts';
+import { isCut, valueIn } from '../query/stored-states.ts';
+import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
+import type { Envelope } from '../record/envelope.ts';
+import { readEntry } from '../record/step-entry.ts';
+import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
+import type { StuckCount } from '../store/statistics.ts';
+import { CachedResult } from '../support/cached-result.ts';
+import { KindHealth, LATE_MS } from './kind-health.ts';
+import { MissingSingletons } from './missing-singletons.ts';
+
+export interface StoredKindHost extends Omit<ListHost, 'kind'> {
+  readonly table: Pick<EntityTable, 'look'>;
+  /** The node that serves the entity, as far as this node knows. */
+  ownerOf(kind: string, key: string): string | null;
+  /** Whether that node is in reach. */
+  isServed(kind: string, key: string): boolean;
+  /** The owner for each shard of the kind. */
+  owners(kind: string): readonly (string | null)[];
+  /** Of the whole store, so its kinds share one count. */
+  readonly unserved: Pick<CachedResult<readonly Unserved[]>, 'get'>;
+}
+
+/** Open pages count each second. What is stuck stays so for longer. */
+const STUCK_KNOWN_MS = 5_000;
+
+/** Of a history, and of the entities with one value of a field: a few screens. */
+const MAX_SHOWN = 50;
+
+/** In place of a record that cannot be read. */
+const NO_ROOT: StoredActor = { status: 'error' };
+
+export class StoredKind implements StoredInstances {
+  readonly #kind: EntityKind;
+  readonly #inventory: Inventory;
+  readonly #host: StoredKindHost;
+  /** Null for logic without states. */
+  readonly #machine: MachineRecord | null;
+  readonly #counts: CachedResult<KindTotals>;
+  readonly #trouble: KindHealth;
+  readonly #unbegun: MissingSingletons;
+  /** By the id of the state. */
+  readonly #stuck = new Map<string, CachedResult<StuckCount>>();
+
+  constructor(kind: EntityKind, inventory: Inventory, host: StoredKindHost) {
+    const { source } = kind.machine;
+    this.#kind = kind;
+    this.#inventory = inventory;
+    this.#host = host;
+    this.#counts = new CachedResult(host.clock, () => host.store.count(kind.name));
+    this.#trouble = new KindHealth(kind, host.store, host.clock);
+    this.#unbegun = new MissingSingletons(kind, host.store, host.clock);
+    // So the chart is known while all entities sleep.
+    this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
+  }
+
+  async totals(): Promise<StoredTotals> {
+    const [{ states: rows, halted }, trouble] = await Promise.all([
+      this.#counts.get(),
+      this.trouble(),
+    ]);
+    const states: Record<string, StoredState> = {};
+    for (const { state, count, since } of rows) {
+      for (const id of isCut(state) ? [LONG_STATE] : this.#idsIn(state)) {
+        const { count: others = 0, oldest = since } = states[id] ?? {};
+        states[id] = { count: others + count, oldest: Math.min(oldest, since), stuck: 0 };
+      }
+    }
+    for (const [id, state] of Object.entries(states)) {
+      const isAnyOld = state.oldest < this.#stuckBefore(id);
+      const { count = 0, isCut: isStuckCut = false } = isAnyOld ? await this.#stuckIn(id) : {};
+      const declaredMs = this.#machine?.states.get(id)?.stuckRule.declaredMs ?? undefined;
+      states[id] = { ...state, stuck: count, isStuckCut, declaredMs };
+    }
+    const total = rows.reduce((sum, { count }) => sum + count, 0);
+    const fields = [...this.#kind.index.keys()];
+    return { total, halted, states, shards: this.#shards(), trouble, fields };
+  }
+
+  async trouble(): Promise<StoredTrouble> {
+    const [own, unserved] = await Promise.all([this.#trouble.get(), this.#host.unserved.get()]);
+    return this.#unbegun.addTo({ ...own, unserved });
+  }
+
+  async overdue(): Promise<Readonly<Record<string, number>>> {
+    const { source } = this.#kind.machine;
+    const counts: Record<string, number> = {};
+    for (const node of isMachine(source) ? withInner(source.root) : []) {
+      if (stuckRuleOf(node).declaredMs === null) continue;
+      counts[node.id] = (await this.#stuckIn(node.id)).count;
+    }
+    return counts;
+  }
+
+  #shards(): StoredTotals['shards'] {
+    const shards: Record<string, number> = {};
+    for (const node of this.#host.owners(this.#kind.name)) {
+      if (node !== null) shards[node] = (shards[node] ?? 0) + 1;
+    }
+    return shards;
+  }
+
+  /** Entities that came into the state before this time may be stuck. */
+  #stuckBefore(id: string): number {
+    const { usualMs = null, stuckRule: patience } = this.#machine?.states.get(id) ?? {};
+    const { declaredMs = null, isTimed = false } = patience ?? {};
+    return this.#host.clock.wallNow() - stuckAfterMs(isTimed ? null : usualMs, declaredMs);
+  }
+
+  #stuckIn(id: string): Promise<StuckCount> {
+    const count = () => this.#countStuck(id);
+    const stuck =
+      this.#stuck.get(id) ?? new CachedResult(this.#host.clock, count, { leastMs: STUCK_KNOWN_MS });
+    this.#stuck.set(id, stuck);
+    return stuck.get();
+  }
+
+  async #countStuck(id: string): Promise<StuckCount> {
+    const { clock, store } = this.#host;
+    const kind = this.#kind.name;
+    const states = (await store.states(kind)).filter((each) => this.#idsIn(each).includes(id));
+    const before = this.#stuckBefore(id);
+    if (states.length === 0 || before < 0) return { count: 0, isCut: false };
+    const isDeclared = this.#machine?.states.get(id)?.stuckRule.declaredMs !== null;
+    const plannedAfter = isDeclared ? null : clock.wallNow() - LATE_MS;
+    return store.stays({ kind, states, before, plannedAfter, maxRows: MAX_COUNTED });
+  }
+
+  async list(filter: InstanceFilter): Promise<InstanceRows> {
+    const { ownerOf } = this.#host;
+    const kind = this.#kind.name;
+    const host = { ...this.#host, kind: this.#kind, chart: this.#machine?.chart ?? null };
+    const after = filter.after === null ? null : readCursor(filter.after);
+    const { rows, last } = await listOldestFirst(host, { ...filter, after });
+    const listed = rows.map(({ key, since, due, halted, state: stored }) => {
+      const node = ownerOf(kind, key);
+      const state = positionText(valueIn(stored));
+      const row = { key, since, due: delayIn(due), halted, node, state };
+      return [row, cursorOf(row)] as const;
+    });
+    return { rows: listed, next: last && cursorOf(last) };
+  }
+
+  async where(field: string, typed: string): Promise<InstanceRows> {
+    const host = { ...this.#host, kind: this.#kind };
+    const pages = await Promise.all(
+      meaningsOf(typed).map((value) =>
+        listEntities(host, { where: { [field]: value }, limit: MAX_SHOWN }),
+      ),
+    );
+    const rows = pages
+      .flatMap(({ items }) => items)
+      .map((item) => {
+        const { key, since } = item;
+        const { value = '', halted = null } = item as { value?: StateValue; halted?: string };
+        const node = host.ownerOf(this.#kind.name, key);
+        const state = positionText(value);
+        return [{ key, node, state, since: since.getTime(), due: null, halted }, key] as const;
+      });
+    return { rows, next: pages.find(({ next }) => next !== null)?.next ?? null };
+  }
+
+  async show(key: string): Promise<InstanceView | null> {
+    const { name } = this.#kind;
+    const found = await this.#host.table.look(name, key);
+    if (found === null) {
+      if (this.#host.isServed(name, key)) return null;
+      throw new Error('the node of the entity is lost, and another one has yet to take over');
+    }
+    const { body, due, columns, root: awake } = found;
+    const { envelope, record, misfit } = this.#read(key, body, awake !== null);
+    const { state, since } = envelope ?? columns;
+    const { root = NO_ROOT, delays = [] } = record ?? {};
+    const halted = columns.halted ?? misfit;
+    const isUnreadable =
+      columns.halted === null ? misfit !== null : columns.status === 'unreadable';
+    const ids = this.#idsIn(state);
+    const instance = awake && instanceOf(awake);
+    const { offset, isSecret } = this.#inventory;
+    const machine = `entity:${name}`;
+    return {
+      key,
+      since,
+      due: delayIn(due),
+      halted,
+      node: this.#host.ownerOf(name, key),
+      state: positionText(valueIn(state)),
+      status: root.status,
+      states: {
+        ...Object.fromEntries(ids.map((id) => [id, since])),
+        ...(instance && statesOf(instance, offset)),
+      },
+      context: shown(root.context, isSecret),
+      delays: delays.map(({ event, due: at }) => ({ event: event.type, due: at })),
+      invocations: invocationsIn(root, machine, key),
+      events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
+      steps: instance ? stepsOf(instance, offset) : [],
+      hasAllSteps: instance?.hasAllSteps ?? false,
+      isAwake: awake !== null,
+      isUnreadable,
+      ...(columns.version < this.#kind.version && { oldVersion: columns.version }),
+      history: await this.#history(key, envelope?.lastStep?.seq ?? 0),
+    };
+  }
+
+  async #history(key: string, last: number): Promise<StoredHistory | undefined> {
+    const { name: kind, keepHistoryMs } = this.#kind;
+    const { store, clock } = this.#host;
+    if (keepHistoryMs === null) return undefined;
+    const since = Math.floor(clock.wallNow()) - keepHistoryMs;
+    const steps: StoredStep[] = [];
+    // Large events fill a page with fewer steps.
+    for (let after = Math.max(0, last - MAX_SHOWN); after < last; ) {
+      const page = { after, limit: last - after, maxBytes: HISTORY.pageBytes };
+      const rows = await store.history({ kind, key, since, ...page });
+      steps.push(...rows.map((row) => this.#stepOf(key, row)));
+      after = rows.at(-1)?.seq ?? last;
+    }
+    return { steps, earlier: Math.max(0, last - steps.length) };
+  }
+
+  /** Only the type of the event leaves the node. A damaged entry must not hide the entity. */
+  #stepOf(key: string, { at, body }: HistoryRow): StoredStep {
+    try {
+      const { event, by, from, to } = readEntry(key, body);
+      return storedStepOf(this.#machine, { at, event: shortened(event.type), by, from, to });
+    } catch (error) {
+      return { at, event: thrownText(error), by: null, state: '', edges: [] };
+    }
+  }
+
+  /** As much of a record as can be read. The store marks a misfit only when the entity wakes. */
+  #read(key: string, body: Uint8Array, isAwake: boolean) {
+    const { form } = this.#host;
+    let envelope: Envelope | undefined;
+    let record: EntityRecord | undefined;
+    try {
+      envelope = this.#host.envelopes.read(body);
+      record = form.read(envelope.record);
+      // A migration may change the copy that it gets.
+      const fitted = isAwake
+        ? null
+        : reconcileRecord(form.read(envelope.record), envelope.version, this.#kind);
+      const misfits = fitted?.misfits.filter(halts) ?? [];
+      if (misfits.length > 0) throw unreadable(`${this.#kind.name}/${key}`, misfits);
+      return { envelope, record, misfit: null };
+    } catch (error) {
+      return { envelope, record, misfit: thrownText(error) };
+    }
+  }
+
+  /** The ids of the active states, of a state as the store has it. */
+  #idsIn(stored: string): readonly string[] {
+    const value = valueIn(stored);
+    const text = positionText(value);
+    if (this.#machine === null) return [text];
+    const ids = this.#machine.positionAt(value).states.map(({ id }) => id);
+    const [root] = this.#machine.chart.states;
+    // A sleeping entity may be in a state that only an earlier version of the machine has.
+    return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
+  }
+}
+
+/** `42` may be a text or a number in an index. */
+function meaningsOf(typed: string): readonly unknown[] {
+  const isLiteral =
+    ['true', 'false', 'null'].includes(typed) || JSON.stringify(Number(typed)) === typed;
+  return isLiteral ? [typed, JSON.parse(typed)] : [typed];
+}
+
+function instanceOf(actor: AnyActorRef): Instance | null {
+  const recorder = recorderOf(actor);
+  return recorder instanceof Instance ? recorder : null;
+}
+
+/** Running code has no time at which it ends. */
+export function delayIn(due: number | null): number | null {
+  return due === AT_ONCE ? null : due;
+}
+
+function cursorOf({ since, key }: { readonly since: number; readonly key: string }): string {
+  return JSON.stringify([since, key]);
+}
+
+function readCursor(text: string): { readonly since: number; readonly key: string } {
+  const [since, key] = JSON.parse(text);
+  return { since: Number(since), key: String(key) };
+}
+
+export function invocationsIn(
+  { children = {} }: StoredActor,
+  machine: string,
+  key: string,
+): readonly Invocation[] {
+  return Object.entries(children).flatMap(([id, child]) => {
+    const { src, snapshot } = child;
+    if (snapshot.status !== 'active') return [];
+    const isInner = snapshot.value !== undefined;
+    const work = workIn(id, child);
+    return [
+      {
+        id,
+        name: src,
+        machine: isInner ? `${machine}/${src}` : null,
+        key: isInner ? `${key}/${id}` : null,
+        ...(work.length > 0 && { work }),
+      },
+    ];
+  });
+}
+
+function workIn(id: string, child: StoredChild): readonly Work[] {
+  const { steps = [], questions = [] } = openWorkOf({
+    status: 'active',
+    children: { [id]: child },
+  });
+  const asking = { status: 'asking', attempt: 1, lastError: null, retryAt: null };
+  return [
+    ...steps.map(({ id: _id, key: _key, ...step }) => ({ ...step, entity: null })),
+    ...questions.map(({ name, entity }) => ({ ...asking, name, entity })),
+  ];
+}

@@ -1,0 +1,135 @@
+/**
+ * Propagates a repair to the rest of a record: actions that have yet to run, events that have yet
+ * to arrive, and the output. Their values were computed in an earlier transition, and the record
+ * does not say from what. So each is in doubt until the operator names it in the repair.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { EventObject } from 'xstate';
+import { isPlain } from '../../../fields.ts';
+import type {
+  ActorPath,
+  EntityRecord,
+  StoredAction,
+  StoredActor,
+  StoredDelay,
+} from '../../record/entity-record.ts';
+import { type Decisions, type Doubt, decided, followed, keyOf, type Work } from './inputs.ts';
+
+type Naming = Pick<Work, 'name' | 'names'>;
+
+/** `root` and `invocations` are the result of `withContext` for this record. */
+export function withWaiting(
+  before: EntityRecord,
+  { actor: root, work: invocations }: { actor: StoredActor; work: readonly Work[] },
+  kind: string,
+  decisions: Decisions,
+): { readonly record: EntityRecord; readonly work: readonly Work[] } {
+  const { inputs } = decisions;
+  const hasNewContext =
+    !isDeepStrictEqual(before.root.context, root.context) ||
+    invocations.some(({ part, isChanged }) => part === 'context' && isChanged);
+  const doubtOf = (value: unknown) => (hasNewContext && value !== undefined ? 'computed' : null);
+  const work: Work[] = [];
+  const decide = (
+    naming: Naming,
+    part: Work['part'],
+    from: unknown,
+    made = from,
+    doubt: Doubt | null = doubtOf(from),
+  ): Work => {
+    const given = naming.names.find((each) => Object.hasOwn(inputs, each));
+    const to = given === undefined ? made : decided(made, inputs[given]);
+    const isChanged = !isDeepStrictEqual(from, to);
+    const open = given === undefined ? doubt : null;
+    return { ...naming, part, from, to, isChanged, doubt: open, key: null };
+  };
+
+  const actionName = ({ name }: StoredAction) => name.slice(kind.length + 1);
+  const nameOf = namerOf([
+    ...before.effects.flatMap((effect) => {
+      if (effect.kind === 'start') return [];
+      if (effect.kind !== 'action') return `event:${effect.event.type}`;
+      const copy = effect.context ? [`context:${actionName(effect)}`] : [];
+      return [`action:${actionName(effect)}`, ...copy];
+    }),
+    ...before.delays.map(({ event }) => `event:${event.type}`),
+  ]);
+
+  const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
+    const { type, ...fields } = event;
+    const from = Object.keys(fields).length > 0 ? fields : undefined;
+    // The receiver may have come from the context, too.
+    const doubt = doubtOf(from ?? receiver);
+    const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
+    const changed = isPlain(each.to) ? { type, ...each.to } : null;
+    const isEvent = !each.isChanged || changed?.type === type;
+    work.push(isEvent ? each : { ...each, to: from, isChanged: false, doubt: 'type' });
+    return each.isChanged && isEvent && changed ? changed : event;
+  };
+
+  const copyFor = (action: StoredAction, copy: unknown): Work => {
+    const naming = nameOf(`context:${actionName(action)}`);
+    if (action.at === null) return decide(naming, 'context', copy);
+    const [was, is] = [contextAt(before.root, action.at), contextAt(root, action.at)];
+    const doubt = canFollow(copy, was, is) ? null : 'copy';
+    return decide(naming, 'context', copy, followed(copy, was, is), doubt);
+  };
+
+  const actionFor = (action: StoredAction): StoredAction => {
+    const { at, context, event } = action;
+    const own = decide(nameOf(`action:${actionName(action)}`), 'params', action.params);
+    const copy = context && copyFor(action, context.value);
+    const seesChange =
+      copy?.isChanged ?? !isDeepStrictEqual(contextAt(before.root, at), contextAt(root, at));
+    const key = keyOf(action, own.names, decisions);
+    work.push({ ...own, isChanged: own.isChanged || seesChange, key, event });
+    if (copy) work.push(copy);
+    const changed = { params: own.to, context: copy && { value: copy.to } };
+    return { ...action, ...changed, key: key?.value ?? action.key };
+  };
+
+  const effects = before.effects.map((effect) => {
+    if (effect.kind === 'start') return effect;
+    if (effect.kind === 'action') return actionFor(effect);
+    const receiver = effect.kind === 'send' ? effect.to : effect.at.join('/');
+    return { ...effect, event: eventFor(effect.event, receiver) };
+  });
+  const delays = before.delays.map((each) => {
+    return { ...each, event: eventFor(each.event, receiverOf(each), each.due) };
+  });
+  const record = { ...before, root, effects, delays };
+  if (root.output === undefined) return { record, work };
+  const output = decide({ name: 'output', names: ['output'] }, 'output', root.output);
+  return { record: { ...record, root: { ...root, output: output.to } }, work: [...work, output] };
+}
+
+/** The receiver of a delayed event; undefined if it is the sender itself or the root machine. */
+function receiverOf({ from, to }: StoredDelay): unknown {
+  if ('ref' in to) return to.ref;
+  return to.length === 0 || isDeepStrictEqual(from, to) ? undefined : to.join('/');
+}
+
+/** Makes names unique. A shared label refers to all its items, and `label:n` to the nth. */
+function namerOf(labels: readonly string[]): (label: string) => Naming {
+  const [totals, numbers] = [new Map<string, number>(), new Map<string, number>()];
+  for (const label of labels) totals.set(label, (totals.get(label) ?? 0) + 1);
+  return (label) => {
+    const number = (numbers.get(label) ?? 0) + 1;
+    numbers.set(label, number);
+    const name = totals.get(label) === 1 ? label : `${label}:${number}`;
+    return { name, names: [name, label] };
+  };
+}
+
+function contextAt(root: StoredActor, path: ActorPath | null): unknown {
+  const step = (actor: StoredActor | undefined, id: string) => actor?.children?.[id]?.snapshot;
+  return path?.reduce(step, root)?.context;
+}
+
+/** Whether the copy has the old value, or already the new one, wherever the context changes. */
+function canFollow(copy: unknown, was: unknown, is: unknown): boolean {
+  const isSame = isDeepStrictEqual;
+  if (isSame(was, is) || isSame(copy, was) || isSame(copy, is)) return true;
+  if (!isPlain(copy) || !isPlain(was) || !isPlain(is)) return false;
+  return Object.keys(is).every((name) => canFollow(copy[name], was[name], is[name]));
+}

@@ -1,0 +1,58 @@
+/**
+ * Detects migrations that copy a reference. `structuredClone` and JSON turn a reference into plain
+ * data that looks the same but cannot receive events.
+ */
+import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
+import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { ActorPlaceholder } from '../logic/places.ts';
+
+/**
+ * Records the references in a value before a migration can mutate it. The returned function checks
+ * whether a result contains a copy of one. An entity's `kind` and `key` are also ordinary data, so
+ * a copy of them counts only if the reference itself is lost.
+ */
+export function watchReferences(old: unknown): (result: unknown) => boolean {
+  const before = objectsIn(old);
+  const references = [...before.keys()].filter(isReference);
+  const addresses = references.filter((each) => each instanceof EntityRef);
+  const own = references.filter((each) => !(each instanceof EntityRef));
+  const shapes = [...new Set(own.map((each) => definedFields(each).join()))];
+  return (result) => {
+    if (references.length === 0) return false;
+    const after = objectsIn(result);
+    const lost = addresses.filter((each) => (after.get(each) ?? 0) < (before.get(each) ?? 0));
+    const lostIds = new Set(lost.map(({ id }) => id));
+    return [...after.keys()].some((each) => {
+      if (before.has(each) || isReference(each)) return false;
+      const { kind, key } = fieldsOf(each);
+      if (typeof kind === 'string' && typeof key === 'string' && lostIds.has(`${kind}/${key}`))
+        return true;
+      return shapes.some((shape) => shape.split(',').every((name) => name in each));
+    });
+  };
+}
+
+function isReference(value: object): boolean {
+  return value instanceof ActorPlaceholder || value instanceof ActorRefBase;
+}
+
+/** The fields that are not undefined, which both `structuredClone` and JSON keep. */
+function definedFields(value: object): readonly string[] {
+  return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));
+}
+
+/** Counts how often the value contains each object. */
+function objectsIn(value: unknown): ReadonlyMap<object, number> {
+  const all = new Map<object, number>();
+  const add = (part: unknown) =>
+    typeof part === 'object' && part !== null && all.set(part, (all.get(part) ?? 0) + 1);
+  add(value);
+  // Iterating a Map also visits keys added meanwhile, each only once, so cycles terminate.
+  for (const each of all.keys()) {
+    if (isReference(each) || ArrayBuffer.isView(each)) continue;
+    for (const part of each instanceof Set || each instanceof Map ? each : Object.values(each))
+      add(part);
+  }
+  return all;
+}

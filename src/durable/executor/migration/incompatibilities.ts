@@ -1,0 +1,406 @@
+/** The incompatibilities between a stored record and the current machine, with their messages. */
+import { UnreadableRecordError } from '../../../errors/durable.ts';
+import { NotDurableError } from '../../../errors/machines.ts';
+import { thrownText } from '../../../errors/short-text.ts';
+import { fieldsOf } from '../../../fields.ts';
+
+/** The incompatibilities that halt an entity. */
+export type HaltingReason =
+  | 'no_migration'
+  | 'threw'
+  | 'unknown_state'
+  | 'unknown_actor'
+  | 'unknown_delay'
+  | 'unknown_action';
+
+/** The incompatibilities with which an entity continues. */
+export type WarningReason =
+  | 'missing_field'
+  | 'dropped'
+  | 'not_finished'
+  | 'ambiguous'
+  | 'no_index_value';
+
+export interface Incompatibility {
+  readonly reason: HaltingReason | WarningReason | 'not_started';
+  /** The name of the affected version, state, actor, delay, action or field. */
+  readonly name: string;
+  /** The message about one entity, used in its error. */
+  readonly ofOne: string;
+  /** The message about many entities. It follows their count and state, and starts with a verb. */
+  readonly ofMany: string;
+  /** The remedy, in prose. */
+  readonly advice?: string;
+  /** The code to add to a migration as a fix. */
+  readonly part?: string;
+  /** The path of the affected state. */
+  readonly state?: string | null;
+  readonly cause?: unknown;
+  /** Loading the entity reports this incompatibility, although nothing is dropped. */
+  readonly isTold?: boolean;
+}
+
+/** An incompatibility with its location in the entity and its complete remedy. */
+export interface Placed extends Incompatibility {
+  /** The names of the child machines on the path from the root. */
+  readonly inside: readonly string[];
+  readonly remedy: string;
+}
+
+const GOING_ON: readonly string[] = [
+  'not_started',
+  'missing_field',
+  'dropped',
+  'not_finished',
+  'ambiguous',
+  'no_index_value',
+];
+
+export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
+  return !GOING_ON.includes(reason);
+}
+
+/** The entry of `migrate` in which a fix belongs. `isNew`: the entry has to be created. */
+export interface Entry {
+  readonly version: number;
+  readonly isNew: boolean;
+}
+
+export function placed(misfit: Incompatibility, inside: readonly string[], entry: Entry): Placed {
+  const { advice, part } = misfit;
+  if (part === undefined) return { ...misfit, inside, remedy: advice ?? '' };
+  const whole = inside.reduceRight((inner, src) => `children: { '${src}': { ${inner} } }`, part);
+  const migration = entry.isNew
+    ? `raise version to ${entry.version + 1}, with migrate: { ${entry.version}: { ${whole} } }`
+    : `add to migrate[${entry.version}]: ${whole}`;
+  const dropping = part.endsWith("'NEW_NAME' }") ? ', or null for NEW_NAME to drop it' : '';
+  return { ...misfit, inside, remedy: `${advice ? `${advice} ` : ''}${migration}${dropping}` };
+}
+
+/** The error that halts an incompatible entity. `id` is `kind/key`. */
+export function unreadable(id: string | null, misfits: readonly Placed[]): UnreadableRecordError {
+  const texts = misfits.map((each) => `${faultOf(each)}: ${each.remedy}`);
+  const { cause } = misfits.find((each) => 'cause' in each) ?? {};
+  const reason = `${id === null ? 'it' : `'${id}'`} does not fit the machine: ${texts.join('; ')}`;
+  return new UnreadableRecordError(reason, cause === undefined ? undefined : { cause });
+}
+
+/** The warning for an entity that has lost something and continues without it. */
+export function loss(misfit: Placed): NotDurableError {
+  return new NotDurableError(faultOf(misfit), `If that is not meant, ${misfit.remedy}.`);
+}
+
+function faultOf({ inside, ofOne }: Placed): string {
+  return inside.length === 0 ? ofOne : `in the child '${inside.join('/')}', ${ofOne}`;
+}
+
+// ---- one constructor per incompatibility --------------------------------------------------------
+
+export function noMigration(stored: number, present: number, from: number): Incompatibility {
+  const way = `from version ${from} to ${from + Math.sign(present - stored)}`;
+  return {
+    reason: 'no_migration',
+    name: `${from}`,
+    ofOne: `version ${stored} of its machine wrote it, and this node has version ${present}; there is no migration ${way}`,
+    ofMany: `have no migration ${way}`,
+    advice: `add migrate: { ${from}: {} }, with all that has changed`,
+  };
+}
+
+/** `what` completes the sentence "the migration from version 1 ...". */
+export function failedMigration(from: number, what: string, cause?: unknown): Incompatibility {
+  const failure = `the migration from version ${from} ${what}`;
+  return {
+    reason: 'threw',
+    name: `${from}`,
+    ofOne: failure,
+    ofMany: `fail, as ${failure}`,
+    advice: `correct migrate[${from}]${cause === undefined ? '' : ` (${thrownText(cause)})`}`,
+    cause,
+  };
+}
+
+/** All names in the record match the machine, but it cannot be restored or stored again. */
+export function failedRestore(version: number, cause: unknown): Incompatibility {
+  return {
+    reason: 'threw',
+    name: `${version}`,
+    ofOne: 'it cannot be restored',
+    ofMany: `cannot be restored from version ${version}, or not stored again`,
+    advice: `see the error of the first one (${[cause, fieldsOf(cause).cause].filter(Boolean).map(thrownText).join(': ')})`,
+    cause,
+  };
+}
+
+export function unreadableBytes(cause: unknown): Incompatibility {
+  return {
+    reason: 'threw',
+    name: 'format',
+    ofOne: 'its record cannot be read',
+    ofMany: 'cannot be read by this release of chartmesh',
+    advice: `run the release that wrote them (${thrownText(cause)})`,
+    cause,
+  };
+}
+
+/** `before` is the path that the last migration received, and would have to list in `states`. */
+export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
+  return {
+    reason: 'unknown_state',
+    name: path,
+    ofOne: isRemembered
+      ? `its history has the state '${path}', which is gone`
+      : `it is in the state '${path}', which is gone`,
+    ofMany: isRemembered
+      ? `have the state \`${path}\` in their history, and that state is gone`
+      : `are in the state \`${path}\`, which is gone`,
+    part: `states: { '${before}': 'NEW_PATH' }`,
+  };
+}
+
+export function twoStates(one: string, other: string, before: string): Incompatibility {
+  return {
+    reason: 'unknown_state',
+    name: other,
+    ofOne: `it is in '${one}' and '${other}' at once, which are not parallel`,
+    ofMany: `are in \`${one}\` and \`${other}\` at once, which are not parallel`,
+    part: `states: { '${before}': '${one}' }`,
+  };
+}
+
+export function droppedHistory(path: string): Incompatibility {
+  return {
+    reason: 'dropped',
+    name: path,
+    ofOne: `the history state '${path}' is gone or has other states, so what it remembered is dropped`,
+    ofMany: `lose what the history state \`${path}\` remembered`,
+    part: `states: { '${path}': 'NEW_PATH' }`,
+  };
+}
+
+export function notFinished(path: string): Incompatibility {
+  return {
+    reason: 'not_finished',
+    name: path,
+    ofOne: `it is in the state '${path}', which has become final`,
+    ofMany: `are in \`${path}\`, which has become final, and will not finish by that`,
+    advice: 'keep the state as it was, and lead from it to a new final state',
+  };
+}
+
+const renamed = (part: string, name: string) => `${part}: { '${name}': 'NEW_NAME' }`;
+
+export function unknownLogic(src: string, id: string, state: string | null): Incompatibility {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `the machine has no actor logic '${src}' for '${id}'`,
+    ofMany: `wait for the actor \`${src}\`, which is gone`,
+    part: renamed('actors', src),
+    state,
+  };
+}
+
+export function unknownInvocation(src: string, id: string, state: string | null): Incompatibility {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `no single invoke takes the result of '${src}' with the id '${id}' any more`,
+    ofMany: `wait for an invocation of \`${src}\` that is gone`,
+    advice: 'give its invoke the stored id, lead `states` to the state of that invoke, or',
+    part: renamed('actors', src),
+    state,
+  };
+}
+
+const whichOf = (id: string, state: string, rival: string) =>
+  `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
+
+/** The `invoke` in `state` would get the result, but the stored input matches `candidate`. */
+export function movedInvocation(
+  src: string,
+  id: string,
+  state: string,
+  rival: string,
+): Incompatibility {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `its invocation of '${src}' has the input of the invoke in '${rival}', and would end in '${state}'`,
+    ofMany: `wait for an invocation of \`${src}\` that has the input of the one in \`${rival}\``,
+    advice: whichOf(id, state, rival),
+    state,
+  };
+}
+
+export function rivalInvocation(
+  src: string,
+  id: string,
+  state: string,
+  rival: string,
+): Incompatibility {
+  return {
+    reason: 'ambiguous',
+    name: src,
+    ofOne: `its invocation of '${src}' will end in '${state}', and may belong to '${rival}'`,
+    ofMany: `wait for an invocation of \`${src}\` that may belong to \`${rival}\``,
+    isTold: true,
+    advice: whichOf(id, state, rival),
+    state,
+  };
+}
+
+const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
+
+/** The state has more or fewer invokes of the actor than the record has children. */
+export function unknownTwin(src: string, id: string, state: string): Incompatibility {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `its state has another number of invokes of '${src}', and no id tells which is '${id}'`,
+    ofMany: `have an invocation of \`${src}\` that no id tells from the others of its state`,
+    advice: `${BY_ID} '${id}'`,
+    state,
+  };
+}
+
+export function twinsByOrder(src: string, id: string, state: string): Incompatibility {
+  return {
+    reason: 'ambiguous',
+    name: src,
+    ofOne: `no id tells its invocations of '${src}' apart`,
+    ofMany: `have invocations of \`${src}\` that no id tells apart`,
+    advice: `if their order has changed, ${BY_ID} '${id}'`,
+    state,
+  };
+}
+
+export function otherSort(src: string, state: string | null): Incompatibility {
+  return {
+    reason: 'unknown_actor',
+    name: src,
+    ofOne: `the actor '${src}' has become another sort of logic, such as a machine for a promise`,
+    ofMany: `wait for the actor \`${src}\`, which has become another sort of logic`,
+    advice: 'keep the old logic under this name, or',
+    part: `actors: { '${src}': null }, start: { actors: ['${src}'] }`,
+    state,
+  };
+}
+
+export function unknownDelay(name: string, type: string, state: string | null): Incompatibility {
+  const isNumber = Number.isFinite(Number(name));
+  return {
+    reason: 'unknown_delay',
+    name,
+    ofOne: `the machine has no '${type}' any more`,
+    ofMany: `wait for the delay \`${name}\`, which is gone`,
+    ...(isNumber && { advice: "name the delays of 'after' in setup({ delays }), and" }),
+    part: renamed('delays', name),
+    state,
+  };
+}
+
+export function droppedDelay(name: string, state: string | null): Incompatibility {
+  return {
+    reason: 'dropped',
+    name,
+    ofOne: `the machine has no delay '${name}' in its state any more, so the delay is dropped`,
+    ofMany: `lose the delay \`${name}\``,
+    advice: 'put the delay back for the other entities',
+    state,
+  };
+}
+
+/** For a delayed `raise` or `sendTo`. Only a warning: the machine may never have handled it. */
+export function untakenEvent(type: string): Incompatibility {
+  return {
+    reason: 'dropped',
+    name: type,
+    ofOne: `no state takes the delayed event '${type}', so it will come to nothing`,
+    ofMany: `wait for the delayed event \`${type}\`, which no state takes`,
+    advice: `keep a transition for '${type}' until those events have come`,
+  };
+}
+
+export function droppedQuestion(): Incompatibility {
+  return {
+    reason: 'dropped',
+    name: 'replyTo',
+    ofOne: 'it loses a replyTo, whose asker then gets undefined as its answer, or waits for ever',
+    ofMany: 'lose a `replyTo`, whose asker then gets `undefined` as its answer, or waits for ever',
+    advice: 'let the migration keep that reference until the machine has answered it',
+  };
+}
+
+export function forgottenWork(
+  part: 'delays' | 'actors',
+  name: string,
+  state: string | null,
+): Incompatibility {
+  const what = part === 'delays' ? 'delay' : 'invocation of';
+  return {
+    reason: 'dropped',
+    name,
+    ofOne: `it forgets that the ${what} '${name}' has ended, so a later start would repeat it`,
+    ofMany: `forget that the ${what} \`${name}\` has ended, so a later \`start\` would repeat it`,
+    advice: `keep it in its state in this version, or take '${name}' out of start before the next deploy`,
+    state,
+  };
+}
+
+/** `stored` includes the path to the action's machine; `name` does not. */
+export function unknownAction(stored: string, name: string): Incompatibility {
+  return {
+    reason: 'unknown_action',
+    name,
+    ofOne: `the machine has no action '${stored}' any more, which has to run`,
+    ofMany: `have yet to run the action \`${name}\`, which is gone`,
+    advice: `keep it as setup({ actions: { '${name}': ... } }) for one more release`,
+  };
+}
+
+export function notStarted(
+  part: 'delays' | 'actors',
+  name: string,
+  state: string,
+): Incompatibility {
+  const what = part === 'delays' ? 'delay' : 'invocation of';
+  return {
+    reason: 'not_started',
+    name,
+    ofOne: `it has not got the new ${what} '${name}'`,
+    ofMany: `will not get the new ${what} \`${name}\``,
+    part: `start: { ${part}: ['${name}'] }`,
+    state,
+  };
+}
+
+export function missingField(name: string): Incompatibility {
+  return {
+    reason: 'missing_field',
+    name,
+    ofOne: `its context lacks '${name}'`,
+    ofMany: `lack the field \`${name}\`, which the context of a new entity has`,
+    part: `context: (old) => ({ ...old, '${name}': VALUE })`,
+  };
+}
+
+export function noIndexValue(name: string): Incompatibility {
+  return {
+    reason: 'no_index_value',
+    name,
+    ofOne: `the index '${name}' has no value for it`,
+    ofMany: `have no value in the index \`${name}\`, whose function throws or gives a bad one`,
+    advice: 'let the function return a short text, a finite number, a boolean or null',
+  };
+}
+
+/** Aborts the reconciliation of an actor whose remaining parts cannot be checked. */
+export class IncompatibilityError extends Error {
+  readonly misfits: readonly Incompatibility[];
+
+  constructor(...misfits: readonly Incompatibility[]) {
+    super(misfits.map(({ ofOne }) => ofOne).join('; '));
+    this.misfits = misfits;
+  }
+}

@@ -1,0 +1,185 @@
+/** The types of the `migrate` option, and its validation. */
+import type { AnyStateMachine, InputFrom, SnapshotFrom, StateSchemaFrom } from 'xstate';
+import { InvalidEntityOptionError } from '../../../errors/durable.ts';
+import { unknownName } from '../../../errors/unknown-name.ts';
+import { preview } from '../../../errors.ts';
+
+/**
+ * The union of a machine's state paths, such as `'charging'
+ *
+ * 'charging.calling'`.
+ */
+export type StatePath<TMachine> = TMachine extends AnyStateMachine
+  ? PathsBelow<StateSchemaFrom<TMachine>>
+  : never;
+
+/** Falls back to `string` for a machine without `setup`, whose states XState's types omit. */
+type PathsBelow<TState> = 0 extends 1 & TState
+  ? string
+  : TState extends { readonly states: infer TInner }
+    ? {
+        [TKey in keyof TInner & string]: TKey | `${TKey}.${PathsBelow<TInner[TKey]>}`;
+      }[keyof TInner & string]
+    : 'states' extends keyof TState
+      ? string
+      : never;
+
+/** Extracts a part of `setup`, which a machine's type exposes only as the argument of `provide`. */
+type InSetup<TMachine, TPart extends string> = TMachine extends {
+  provide(implementations: infer TParts): unknown;
+}
+  ? Required<NonNullable<TParts[TPart & keyof TParts]>>
+  : Record<never, never>;
+
+type Actors<TMachine> = InSetup<TMachine, 'actors'>;
+type ActorName<TMachine> = keyof Actors<TMachine> & string;
+type DelayName<TMachine> = keyof InSetup<TMachine, 'delays'> & string;
+type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T : never;
+
+/**
+ * Migrates from one version to the next. It runs no actions, and keeps whatever it does not name.
+ */
+export interface Migration<TMachine = AnyStateMachine> {
+  /** Maps old paths to new paths. Child states, history states, delays and invocations follow. */
+  readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
+  /** Maps old names in `setup` to new names; null drops the work. Running work keeps its key. */
+  readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
+  /** Maps old names in `setup`, or old numbers, to new names; null drops. Deadlines are kept. */
+  readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
+  /** Converts the context. Annotate `old` with the type of the old context. */
+  readonly context?: (old: never) => Context<TMachine>;
+  /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
+  readonly inputs?: {
+    readonly [TName in ActorName<TMachine> as Actors<TMachine>[TName] extends AnyStateMachine
+      ? never
+      : TName]?: (old: never) => InputFrom<Actors<TMachine>[TName]>;
+  };
+  /** The migrations of invoked and spawned machines, keyed by the actor's new name. */
+  readonly children?: {
+    readonly [TName in ActorName<TMachine> as Actors<TMachine>[TName] extends AnyStateMachine
+      ? TName
+      : never]?: Migration<Actors<TMachine>[TName]>;
+  };
+  /** New `after` and `invoke` entries to start now for entities that are already in their state. */
+  readonly start?: {
+    readonly delays?: readonly DelayName<TMachine>[];
+    readonly actors?: readonly ActorName<TMachine>[];
+  };
+}
+
+/** A `Migration` whose target machine no longer exists, so only `check` can verify its names. */
+export interface UntypedMigration {
+  readonly states?: Readonly<Record<string, string>>;
+  readonly actors?: Readonly<Record<string, string | null>>;
+  readonly delays?: Readonly<Record<string, string | null>>;
+  readonly context?: (old: never) => unknown;
+  readonly inputs?: Readonly<Record<string, ((old: never) => unknown) | undefined>>;
+  readonly children?: Readonly<Record<string, UntypedMigration | undefined>>;
+  readonly start?: { readonly delays?: readonly string[]; readonly actors?: readonly string[] };
+}
+
+/** The state that a migration function receives. */
+export interface OldState {
+  readonly value: unknown;
+  /** With `fromTransition` logic this is the whole state, which need not be an object. */
+  readonly context: Readonly<Record<string, unknown>>;
+}
+
+export interface MigratedState {
+  readonly value: unknown;
+  readonly context: unknown;
+}
+
+/** For changes that renaming cannot express, such as a state that depends on the context. */
+export type MigrationFunction = (old: OldState) => MigratedState;
+
+/**
+ * Migrations keyed by the version that they start from. Each moves one version towards that of the
+ * machine: an older version's entry upgrades, and a newer version's entry downgrades after a
+ * deployment was rolled back.
+ */
+export type Migrations = Readonly<Record<number, UntypedMigration | MigrationFunction>>;
+
+/** `Migrations` in which the two entries that lead to the machine are typed by it. */
+export type MigrationsTo<TMachine, TVersion extends number> = {
+  readonly [TFrom in Beside<TVersion>]?: Migration<TMachine> | MigrationFunction;
+} & Migrations;
+
+/**
+ * `N - 1
+ *
+ * N + 1`. The compiler counts with tuple lengths, which works up to about 500.
+ */
+type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
+  ? never
+  : [...TBelow, 0]['length'] extends N
+    ? TBelow['length'] | ([...TBelow, 0, 0]['length'] & number)
+    : Beside<N, [...TBelow, 0]>;
+
+/** Checks the option `migrate`, which may be undefined. @throws InvalidEntityOptionError */
+export function checkMigrations(migrate: unknown): void {
+  if (migrate === undefined) return;
+  const isEntry = (entry: unknown) => isFunction(entry) || isTable(entry);
+  // An array is accepted too, as an object with numeric keys.
+  if (typeof migrate !== 'object' || !Object.values(migrate ?? {}).every(isEntry)) {
+    const rule = 'an object with a function for each other version, or with a migration for it';
+    throw wrong('migrate', rule, migrate);
+  }
+  for (const [version, entry] of Object.entries(migrate ?? {})) {
+    if (isFunction(entry)) continue;
+    if (!/^[1-9]\d*$/.test(version)) {
+      throw wrong('each key of migrate', 'the version that its migration leaves', version);
+    }
+    checkMigration(entry, `migrate[${version}]`, []);
+  }
+}
+
+const PARTS = ['states', 'actors', 'delays', 'context', 'inputs', 'children', 'start'];
+
+/** `outer` stops the recursion: the migration of a self-spawning machine may be its own child. */
+function checkMigration(migration: unknown, place: string, outer: readonly unknown[]): void {
+  if (outer.includes(migration)) return;
+  const parts = tableAt(place, migration, PARTS);
+  const each = (part: string, isRight: (value: unknown) => boolean, rule: string) => {
+    for (const [name, value] of Object.entries(tableAt(`${place}.${part}`, parts[part]))) {
+      if (!isRight(value)) throw wrong(`${place}.${part}.${name}`, rule, value);
+    }
+  };
+  const isNameOrNull = (value: unknown) => value === null || isName(value);
+  each('states', isName, "the new path of the state, such as 'open.unpaid'");
+  each('actors', isNameOrNull, 'the new name of the actor, or null');
+  each('delays', isNameOrNull, 'the new name of the delay, or null');
+  each('inputs', (value) => value === undefined || isFunction(value), 'a function of the input');
+  if (parts.context !== undefined && !isFunction(parts.context)) {
+    throw wrong(`${place}.context`, 'a function of the old context', parts.context);
+  }
+  tableAt(`${place}.start`, parts.start, ['delays', 'actors']);
+  const isNames = (value: unknown) => Array.isArray(value) && value.every(isName);
+  each('start', (value) => value === undefined || isNames(value), 'a list of names');
+  for (const [name, child] of Object.entries(tableAt(`${place}.children`, parts.children))) {
+    checkMigration(child, `${place}.children.${name}`, [...outer, migration]);
+  }
+}
+
+type Table = Readonly<Record<string, unknown>>;
+
+/** Validates a plain object, whose keys must be among `known`. Returns `{}` for undefined. */
+function tableAt(place: string, value: unknown, known?: readonly string[]): Table {
+  if (value === undefined) return {};
+  if (!isTable(value)) throw wrong(place, 'a plain object', value);
+  const problem = known ? unknownName(Object.keys(value), known, 'part') : null;
+  if (problem !== null) throw new InvalidEntityOptionError(`${place} has the ${problem}`);
+  return value;
+}
+
+/** Checks the tag, since a `Map` or a promise would otherwise pass as an empty object. */
+function isTable(value: unknown): value is Table {
+  return ['[object Object]', '[object Module]'].includes(Object.prototype.toString.call(value));
+}
+
+const isFunction = (value: unknown) => typeof value === 'function';
+const isName = (value: unknown) => typeof value === 'string' && value !== '';
+
+function wrong(place: string, rule: string, value: unknown): InvalidEntityOptionError {
+  return new InvalidEntityOptionError(`${place} must be ${rule}, got ${preview(value)}`);
+}

@@ -1,0 +1,157 @@
+/** Applies migrations to stored names and values, version by version, without using the machine. */
+import { fieldsOf } from '../../../fields.ts';
+import type { StoredActor } from '../../record/entity-record.ts';
+import { watchReferences } from './copied-references.ts';
+import { failedMigration, IncompatibilityError, noMigration } from './incompatibilities.ts';
+import type { MigrationFunction, Migrations, OldState, UntypedMigration } from './migration.ts';
+
+/** The migration of one actor from a version to the next. */
+export interface Stage {
+  readonly from: number;
+  /** The declarative migration. Empty if the migration is a function. */
+  readonly names: UntypedMigration;
+  readonly change: MigrationFunction | null;
+}
+
+/** @throws IncompatibilityError when a migration is missing */
+export function stagesOf(migrations: Migrations, stored: number, present: number): Stage[] {
+  const stages: Stage[] = [];
+  for (let from = stored; from !== present; from += Math.sign(present - stored)) {
+    const entry = migrations[from];
+    if (entry === undefined) throw new IncompatibilityError(noMigration(stored, present, from));
+    const isFunction = typeof entry === 'function';
+    stages.push({ from, names: isFunction ? {} : entry, change: isFunction ? entry : null });
+  }
+  return stages;
+}
+
+/** Reads only own properties, since a state or an actor may be called `constructor`. */
+export function own<T>(table: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
+  return table && Object.hasOwn(table, key) ? table[key] : undefined;
+}
+
+/** The name of an actor or a delay after the stages; null when one of them drops it. */
+export function renamed(part: 'actors' | 'delays', name: string, stages: readonly Stage[]) {
+  let present: string | null = name;
+  for (const { names } of stages) {
+    const next: string | null | undefined = own(names[part], present);
+    if (next === null) return null;
+    present = next ?? present;
+  }
+  return present;
+}
+
+/** The current names of the actors or delays that the stages start. */
+export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
+  return stages.flatMap(({ names }, at) =>
+    (names.start?.[part] ?? []).flatMap((name) => renamed(part, name, stages.slice(at + 1)) ?? []),
+  );
+}
+
+/** The keys from the root of a machine to a state. */
+export type Path = readonly string[];
+
+/** Migrates a state path. The longest matching prefix in `states` wins, and descendants follow. */
+export function movedPath(path: Path, { states }: UntypedMigration): Path {
+  for (let length = states ? path.length : 0; length > 0; length -= 1) {
+    const target = own(states, path.slice(0, length).join('.'));
+    if (target !== undefined) return [...target.split('.'), ...path.slice(length)];
+  }
+  return path;
+}
+
+/** An active state without active child states. */
+export interface Leaf {
+  readonly path: Path;
+  /** The path before the last stage. */
+  readonly before: Path;
+}
+
+/** @throws IncompatibilityError when a migration function fails */
+export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
+  let { value, context } = stored;
+  let leaves = leavesOf(value);
+  for (const stage of stages) {
+    const { from, names, change } = stage;
+    if (change === null) {
+      context = migratedContext(context, [stage]);
+      leaves = leaves.map(({ path }) => ({ path: movedPath(path, names), before: path }));
+      if (names.states && value !== undefined) value = stateValueOf(leaves.map(({ path }) => path));
+      continue;
+    }
+    const old = { value, context: context as OldState['context'] };
+    const next = fieldsOf(guarded(from, old, () => change(old)));
+    if (!('value' in next && 'context' in next)) {
+      throw new IncompatibilityError(failedMigration(from, 'must return { value, context }'));
+    }
+    ({ value, context } = next);
+    leaves = leavesOf(value);
+  }
+  return { value, context, leaves };
+}
+
+/** Applies the `context` functions of the declarative migrations. @throws IncompatibilityError */
+export function migratedContext(context: unknown, stages: readonly Stage[]): unknown {
+  return stages.reduce((old, { from, names }) => rewritten(from, names.context, old), context);
+}
+
+/** Returns the migrated child with its own stages; null if dropped. @throws IncompatibilityError */
+export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
+  let [src, snapshot] = [name, stored];
+  const inner: Stage[] = [];
+  if (renamed('actors', name, stages) === null) return null;
+  for (const { from, names } of stages) {
+    src = own(names.actors, src) ?? src;
+    const change = snapshot.status === 'active' ? own(names.inputs, src) : undefined;
+    if (change) snapshot = { ...snapshot, input: rewritten(from, change, snapshot.input) };
+    inner.push({ from, names: own(names.children, src) ?? {}, change: null });
+  }
+  return { src, snapshot, stages: inner };
+}
+
+function rewritten(from: number, change: ((old: never) => unknown) | undefined, old: unknown) {
+  if (change === undefined) return old;
+  const next = guarded(from, old, () => change(old as never));
+  if (next instanceof Promise) {
+    // An unhandled rejection would crash the process.
+    next.catch(() => {});
+    throw new IncompatibilityError(failedMigration(from, 'has an async function'));
+  }
+  // A forgotten `return` would erase the context of each entity.
+  if (next === undefined && old !== undefined) {
+    throw new IncompatibilityError(failedMigration(from, 'has a function that returns nothing'));
+  }
+  return next;
+}
+
+function guarded(from: number, old: unknown, run: () => unknown): unknown {
+  const hasCopiedReference = watchReferences(old);
+  let result: unknown;
+  try {
+    result = run();
+  } catch (cause) {
+    throw new IncompatibilityError(failedMigration(from, 'has thrown', cause));
+  }
+  if (!hasCopiedReference(result)) return result;
+  const what = 'copies a reference, as structuredClone and JSON do: pass it on as it is';
+  throw new IncompatibilityError(failedMigration(from, what));
+}
+
+function leavesOf(value: unknown): readonly Leaf[] {
+  return pathsIn(value).map((path) => ({ path, before: path }));
+}
+
+function pathsIn(value: unknown): readonly Path[] {
+  if (typeof value !== 'object' || value === null) return [[String(value)]];
+  const entries = Object.entries(value);
+  if (entries.length === 0) return [[]];
+  return entries.flatMap(([key, inner]) => pathsIn(inner).map((path) => [key, ...path]));
+}
+
+/** Rebuilds an XState state value, which a later migration function expects. */
+function stateValueOf(paths: readonly Path[]): unknown {
+  const keys = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
+  if (keys.length === 1 && paths.every(({ length }) => length <= 1)) return keys[0];
+  const below = (key: string) => paths.filter(([first]) => first === key).map((p) => p.slice(1));
+  return Object.fromEntries(keys.map((key) => [key, stateValueOf(below(key))]));
+}

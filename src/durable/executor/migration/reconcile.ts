@@ -1,0 +1,315 @@
+/**
+ * Migrates a record, and reconciles all its parts with the current machine. Loading an entity,
+ * `check` and `migrateAll` all call `reconcileRecord`, so they cannot disagree. The only
+ * application code that runs is migration functions, and input functions where invokes could be
+ * confused.
+ */
+
+import type { AnyActorLogic } from 'xstate';
+import { isAfter } from '../../../xstate/ids.ts';
+import { isMachine, replaces } from '../../../xstate/machines.ts';
+import type { Policies } from '../../compat/policies.ts';
+import type {
+  ActorPath,
+  EntityRecord,
+  SpentDelay,
+  StoredAction,
+  StoredActor,
+  StoredChild,
+  StoredDelay,
+  StoredEffect,
+} from '../../record/entity-record.ts';
+import { ActorPlaceholder, withActors } from '../logic/places.ts';
+import type { PreparedMachine } from '../logic/prepare-machine.ts';
+import {
+  type Entry,
+  type Incompatibility,
+  IncompatibilityError,
+  notFinished,
+  type Placed,
+  placed,
+  unknownAction,
+  untakenEvent,
+} from './incompatibilities.ts';
+import type { Migrations } from './migration.ts';
+import {
+  migratedContext,
+  migratedState,
+  movedPath,
+  own,
+  type Stage,
+  stagesOf,
+} from './migrations.ts';
+import { type Chart, chartOf, pathString, unfinishedIn } from './reconcile-states.ts';
+import {
+  type After,
+  type Invocation,
+  reconcileChildren,
+  reconcileDelays,
+  type Scene,
+} from './reconcile-work.ts';
+
+export interface ReconciledKind {
+  readonly name: string;
+  readonly machine: PreparedMachine;
+  readonly version: number;
+  readonly migrations: Migrations;
+  readonly policies: Pick<Policies, 'removedWork'>;
+}
+
+/** New work that a migration starts in one actor. */
+export interface Start {
+  readonly at: ActorPath;
+  readonly delays: readonly After[];
+  readonly invocations: readonly Invocation[];
+}
+
+export interface Reconciliation {
+  /** The record with current names. After a halting incompatibility it is only fit for display. */
+  readonly record: EntityRecord;
+  readonly misfits: readonly Placed[];
+  readonly starts: readonly Start[];
+}
+
+/**
+ * `version` is the machine version that wrote the record. `reportsAmbiguities` also searches for
+ * ambiguous invocations that would not halt the entity.
+ */
+export function reconcileRecord(
+  record: EntityRecord,
+  version: number,
+  kind: ReconciledKind,
+  reportsAmbiguities = false,
+): Reconciliation {
+  return new Reconciler(record, version, kind, reportsAmbiguities).run();
+}
+
+/** The entry of `migrate` in which a fix for a record of this version belongs. */
+export function entryFor(version: number, kind: ReconciledKind): Entry {
+  const last = kind.version + Math.sign(version - kind.version);
+  const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
+  return { version: isNew ? kind.version : last, isNew };
+}
+
+/** An actor's path in the stored record, and its path after the migration. */
+interface Spot {
+  readonly stored: ActorPath;
+  readonly path: ActorPath;
+  /** The names of the child machines on the path from the root. */
+  readonly inside: readonly string[];
+  readonly stages: readonly Stage[];
+}
+
+interface FittedActor extends Spot {
+  /** Maps the stored event type of each `after` to its current type. */
+  readonly types: ReadonlyMap<string, string>;
+  /** Null if the chart does not show which events the actor handles. */
+  readonly chart: Chart | null;
+}
+
+/** Normalises a path. Earlier releases stored a child's id as a number if it was given as one. */
+const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path.map(String)));
+
+class Reconciler {
+  readonly #record: EntityRecord;
+  readonly #version: number;
+  readonly #kind: ReconciledKind;
+  readonly #reportsAmbiguities: boolean;
+  /** Deduplicated by message, since thousands of delayed events or children may have the same. */
+  readonly #misfits = new Map<string, Placed>();
+  readonly #starts: Start[] = [];
+  readonly #spent: SpentDelay[] = [];
+  /** The reconciled actors by stored path. An actor that is missing here was dropped. */
+  readonly #actors = new Map<string, FittedActor>();
+  /** Some actor was dropped or has a new id, so the placeholders in values need an update. */
+  #hasMoved = false;
+
+  constructor(
+    record: EntityRecord,
+    version: number,
+    kind: ReconciledKind,
+    reportsAmbiguities: boolean,
+  ) {
+    this.#reportsAmbiguities = reportsAmbiguities;
+    this.#record = record;
+    this.#version = version;
+    this.#kind = kind;
+  }
+
+  run(): Reconciliation {
+    const record = this.#attempt([], () => this.#reconcile()) ?? this.#record;
+    return { record, misfits: [...this.#misfits.values()], starts: this.#starts };
+  }
+
+  #reconcile(): EntityRecord {
+    const { machine, migrations, version } = this.#kind;
+    const stages = stagesOf(migrations, this.#version, version);
+    const spot = { stored: [], path: [], inside: [], stages };
+    const root = this.#fitActor(this.#record.root, machine.source, spot);
+    const delays = this.#record.delays.flatMap((delay) => this.#fitDelay(delay));
+    const effects = this.#record.effects.flatMap((effect) => this.#fitEffect(effect, stages));
+    const parts = { root, delays, effects };
+    const moved = (place: ActorPlaceholder) => {
+      const { path, id, state } = place;
+      if (path === null) return place;
+      const present = this.#pathOf(path);
+      return new ActorPlaceholder(present, present?.at(-1) ?? id, state, keyOf(path));
+    };
+    const linked = this.#hasMoved ? withActors(parts, moved) : parts;
+    return { ...this.#record, ...linked, spent: this.#spent };
+  }
+
+  #tell(inside: readonly string[], misfit: Incompatibility): void {
+    const words = JSON.stringify([inside, misfit.state, misfit.ofOne]);
+    if (this.#misfits.has(words)) return;
+    this.#misfits.set(words, placed(misfit, inside, entryFor(this.#version, this.#kind)));
+  }
+
+  #attempt<T>(inside: readonly string[], work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      if (!(error instanceof IncompatibilityError)) throw error;
+      for (const misfit of error.misfits) this.#tell(inside, misfit);
+      return undefined;
+    }
+  }
+
+  #fitActor(stored: StoredActor, logic: AnyActorLogic, spot: Spot): StoredActor {
+    const { stages, inside } = spot;
+    const isRoot = spot.stored.length === 0;
+    const machine = isMachine(logic) && (isRoot || stored.value !== undefined) ? logic : null;
+    const { value, context, leaves } = migratedState(stored, stages);
+    const migrated = context === stored.context ? stored : { ...stored, context };
+    const chart = machine && chartOf(machine);
+    const states = chart && this.#attempt(inside, () => chart.resolve(leaves));
+    if (states === undefined) return { ...migrated, value };
+
+    const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
+    const isActive = stored.status === 'active';
+    const nodes = states?.nodes ?? [];
+    // A function migration can also leave work in states that it exits. That work must be reported
+    // as incompatible, so no state counts as hidden.
+    const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
+    const { policies, version } = this.#kind;
+    const isWayDown = this.#version > version;
+    const scene = {
+      machine,
+      nodes,
+      leaves,
+      hidden,
+      context,
+      stages,
+      isActive,
+      removedWork: policies.removedWork,
+      isWayDown,
+      reportsAmbiguities: this.#reportsAmbiguities,
+      tell,
+    };
+    const children = this.#fitWork(stored, scene, spot);
+    if (!chart || !states) return migrated;
+    const final = isActive && unfinishedIn(nodes);
+    if (final) tell(notFinished(pathString(final)));
+    // A finished machine never enters a history state, so its history needs no reports.
+    const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
+    return { ...migrated, value: states.value, historyValue, children };
+  }
+
+  /** Reconciles the actor's delays and children, and returns the children. */
+  #fitWork(stored: StoredActor, scene: Scene, spot: Spot): Record<string, StoredChild> {
+    const key = keyOf(spot.stored);
+    const aftersIn = (delays: readonly (StoredDelay | SpentDelay)[]) =>
+      delays.flatMap(({ id, from }) => (isAfter(id) && keyOf(from) === key ? id : []));
+    const { delays: waiting, spent } = this.#record;
+    const delays = reconcileDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
+    const { children, starts } = reconcileChildren(scene, stored.children ?? {});
+    const { machine, nodes, isActive } = scene;
+    // Any event can trigger an `always` transition, so none counts as unhandled then.
+    const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
+    const chart = isActive && isPlain ? chartOf(machine) : null;
+    this.#actors.set(key, { ...spot, types: delays.types, chart });
+    for (const id of delays.spent) this.#spent.push({ from: spot.path, id });
+    if (delays.starts.length + starts.length > 0) {
+      this.#starts.push({ at: spot.path, delays: delays.starts, invocations: starts });
+    }
+    this.#hasMoved ||= children.length < Object.keys(stored.children ?? {}).length;
+    const entries = children.map(({ storedId, id, child, logic, stages }) => {
+      this.#hasMoved ||= id !== storedId;
+      const inside = [...spot.inside, child.src];
+      const inner = {
+        stored: [...spot.stored, storedId],
+        path: [...spot.path, id],
+        inside,
+        stages,
+      };
+      const snapshot = this.#attempt(inside, () => this.#fitActor(child.snapshot, logic, inner));
+      return [id, { ...child, snapshot: snapshot ?? child.snapshot }];
+    });
+    return Object.fromEntries(entries);
+  }
+
+  #pathOf(stored: ActorPath): ActorPath | null {
+    return this.#actors.get(keyOf(stored))?.path ?? null;
+  }
+
+  /** A delayed event is dropped together with its sender or its receiver. */
+  #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
+    const sender = this.#actors.get(keyOf(delay.from));
+    const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
+    if (sender === undefined || to === null) return [];
+    const moved = { ...delay, from: sender.path, to };
+    if (!isAfter(delay.id)) {
+      const receiver = 'ref' in delay.to ? undefined : this.#actors.get(keyOf(delay.to));
+      const { type } = delay.event;
+      if (receiver?.chart?.takes(type) === false) this.#tell(receiver.inside, untakenEvent(type));
+      return moved;
+    }
+    const type = sender.types.get(delay.id);
+    return type === undefined ? [] : { ...moved, id: type, event: { ...delay.event, type } };
+  }
+
+  #fitEffect(effect: StoredEffect, stages: readonly Stage[]): StoredEffect | readonly [] {
+    if (effect.kind === 'send') return effect;
+    const actor = effect.at && this.#actors.get(keyOf(effect.at));
+    if (effect.kind !== 'action') return actor ? { ...effect, at: actor.path } : [];
+    if (actor === undefined) return [];
+    const name = this.#nameOf(effect, stages);
+    if (name === null) return [];
+    const copy = effect.context;
+    const context = copy && actor ? { value: migratedContext(copy.value, actor.stages) } : copy;
+    return { ...effect, name, context, at: actor?.path ?? null };
+  }
+
+  /** The action's current name. Null if a migration drops its actor or the action is gone. */
+  #nameOf({ name: stored }: StoredAction, stages: readonly Stage[]): string | null {
+    const { name: kind, machine } = this.#kind;
+    const moved = stages.reduce<string | null>(
+      (rest, { names }) => rest && movedAction(rest, names),
+      stored.slice(kind.length),
+    );
+    const found = [moved === null ? stored : kind + moved, stored].find((name) =>
+      machine.actions.has(name),
+    );
+    if (found === undefined && moved !== null) {
+      this.#tell([], unknownAction(stored, moved.slice(moved.indexOf(':') + 1)));
+    }
+    return found ?? null;
+  }
+}
+
+/** Migrates an action name from `ActionNames`, without the kind's prefix. Null if dropped. */
+function movedAction(name: string, names: Stage['names']): string | null {
+  const move = (path: string) => movedPath(path.split('.'), names).join('.');
+  const [, src, below] = /^\/([^/:.]+)(.*)$/s.exec(name) ?? [];
+  if (src !== undefined && below !== undefined) {
+    const renamed = own(names.actors, src);
+    if (renamed === null) return null;
+    const rest = movedAction(below, own(names.children, renamed ?? src) ?? {});
+    return rest && `/${renamed ?? src}${rest}`;
+  }
+  return name
+    .replace(/^(:[^.:]+\.)(.+)(:\d+:\w+)$/s, (_, id, path, end) => id + move(path) + end)
+    .replace(/^\.([^/]+)(?=\/invoke)/, (_, path) => `.${move(path)}`);
+}
+
+function noop(): void {}

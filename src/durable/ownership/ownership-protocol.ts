@@ -1,0 +1,155 @@
+import type { Clock } from '../../ports.ts';
+import type { LeaseId } from '../store/entity-store.ts';
+import type { Balancer } from './balancer.ts';
+import type { ClonedStoreDetector } from './cloned-store.ts';
+import type { LeaseTable } from './lease-table.ts';
+import { type OwnershipMessage, readMessage } from './messages.ts';
+import type { Peers } from './peers.ts';
+import type { ReachWatch } from './reach-watch.ts';
+import type { RenewalLoop } from './renewal-loop.ts';
+import type { ShardTable } from './shard-table.ts';
+import type { Suspicion } from './suspicion.ts';
+
+export interface OwnershipProtocolNeeds {
+  readonly clock: Clock;
+  readonly shards: ShardTable;
+  /** The number of shards of each kind. */
+  readonly shardCount: number;
+  readonly leases: LeaseTable;
+  readonly peers: Peers;
+  readonly reach: ReachWatch;
+  readonly clonedStores: ClonedStoreDetector;
+  readonly renewals: RenewalLoop;
+  readonly balancer: Balancer;
+  readonly suspicion: Suspicion;
+}
+
+/** Sends ownership messages to the other nodes, and handles theirs. */
+export class OwnershipProtocol {
+  readonly #needs: OwnershipProtocolNeeds;
+  #hasReportedOutage = false;
+
+  constructor(needs: OwnershipProtocolNeeds) {
+    this.#needs = needs;
+  }
+
+  /** Sends this node's lease id to one node, or to all nodes if `node` is null. */
+  greet(node: string | null, isReply = false): void {
+    const { leases, peers, reach } = this.#needs;
+    const isAway = reach.reach.state === 'away';
+    this.#hasReportedOutage ||= isAway;
+    peers.send({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
+  }
+
+  /**
+   * Called after each renewal. If peers were told that the store is unavailable, this retracts it.
+   */
+  renewed(): void {
+    if (!this.#hasReportedOutage) return;
+    this.#hasReportedOutage = false;
+    this.greet(null, true);
+  }
+
+  /**
+   * Repeats lost greetings: it greets each connected peer that has a lease in the store, but has
+   * not announced an active lease to this node.
+   */
+  greetUnknown(): void {
+    const { leases, peers } = this.#needs;
+    for (const { name } of leases.staying) {
+      const isKnown = peers.leaseIdsOf(name).some((leaseId) => leases.get(leaseId) !== undefined);
+      if (peers.has(name) && !isKnown) this.greet(name);
+    }
+  }
+
+  peerUp(node: string): void {
+    const { peers } = this.#needs;
+    peers.add(node, null);
+    this.greet(node);
+  }
+
+  peerGone(node: string, isGuest: boolean): void {
+    const { peers, renewals } = this.#needs;
+    const known = peers.leaseIdsOf(node);
+    peers.remove(node);
+    // A guest never checks other nodes' renewals, and neither does a node without a lease, as after
+    // a graceful shutdown.
+    if (isGuest || known.length === 0) return;
+    // The peer may be alive and suspect this node, so show it renewals in the store.
+    renewals.renewRapidly();
+    void this.#probe(node, known);
+  }
+
+  /** Handles a message from a peer. Malformed messages and those of later releases are ignored. */
+  receive(message: unknown, from: string): void {
+    const known = readMessage(message);
+    if (known !== null) this.#handle(known, from);
+  }
+
+  /** Handles the end of a lease, which frees its shards. */
+  ended(leaseId: LeaseId): void {
+    const { leases, peers, renewals, balancer } = this.#needs;
+    peers.forget(leaseId);
+    // Only the store can confirm that this node's own lease has ended, so renew to find out.
+    if (leaseId === leases.own) return renewals.renewRapidly();
+    leases.end(leaseId);
+    balancer.refreshMap();
+  }
+
+  #handle(message: OwnershipMessage, from: string): void {
+    const { leases, balancer } = this.#needs;
+    switch (message.type) {
+      case 'hello':
+        if (message.life !== null)
+          this.#needs.clonedStores.greeted(message.life, message.isAway === true);
+        return this.#handleHello(from, message.life, message.isReply);
+      case 'owner':
+        return this.#learn(message);
+      case 'leaving':
+        leases.leave(message.life);
+        return balancer.scheduleRebalance();
+      case 'ended':
+        return this.ended(message.life);
+      case 'suspected':
+        return this.#handleSuspicion(message.life, from);
+    }
+  }
+
+  #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
+    const { leases, peers, renewals, balancer } = this.#needs;
+    peers.add(node, leaseId);
+    // Renew now to read the peer's kinds, rather than waiting for the next regular renewal.
+    if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
+    if (isReply) return balancer.scheduleRebalance();
+    this.greet(node, true);
+    // Read the shard map, because messages sent before this session may have been lost.
+    balancer.refreshMap();
+  }
+
+  #learn({ life, shards }: Extract<OwnershipMessage, { type: 'owner' }>): void {
+    for (const [kind, shard, epoch] of shards) {
+      if (shard >= this.#needs.shardCount) continue;
+      this.#needs.shards.learn({ kind, shard, epoch, life });
+    }
+    this.#needs.balancer.scheduleRebalance();
+  }
+
+  /**
+   * Handles a peer's suspicion that a lease holder is dead. The suspected node renews rapidly to
+   * disprove it; every other node forwards the suspicion to the holder.
+   */
+  #handleSuspicion(leaseId: LeaseId, from: string): void {
+    const { leases, peers, renewals } = this.#needs;
+    if (leaseId === leases.own) return renewals.renewRapidly();
+    const node = peers.nodeOf(leaseId);
+    if (node !== null && node !== from) peers.send({ type: 'suspected', life: leaseId }, node);
+  }
+
+  async #probe(node: string, leaseIds: readonly LeaseId[]): Promise<void> {
+    const { clock, peers, suspicion } = this.#needs;
+    const sinceMs = clock.now();
+    const isListening = await peers.probe(node);
+    if (isListening || peers.has(node)) return;
+    for (const leaseId of leaseIds) void suspicion.refused(leaseId, sinceMs);
+  }
+}

@@ -1,0 +1,124 @@
+/** The queries that list dead letters, send them again and discard them. */
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { type IsSecret, redactedError, shown } from '../../inventory/redaction.ts';
+import { DURABLE } from '../../limits.ts';
+import { checkKey } from '../entity/checked-strings.ts';
+import type { RecordForm } from '../executor/record-form.ts';
+import { readMessage } from '../record/message.ts';
+import type { DeadLetterRow, StoreSession } from '../store/entity-store.ts';
+import type { DeadLetterPosition } from '../store/letters.ts';
+
+/** A refused message or post that the store keeps. */
+export interface EntityDeadLetter {
+  /** For `after`, `resend` and `discard`. A letter that is refused again gets another one. */
+  readonly id: string;
+  readonly key: string;
+  /** When it was refused. */
+  readonly at: Date;
+  /** As that of an `EntityError`. */
+  readonly reason: string;
+  readonly error: string;
+  /** `kind/key` for an event from an entity; else the `by` of the post, or null. */
+  readonly by: string | null;
+  /**
+   * Short, and with secrets hidden. A creation is `{ type: 'xstate.init', input }`. Null for bytes
+   * that are no event.
+   */
+  readonly event: unknown;
+}
+
+/** The part of a `ServedKind` that these queries use. */
+interface Served {
+  readonly kind: { readonly name: string };
+  readonly store: Pick<StoreSession, 'deadLetters' | 'takeDead'>;
+  readonly form: RecordForm;
+  readonly maxBytes: number;
+  readonly isSecret: IsSecret;
+  posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
+}
+
+/** A part of a page, which fits into a message. Only an empty one is the last. */
+export async function listDeadLetters(served: Served, args: unknown) {
+  const { key, after, limit } = fieldsOf(args);
+  const rows = await served.store.deadLetters(served.kind.name, checkLimit(limit), {
+    key: key === undefined ? undefined : checkKey(key),
+    after: after === undefined ? undefined : placeOf(after),
+  });
+  const letters: EntityDeadLetter[] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    const letter = letterOf(row, served);
+    bytes += Buffer.byteLength(JSON.stringify(letter));
+    if (letters.length > 0 && bytes > served.maxBytes / 2) break;
+    letters.push(letter);
+  }
+  return letters;
+}
+
+/** Takes the oldest of the letters. The caller goes on with `lastId` until none is left. */
+export async function takeDeadLetters(
+  { kind, store, posted }: Served,
+  args: unknown,
+  isResent: boolean,
+) {
+  const { key, ids, lastId } = fieldsOf(args);
+  const taken = await store.takeDead({
+    kind: kind.name,
+    key: key === undefined ? undefined : checkKey(key),
+    places: ids === undefined ? undefined : placesOf(ids),
+    lastId: Number.isSafeInteger(lastId) ? Number(lastId) : null,
+    isResent,
+  });
+  if (isResent) posted(taken.keys.map((each) => ({ kind: kind.name, key: each })));
+  return { count: taken.keys.length, lastId: taken.lastId };
+}
+
+/** @throws InvalidEntityOptionError */
+export function checkLimit(limit: unknown): number {
+  const most = DURABLE.maxLetters;
+  if (Number.isInteger(limit) && Number(limit) >= 1 && Number(limit) <= most) return Number(limit);
+  const rule = `limit must be a whole number from 1 to ${most}`;
+  throw new InvalidEntityOptionError(`${rule}, got ${preview(limit)}`);
+}
+
+function placesOf(ids: unknown): readonly DeadLetterPosition[] {
+  if (Array.isArray(ids) && ids.length <= DURABLE.maxLetters) return [...new Set(ids)].map(placeOf);
+  const rule = `ids must be a list of at most ${DURABLE.maxLetters} ids`;
+  throw new InvalidEntityOptionError(`${rule}, got ${preview(ids)}`);
+}
+
+function placeOf(text: unknown): DeadLetterPosition {
+  const parts = typeof text === 'string' ? /^(0|[1-9]\d*)-([1-9]\d*)$/.exec(text) : null;
+  const place = { at: Number(parts?.[1]), id: Number(parts?.[2]) };
+  if (Number.isSafeInteger(place.at) && Number.isSafeInteger(place.id)) return place;
+  throw new InvalidEntityOptionError(`${preview(text)} is no id of a dead letter`);
+}
+
+function letterOf(row: DeadLetterRow, { form, isSecret }: Served): EntityDeadLetter {
+  const { key, at, id, reason } = row;
+  const { by, event } = contentOf(row, form);
+  const error = redactedError(row.error, event, isSecret);
+  return {
+    id: `${at}-${id}`,
+    key,
+    at: new Date(at),
+    reason,
+    error,
+    by,
+    event: shown(event, isSecret),
+  };
+}
+
+function contentOf({ body, event }: DeadLetterRow, form: RecordForm) {
+  try {
+    if (body === null) return { by: null, event: JSON.parse(event ?? 'null') as unknown };
+    const message = readMessage(body);
+    if (message.type === 'answer') return { by: null, event: null };
+    return { by: message.from, event: form.readEvent(message.event) };
+  } catch {
+    // The letter was refused because it cannot be read, and its error says so.
+    return { by: null, event: null };
+  }
+}

@@ -1,0 +1,81 @@
+/** Reads the history of an entity from its store. No entity wakes, and no machine is needed. */
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { unknownName } from '../../errors/unknown-name.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { HISTORY } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import { checkKey } from '../entity/checked-strings.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { type HistoryEntry, readEntry } from '../record/step-entry.ts';
+import type { StoreSession } from '../store/entity-store.ts';
+
+/** @throws InvalidEntityOptionError */
+export function checkHistoryPage(page: unknown = {}): { after: number; limit: number } {
+  if (typeof page !== 'object' || page === null || Array.isArray(page)) {
+    throw new InvalidEntityOptionError(`history() takes { after, limit }, got ${preview(page)}`);
+  }
+  const problem = unknownName(Object.keys(page), ['after', 'limit']);
+  if (problem !== null) throw new InvalidEntityOptionError(problem);
+  const { after = 0, limit = HISTORY.pageEntries } = fieldsOf(page);
+  if (!isWhole(after, 0, Number.MAX_SAFE_INTEGER)) {
+    throw new InvalidEntityOptionError(`after must be the seq of an entry, got ${preview(after)}`);
+  }
+  if (!isWhole(limit, 1, HISTORY.maxPageEntries)) {
+    const rule = `a whole number from 1 to ${HISTORY.maxPageEntries}`;
+    throw new InvalidEntityOptionError(`limit must be ${rule}, got ${preview(limit)}`);
+  }
+  return { after, limit };
+}
+
+function isWhole(value: unknown, min: number, max: number): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
+}
+
+/** See `ServedKind`. */
+interface Served {
+  readonly kind: EntityKind;
+  readonly store: StoreSession;
+  readonly clock: Clock;
+  readonly maxBytes: number;
+}
+
+/** The query of `history()`. The entries travel as they are stored, and the caller reads them. */
+export async function historyRows(
+  { kind, store, clock, maxBytes }: Served,
+  args: unknown,
+): Promise<readonly Uint8Array[]> {
+  const { key, page } = fieldsOf(args);
+  if (kind.keepHistoryMs === null) {
+    const remedy = 'give defineKind the option history: { keepMs }, and later steps are kept';
+    const limit = 'A kind with a `store` of its own cannot have one';
+    throw new InvalidEntityOptionError(`${preview(kind.name)} has no history: ${remedy}. ${limit}`);
+  }
+  const rows = await store.history({
+    kind: kind.name,
+    key: checkKey(key),
+    ...checkHistoryPage(page),
+    // The store removes old rows only each minute.
+    since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
+    // The other half is for what surrounds the rows.
+    maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),
+  });
+  return rows.map(({ body }) => body);
+}
+
+/**
+ * One page from a bare store, for tools without a node. It has whatever the store still holds, also
+ * for a kind whose history is off.
+ *
+ * @throws InvalidEntityOptionError, StoreError, UnreadableRecordError
+ */
+export async function storedHistory(
+  store: Pick<StoreSession, 'history'>,
+  kind: string,
+  key: string,
+  page?: { readonly after?: number | undefined; readonly limit?: number | undefined },
+): Promise<HistoryEntry[]> {
+  const query = { kind, key: checkKey(key), ...checkHistoryPage(page) };
+  const rows = await store.history({ ...query, since: 0, maxBytes: HISTORY.pageBytes });
+  return rows.map(({ body }) => readEntry(key, body));
+}

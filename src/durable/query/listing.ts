@@ -1,0 +1,195 @@
+/** Answers `list` and `count` from the store. No entity wakes for them. */
+import { EntityError } from '../../errors/durable.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { LISTS } from '../../limits.ts';
+import type { EntityHost } from '../entity/entity-host.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { readOf } from '../entity/read-of.ts';
+import { shownState } from '../entity/shown-state.ts';
+import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
+import { firstRows } from '../store/first-rows.ts';
+import { type Conditions, meets } from '../store/search.ts';
+import { checkFilter } from './filter.ts';
+import { search } from './search-plan.ts';
+import { type Selection, selectionOf } from './selection.ts';
+import { Signatures } from './signatures.ts';
+import { valueIn } from './stored-states.ts';
+
+export interface ListHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes' | 'clock'> {
+  readonly kind: EntityKind;
+  /** Of a message. */
+  readonly maxBytes: number;
+}
+
+export interface ListedItem {
+  readonly key: string;
+  readonly since: Date;
+  readonly revision: number;
+}
+
+/** As much of a page as one message holds. */
+export interface PagePart {
+  readonly items: readonly ListedItem[];
+  /** The key after which more may follow; null at the end of the list. */
+  readonly next: string | null;
+}
+
+interface Loaded {
+  readonly key: string;
+  readonly body: Uint8Array;
+  readonly columns: RecordColumns;
+}
+
+/** @throws EntityError, InvalidEntityOptionError, StoreError */
+export async function listEntities(host: ListHost, args: unknown): Promise<PagePart> {
+  const filter = checkFilter('list', args);
+  return Listing.run(host, selectionOf(host.kind, filter), async (listing) => {
+    const { records, next } = await listing.part(filter.after, filter.limit);
+    return { items: records.map((record) => itemOf(record, host)), next };
+  });
+}
+
+/** @throws EntityError, InvalidEntityOptionError, StoreError */
+export async function countEntities(host: ListHost, args: unknown): Promise<number> {
+  const selection = selectionOf(host.kind, checkFilter('count', args));
+  return Listing.run(host, selection, (listing) => listing.count());
+}
+
+/** What the calls for one kind on one node share. */
+interface Shared {
+  readonly shapes: Signatures;
+  open: number;
+  /** Pages are loaded in turn: many at once would take the places of the reads for asks. */
+  loading: Promise<unknown>;
+}
+
+const sharedOf = new WeakMap<StoreSession, Map<string, Shared>>();
+
+function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: string): Shared {
+  const kinds = sharedOf.get(store) ?? new Map<string, Shared>();
+  const shared = kinds.get(kind) ?? {
+    shapes: new Signatures(kind, store, clock),
+    open: 0,
+    loading: Promise.resolve(),
+  };
+  sharedOf.set(store, kinds.set(kind, shared));
+  return shared;
+}
+
+export function signaturesOf(host: Pick<ListHost, 'store' | 'clock'>, kind: string): Signatures {
+  return sharedBy(host, kind).shapes;
+}
+
+class Listing {
+  readonly #host: ListHost;
+  readonly #selection: Selection;
+  readonly #conditions: Conditions;
+  readonly #shared: Shared;
+
+  private constructor(
+    host: ListHost,
+    selection: Selection,
+    conditions: Conditions,
+    shared: Shared,
+  ) {
+    this.#host = host;
+    this.#selection = selection;
+    this.#conditions = conditions;
+    this.#shared = shared;
+  }
+
+  static async run<T>(host: ListHost, selection: Selection, work: (on: Listing) => Promise<T>) {
+    const { store, clock } = host;
+    const { name } = host.kind;
+    const shared = sharedBy(host, name);
+    if (shared.open >= LISTS.maxOpen) {
+      const cause = new RangeError(`${LISTS.maxOpen} lists and counts are under way`);
+      throw new EntityError(name, 'overloaded', 'no', { cause });
+    }
+    shared.open += 1;
+    try {
+      const conditions = await selection.conditions(store, shared.shapes, clock.wallNow());
+      return await work(new Listing(host, selection, conditions, shared));
+    } finally {
+      shared.open -= 1;
+    }
+  }
+
+  async count(): Promise<number> {
+    const { totals } = await search(this.#host, this.#conditions, '', null);
+    if (!totals.some((sort) => this.#selection.doubts(sort))) {
+      return totals.reduce((sum, sort) => sum + (this.#selection.takes(sort) ? sort.count : 0), 0);
+    }
+    let count = 0;
+    for (let after: string | null = ''; after !== null; ) {
+      const { records, next } = await this.part(after, LISTS.maxPageItems);
+      count += records.length;
+      after = next;
+    }
+    return count;
+  }
+
+  /** Records may change between the search and their load, so each is judged again. */
+  async part(after: string, limit: number) {
+    const { keys } = await search(this.#host, this.#conditions, after, limit);
+    const sized = keys.map(({ key, bytes }) => ({ key, bytes: bytes + key.length }));
+    const maxBytes = Math.min(this.#host.maxBytes / 2, LISTS.partBytes);
+    const { rows: fitting, hasMore } = firstRows(sized, limit, maxBytes);
+    const loading = this.#shared.loading.then(() =>
+      Promise.all(fitting.map(({ key }) => this.#load(key))),
+    );
+    this.#shared.loading = loading.then(ignore, ignore);
+    const records = (await loading).flat().filter((record) => this.#takes(record));
+    const isLast = keys.length < limit && !hasMore;
+    return { records, next: isLast ? null : (fitting.at(-1)?.key ?? null) };
+  }
+
+  async #load(key: string): Promise<readonly Loaded[]> {
+    const { store, kind } = this.#host;
+    const { body, columns } = await store.read(readOf(kind.name, key));
+    return body && columns ? [{ key, body, columns }] : [];
+  }
+
+  #takes({ body, columns }: Loaded): boolean {
+    if (!meets(columns, this.#conditions)) return false;
+    const sort = { state: columns.state, version: columns.version, isOld: columns.status === null };
+    if (!this.#selection.doubts(sort)) return this.#selection.takes(sort);
+    return this.#selection.takes({ ...sort, state: this.#host.envelopes.read(body).state });
+  }
+}
+
+/** @throws EntityError `too_large` */
+function itemOf(record: Loaded, host: ListHost): ListedItem {
+  const { key, columns } = record;
+  const state = stateOf(record, host);
+  const item = { ...state, key, since: new Date(columns.since), revision: columns.revision ?? 0 };
+  const isLarge = record.body.length > host.maxBytes / 2;
+  if (!isLarge || fits(item, host)) return item;
+  const remedy = 'pass its key as `after` to go on behind it';
+  const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);
+  throw new EntityError(host.kind.name, 'too_large', 'no', { cause });
+}
+
+function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
+  try {
+    return form.outside.writeAsMessage(item).length <= maxBytes;
+  } catch {
+    return false;
+  }
+}
+
+/** A record that cannot be read is listed with what its columns say, and fails no page. */
+export function stateOf(
+  { body, columns }: Omit<Loaded, 'key'>,
+  host: Omit<ListHost, 'maxBytes'>,
+): object {
+  const shown = shownState({ tag: null, row: { body, columns, due: null } }, host.kind, host);
+  if (shown.type === 'state') return fieldsOf(shown.state);
+  const status = columns.status === 'done' ? 'done' : 'active';
+  const halted = columns.halted ?? textOf(fieldsOf(shown).error);
+  return { status, value: valueIn(columns.state), halted };
+}
+
+function ignore(): void {}

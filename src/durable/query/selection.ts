@@ -1,0 +1,157 @@
+/**
+ * Decides which stored entities of a kind match a filter, across all versions and formats. Lists,
+ * counts and commands all select through this class.
+ */
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import { unknownName } from '../../errors/unknown-name.ts';
+import { preview } from '../../errors.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import type { StoreSession } from '../store/entity-store.ts';
+import { type Conditions, type StateGroup, stateGroupId } from '../store/search.ts';
+import type { CheckedFilter } from './filter.ts';
+import { outdated, type Signature, type Signatures } from './signatures.ts';
+import {
+  isCut,
+  type Position,
+  positionOf,
+  type StateSource,
+  statePathsOf,
+  traceFault,
+} from './stored-states.ts';
+
+export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
+  /** Tests the state of an entity, after its migrations. Null accepts every state. */
+  readonly isWanted: ((position: Position) => boolean) | null;
+  /**
+   * What happens when the stored name of a state does not determine its present name, as after a
+   * migration by function. `refuse` throws `outdated`, which keeps the cost of a program's query
+   * predictable. `load` migrates each such record, so that a command also works during a deploy.
+   */
+  readonly ifUntraceable: 'refuse' | 'load';
+}
+
+/** The version and format with which records may have been written. */
+type Writer = Omit<StateGroup, 'state'>;
+
+/** The selection for a filter of `list` or `count`. @throws InvalidEntityOptionError */
+export function selectionOf(kind: EntityKind, filter: CheckedFilter): Selection {
+  const { paths: wanted } = filter;
+  const fields = filter.fields.map(({ field }) => field);
+  checkNames(kind, 'state', wanted ?? [], wanted ? statePathsOf(kind) : []);
+  checkNames(kind, 'index', fields, [...kind.index.keys()]);
+  const isWanted = wanted && (({ paths }: Position) => wanted.some((path) => paths.includes(path)));
+  return new Selection(kind, { ...filter, isWanted, ifUntraceable: 'refuse' });
+}
+
+export class Selection {
+  readonly #kind: StateSource;
+  readonly #criteria: Criteria;
+  readonly #verdicts = new Map<string, boolean>();
+
+  constructor(kind: StateSource, criteria: Criteria) {
+    this.#kind = kind;
+    this.#criteria = criteria;
+  }
+
+  /**
+   * The conditions for the store, which admit every entity that `takes` may accept.
+   *
+   * @throws EntityError, StoreError
+   */
+  async conditions(store: StoreSession, shapes: Signatures, now: number): Promise<Conditions> {
+    const { name, version } = this.#kind;
+    const { fields, status, olderThanMs } = this.#criteria;
+    const writers = [{ version, isOld: false }, ...(await this.#writers(shapes))];
+    const states = writers.some(({ isOld }) => this.#needsState(isOld))
+      ? await store.states(name)
+      : [];
+    const skippedStates: string[] = [];
+    const skippedSorts: string[] = [];
+    for (const state of states) {
+      const others = writers
+        .map((writer) => ({ ...writer, state }))
+        .filter((sort) => !this.doubts(sort) && !this.takes(sort));
+      if (others.length === writers.length) skippedStates.push(state);
+      else skippedSorts.push(...others.map(stateGroupId));
+    }
+    // A state that began `olderThanMs` ago is old enough. None began before 1970.
+    const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
+    return { kind: name, skippedStates, skippedSorts, fields, status, before };
+  }
+
+  /** Whether only the record can show if the entity belongs to the selection. */
+  doubts({ state, version, isOld }: StateGroup): boolean {
+    return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
+  }
+
+  /** Whether `takes` must be given the state that the migration of the record results in. */
+  needsMigration(version: number): boolean {
+    const { isWanted, ifUntraceable } = this.#criteria;
+    return isWanted !== null && ifUntraceable === 'load' && this.#stateFault(version) !== null;
+  }
+
+  /** Tests what the store cannot: the state, and the status of format 1. @throws EntityError */
+  takes(sort: StateGroup): boolean {
+    if (!this.#needsState(sort.isOld)) return true;
+    const text = stateGroupId(sort);
+    const verdict = this.#verdicts.get(text) ?? this.#judge(sort);
+    this.#verdicts.set(text, verdict);
+    return verdict;
+  }
+
+  /** Includes every writer whose records the conditions must treat differently. */
+  async #writers(shapes: Signatures): Promise<readonly Writer[]> {
+    const { fields, ifUntraceable } = this.#criteria;
+    if (fields.length === 0 && !this.#needsState(true)) return [];
+    const stored = () => shapes.all((shape) => this.#faultOf(shape));
+    if (ifUntraceable === 'refuse') return stored();
+    // A record of any other version cannot be migrated, so it keeps the name of its state.
+    const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
+      [false, true].map((isOld) => ({ version: Number(version), isOld })),
+    );
+    if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
+    // No state can be skipped while untraceable records exist, so it pays to find out if they do.
+    return stored().catch((error: unknown) => {
+      if (error instanceof EntityError && error.reason === 'outdated') return declared;
+      throw error;
+    });
+  }
+
+  #judge({ state, version, isOld }: StateGroup): boolean {
+    const { isWanted, status } = this.#criteria;
+    // A node of another version may have begun to write since the shapes were read.
+    const fault = this.#stateFault(version);
+    if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
+    const position = positionOf(this.#kind, state, version);
+    if (isOld && status === (position.isFinal ? 'active' : 'done')) return false;
+    return isWanted?.(position) ?? true;
+  }
+
+  #needsState(isOld: boolean): boolean {
+    const { isWanted, status } = this.#criteria;
+    return isWanted !== null || (isOld && (status === 'active' || status === 'done'));
+  }
+
+  #faultOf({ version, isOld, names }: Signature): string | null {
+    const missing = this.#criteria.fields.find(({ field }) => !names.includes(field));
+    if (missing) return `was written without the index ${preview(missing.field)}`;
+    return this.#needsState(isOld) ? this.#stateFault(version) : null;
+  }
+
+  #stateFault(version: number): string | null {
+    const fault = traceFault(this.#kind, version);
+    return fault && `has version ${version}, and ${fault}`;
+  }
+}
+
+function checkNames(
+  { name: kind }: EntityKind,
+  what: string,
+  names: readonly string[],
+  known: readonly string[],
+): void {
+  const problem = unknownName(names, known, what);
+  if (problem === null) return;
+  const none = `the kind ${preview(kind)} has no ${what}, so none is called ${preview(names[0])}`;
+  throw new InvalidEntityOptionError(known.length === 0 ? none : problem);
+}

@@ -1,0 +1,89 @@
+/** What the stored text of a state, of any version, means in the present machine. */
+import type { AnyActorLogic, StateValue } from 'xstate';
+import { pathsOf } from '../../inventory/state-values.ts';
+import { DURABLE } from '../../limits.ts';
+import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { IncompatibilityError } from '../executor/migration/incompatibilities.ts';
+import { migratedState, type Stage, stagesOf } from '../executor/migration/migrations.ts';
+import { chartOf, pathString } from '../executor/migration/reconcile-states.ts';
+
+/** What is needed to interpret stored states. Without a machine they count as they are stored. */
+export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migrations'> {
+  readonly machine: { readonly source: AnyActorLogic } | null;
+}
+
+export interface Position {
+  /** The state as it is stored, before any migration. */
+  readonly stored: StateValue;
+  /** Of each state that the entity is in, with the states around it. */
+  readonly paths: readonly string[];
+  readonly isFinal: boolean;
+}
+
+/** The states that `in` may name. */
+export function statePathsOf({ machine: { source } }: EntityKind): readonly string[] {
+  if (!isMachine(source)) return [];
+  const nodes = statesOf(coreOf(source).root).map(([, node]) => node);
+  return nodes.filter(({ parent, type }) => parent && type !== 'history').map(pathString);
+}
+
+/** Why the states of that version cannot be told from their names; null if they can. */
+export function traceFault(kind: StateSource, version: number): string | null {
+  if (kind.machine === null || !isMachine(kind.machine.source)) return null;
+  try {
+    const stages = stagesOf(kind.migrations, version, kind.version);
+    const from = stages.find(({ change }) => change !== null)?.from;
+    return from === undefined ? null : `migrate[${from}] is a function`;
+  } catch (error) {
+    if (!(error instanceof IncompatibilityError)) throw error;
+    return `no migration leads from there to version ${kind.version}`;
+  }
+}
+
+/** The column of a store has only the beginning of a very long state. */
+export function isCut(state: string): boolean {
+  return state.length === Math.floor(DURABLE.maxStateBytes / 3) && valueIn(state) === state;
+}
+
+/** Nested and parallel states are stored as JSON. A truncated state stays a string. */
+export function valueIn(state: string): StateValue {
+  try {
+    return state.startsWith('{') ? JSON.parse(state) : state;
+  } catch {
+    return state;
+  }
+}
+
+/** For a version without a `traceFault`. */
+export function positionOf(kind: StateSource, state: string, version: number): Position {
+  const source = kind.machine?.source;
+  const stored = valueIn(state);
+  if (!source || !isMachine(source)) {
+    return { stored, paths: pathsOf(stored), isFinal: state === 'done' };
+  }
+  const stages = stagesOf(kind.migrations, version, kind.version).map(onlyStates);
+  const { leaves } = migratedState({ status: 'active', value: stored }, stages);
+  try {
+    const { nodes } = chartOf(source).resolve(leaves);
+    return { stored, paths: nodes.map(pathString), isFinal: isDone(coreOf(source).root, nodes) };
+  } catch (error) {
+    if (!(error instanceof IncompatibilityError)) throw error;
+    // An entity in a state that is gone is still in the states around that one.
+    const paths = leaves.flatMap(({ path }) =>
+      path.map((_, at) => path.slice(0, at + 1).join('.')),
+    );
+    return { stored, paths, isFinal: false };
+  }
+}
+
+function onlyStates(stage: Stage): Stage {
+  const { states } = stage.names;
+  return { ...stage, names: states ? { states } : {} };
+}
+
+function isDone(node: StateNode, active: readonly StateNode[]): boolean {
+  const inner = active.filter(({ parent }) => parent === node);
+  if (node.type === 'parallel') return inner.every((each) => isDone(each, active));
+  return node.type === 'final' || inner.some(({ type }) => type === 'final');
+}

@@ -1,0 +1,324 @@
+/** The entities of one life of this node, as other nodes reach them, and the way to theirs. */
+import type { ActorNode } from '../../actors/actor-node.ts';
+import type { Association } from '../../actors/association/association.ts';
+import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
+import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { keyFault } from '../store/storable.ts';
+import { ExpiringMap } from '../support/expiring-map.ts';
+import {
+  type EntityAnswer,
+  FRAME,
+  isString,
+  type RequestFrame,
+  readAnswer,
+  readDelivered,
+  readRequest,
+  writeAnswer,
+  writeRequest,
+} from './frames.ts';
+import { Routes, type StoreIds } from './routes.ts';
+
+const KIND = 'chartmesh.entities';
+/** With the longest keys a frame has 50 kB. One that a link does not take is a lost nudge. */
+const KEYS_IN_NUDGE = 50;
+
+export interface MeshHost {
+  serve(frame: RequestFrame, response: Response): void;
+  /** The inbox has rows for these entities. */
+  nudged(kind: string, keys: readonly string[]): void;
+  heard(message: unknown, from: string): void;
+  nodeUp(node: string): void;
+  nodeGone(node: string, isGuest: boolean): void;
+  /** A node has said which kinds it serves. */
+  announced(node: string, stores: StoreIds): void;
+  /** The owners of some shards have become known. */
+  routed(): void;
+  /** This life of the node is over. */
+  stopped(): void;
+}
+
+/** Hears what comes of a request. */
+export interface Listener {
+  /** Null when no answer will come. */
+  answered(answer: EntityAnswer | null): void;
+  /** The request takes longer. `cause`: what it waits for. */
+  noticed?(delivered: Delivered, cause: unknown): void;
+}
+
+interface Waiting {
+  readonly number: number;
+  readonly association: Association;
+  readonly listener: Listener;
+}
+
+/** The way back to the node of a request. */
+export class Response {
+  readonly association: Association;
+  readonly #node: ActorNode;
+  /** Of the asking endpoint, and of its request. */
+  readonly #endpoint: number;
+  readonly #request: number;
+
+  constructor(node: ActorNode, association: Association, endpoint: number, request: number) {
+    this.#node = node;
+    this.association = association;
+    this.#endpoint = endpoint;
+    this.#request = request;
+  }
+
+  /** An answer waits while the link is full. For one that cannot be sent, the asker hears why. */
+  answer(answer: EntityAnswer): void {
+    const { association } = this;
+    if (association.isClosed) return;
+    const wire = writeAnswer(this.#request, answer);
+    try {
+      association.send(this.#endpoint, wire, false);
+    } catch (error) {
+      const isFinal = error instanceof NotSerializableError;
+      // The asker reads the state by itself, and hears then what is wrong with it.
+      if (answer.type === 'answer' && answer.after)
+        return this.answer({ ...answer, after: undefined });
+      const instead = writeAnswer(this.#request, unsendable(answer, error));
+      this.#node.retryQueue.deliver(association, this.#endpoint, isFinal ? instead : wire, instead);
+    }
+  }
+
+  /** Releases without notices skip the frame. */
+  notify(delivered: Delivered, cause: unknown): void {
+    const wire = [FRAME.notice, this.#request, delivered, cause];
+    this.#node.retryQueue.deliver(this.association, this.#endpoint, wire, wire.slice(0, -1));
+  }
+}
+
+export class EntityMesh implements EndpointHandler {
+  readonly kind = KIND;
+  readonly routes = new Routes();
+  readonly #node: ActorNode;
+  readonly #host: MeshHost;
+  readonly #endpoint: LocalEndpoint;
+  readonly #waiting = new ExpiringMap<number, Waiting>();
+  #last = 0;
+  /** Of this node, as it has told others. */
+  #life: number | null = null;
+
+  constructor(node: ActorNode, host: MeshHost) {
+    this.#node = node;
+    this.#host = host;
+    this.#endpoint = node.endpoints.open(this, node.loopback);
+  }
+
+  get self(): string {
+    return this.#node.loopback.nodeId;
+  }
+
+  /** Resolves once the connected nodes have said which kinds they serve. */
+  whenHeard(): Promise<void> {
+    return this.#node.endpoints.whenHeard();
+  }
+
+  /** Tells all nodes which kinds this node serves. */
+  announce(served: StoreIds): void {
+    const notice = { kinds: [...served.keys()], stores: [...served.values()] };
+    this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
+  }
+
+  /**
+   * False when the request cannot leave now.
+   *
+   * @throws NotSerializableError
+   */
+  ask(node: string, frame: RequestFrame, listener: Listener): boolean {
+    const endpoint = this.routes.endpointOf(node);
+    if (endpoint === undefined || endpoint.association.isClosed) return false;
+    this.#last += 1;
+    const number = this.#last;
+    const { association } = endpoint;
+    this.#waiting.set(number, { number, association, listener });
+    try {
+      association.send(endpoint.number, writeRequest(this.#endpoint.number, number, frame), false);
+      return true;
+    } catch (error) {
+      this.#waiting.delete(number);
+      if (!(error instanceof NotSerializableError)) return false;
+      // The event lies within the frame.
+      const path = error.path.replace(/^\[\d+\]\.?/, '');
+      throw new NotSerializableError(path, error.reason, error.hint);
+    }
+  }
+
+  /** Tells the node to look into the inbox of these entities. Its poll makes up for a loss. */
+  nudge(node: string, kind: string, keys: readonly string[]): void {
+    const endpoint = this.routes.endpointOf(node);
+    for (let at = 0; endpoint && at < keys.length; at += KEYS_IN_NUDGE) {
+      trySend(endpoint, [FRAME.nudge, 0, kind, keys.slice(at, at + KEYS_IN_NUDGE)]);
+    }
+  }
+
+  /** A nudge without keys: the node should look for rows of the kind that nobody has announced. */
+  hint(node: string, kind: string): void {
+    const endpoint = this.routes.endpointOf(node);
+    if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
+  }
+
+  /** To one node, or to all others. The message may be lost. */
+  say(message: OwnershipMessage, to: string | null): void {
+    if (message.type === 'hello') this.#life = message.life;
+    for (const node of to === null ? this.routes.nodes : [to]) {
+      const endpoint = this.routes.endpointOf(node);
+      if (!endpoint || node === this.self) continue;
+      const isOwn = message.type === 'owner' && message.life === this.#life;
+      if (isOwn && endpoint.association.isGuest) tellOwner(endpoint, message, this.self);
+      else trySend(endpoint, [FRAME.ownership, 0, message]);
+    }
+  }
+
+  // ---- called by the node -----------------------------------------------------------------------
+
+  received(message: unknown, association: Association): void {
+    if (!Array.isArray(message)) return;
+    const [frame, number, third, fourth] = message;
+    if (typeof number !== 'number') return;
+    if (frame === FRAME.answer) return this.#done(number, readAnswer(message));
+    if (frame === FRAME.ownership) {
+      this.#host.heard(third, association.nodeId);
+      const owner = typeof fourth === 'string' ? fourth : undefined;
+      return this.#learn(third, association.nodeId, owner);
+    }
+    if (frame === FRAME.notice) {
+      return this.#waiting.get(number)?.listener.noticed?.(readDelivered(third), fourth);
+    }
+    if (frame === FRAME.nudge && isString(third) && Array.isArray(fourth)) {
+      return this.#host.nudged(
+        third,
+        fourth.filter((key) => keyFault(key) === null),
+      );
+    }
+    if (frame !== FRAME.request || typeof third !== 'number') return;
+    const request = readRequest(message);
+    const response = new Response(this.#node, association, number, third);
+    if (request) this.#host.serve(request, response);
+    else response.answer(unknownRequest());
+  }
+
+  announced(endpoint: Endpoint): void {
+    const { nodeId } = endpoint.association;
+    const isNew = this.routes.endpointOf(nodeId)?.association !== endpoint.association;
+    const served = servedIn(endpoint.notice);
+    this.routes.set(endpoint, served, nodeId === this.self);
+    if (isNew && endpoint.association.isGuest) {
+      for (const [owner, shards] of this.routes.owners())
+        tellOwner(endpoint, ownerMessage(0, shards), owner);
+    }
+    if (isNew && nodeId !== this.self) this.#host.nodeUp(nodeId);
+    this.#host.announced(nodeId, served);
+  }
+
+  /** What each node has last announced. */
+  *announcements(): Iterable<readonly [node: string, stores: StoreIds]> {
+    for (const node of this.routes.nodes) {
+      const endpoint = this.routes.endpointOf(node);
+      if (endpoint) yield [node, servedIn(endpoint.notice)];
+    }
+  }
+
+  withdrawn(endpoint: Endpoint): void {
+    this.routes.delete(endpoint);
+  }
+
+  /** What waits for an answer is asked again, and both sides tell each other what they serve. */
+  resync(association: Association): void {
+    this.#askAgain(association);
+    if (association.nodeId !== this.self) this.#host.nodeUp(association.nodeId);
+  }
+
+  nodeLost(association: Association): void {
+    this.#askAgain(association);
+    const { isGuest, nodeId } = association;
+    if (nodeId !== this.self) this.#host.nodeGone(nodeId, isGuest);
+  }
+
+  isWaiting(association: Association): boolean {
+    return this.#waiting.values().some((each) => each.association === association);
+  }
+
+  stopped(): void {
+    for (const { number } of this.#waiting.values()) this.#done(number, null);
+    this.#host.stopped();
+  }
+
+  // -----------------------------------------------------------------------------------------------
+
+  #askAgain(association: Association): void {
+    for (const waiting of this.#waiting.values()) {
+      if (waiting.association === association) this.#done(waiting.number, null);
+    }
+  }
+
+  #learn(message: unknown, from: string, named?: string): void {
+    const owner = this.routes.heard(message, from, named);
+    if (owner === null) return;
+    for (const guest of this.routes.guests) tellOwner(guest, message, owner);
+    this.#host.routed();
+  }
+
+  #done(number: number, answer: EntityAnswer | null): void {
+    const waiting = this.#waiting.get(number);
+    this.#waiting.delete(number);
+    waiting?.listener.answered(answer);
+  }
+}
+
+/** What the asker hears in place of the answer. `error`: of the attempt to send it. */
+function unsendable(answer: EntityAnswer, error: unknown): EntityAnswer {
+  const why = error instanceof NotSerializableError ? error.reason : 'cannot be sent in a message';
+  if (answer.type === 'state') {
+    const cause = new RangeError(`the stored state has ${answer.bytes} bytes, and ${why}`);
+    return { type: 'failed', reason: 'too_large', delivered: 'no', error: cause };
+  }
+  if (answer.type === 'failed') return { ...answer, error: new Error(textOf(answer.error)) };
+  if (answer.type === 'answer' && answer.isResult) {
+    const cause = new RangeError(`the result ${why}: ask for less at once`);
+    return { type: 'failed', reason: 'too_large', delivered: 'no', error: cause };
+  }
+  const cause = new Error(`the answer is stored, and ${why}`);
+  return { type: 'failed', reason: 'not_storable', delivered: 'yes', error: cause };
+}
+
+function unknownRequest(): EntityAnswer {
+  const error = new Error('the node does not know this request: its release may be older');
+  return { type: 'failed', reason: 'not_served', delivered: 'no', error };
+}
+
+/** A guest may have no link to the owner, and then does not know its life. */
+function tellOwner(guest: Endpoint, message: unknown, owner: string): void {
+  trySend(guest, [FRAME.ownership, 0, message, owner]);
+}
+
+function trySend(
+  { association, number }: Pick<Endpoint, 'association' | 'number'>,
+  wire: readonly unknown[],
+): boolean {
+  if (association.isClosed) return false;
+  try {
+    association.send(number, wire, false);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function servedIn(notice: Uint8Array): StoreIds {
+  const served = new Map<string, string | null>();
+  try {
+    const { kinds, stores } = JSON.parse(Buffer.from(notice).toString());
+    for (const [place, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
+      const id: unknown = stores?.[place];
+      if (typeof kind === 'string') served.set(kind, typeof id === 'string' ? id : null);
+    }
+    return served;
+  } catch {
+    return served;
+  }
+}

@@ -1,0 +1,238 @@
+/**
+ * The states of entities for `snapshots$` and monitors. All watchers of a key share its requests.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { AskOptions } from '../../actors/association/association.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import type { ShownState } from '../entity/shown-state.ts';
+import { pause } from '../support/timers.ts';
+import { isRetryable } from './channel.ts';
+import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
+
+/** Until the next request after a failure. Without a store that opens, each one fails at once. */
+const AGAIN_MS = 500;
+
+export interface StateSink {
+  next(state: unknown): void;
+  /** The entity has reached a final state. */
+  complete(output: unknown): void;
+  /** The entity was forgotten before that. */
+  removed(): void;
+  error(error: unknown): void;
+}
+
+export interface ShownSink {
+  /** `isNew`: more has changed than the delays. */
+  next(shown: ShownState, isNew: boolean): void;
+  error(error: unknown): void;
+}
+
+type Ask = (request: EntityRequest, options: AskOptions) => Promise<EntityAnswer>;
+
+export class Followers {
+  readonly #clock: Clock;
+  readonly #ask: (kind: string, key: string, ...rest: Parameters<Ask>) => ReturnType<Ask>;
+  /** By `kind/key`. */
+  readonly #followers = new Map<string, Follower>();
+
+  constructor(
+    clock: Clock,
+    ask: (kind: string, key: string, ...rest: Parameters<Ask>) => ReturnType<Ask>,
+  ) {
+    this.#clock = clock;
+    this.#ask = ask;
+  }
+
+  /** Tells the sink the states of one life of the entity. Returns a function to end that. */
+  add(kind: string, key: string, sink: StateSink): () => void {
+    let last: ShownState | null = null;
+    const end = this.watch(kind, key, {
+      next: (shown, isNew) => {
+        const isRemoved = last?.state !== undefined && isAnother(shown, last);
+        const { status, output } = fieldsOf(shown.state);
+        last = shown;
+        if (isRemoved) {
+          end();
+          return sink.removed();
+        }
+        if (shown.state === undefined || !isNew) return;
+        sink.next(shown.state);
+        if (status === 'done' && end()) sink.complete(output);
+      },
+      error: (error) => sink.error(error),
+    });
+    return end;
+  }
+
+  /**
+   * Tells the sink each stored state of the key, wherever its entity is, and that there is none.
+   * Returns a function to end that, which says whether the sink was still there.
+   */
+  watch(kind: string, key: string, sink: ShownSink): () => boolean {
+    const id = `${kind}/${key}`;
+    const follower =
+      this.#followers.get(id) ??
+      new Follower(
+        this.#clock,
+        (request, options) => this.#ask(kind, key, request, options),
+        () => this.#followers.delete(id),
+      );
+    this.#followers.set(id, follower);
+    follower.add(sink);
+    return () => follower.remove(sink);
+  }
+}
+
+class Follower {
+  readonly #clock: Clock;
+  readonly #ask: Ask;
+  readonly #ended: () => void;
+  readonly #ending = new AbortController();
+  /** Those that have the last state. */
+  readonly #sinks = new Set<ShownSink>();
+  /** Those that wait for their first state, which must have been read after their subscription. */
+  readonly #joiners = new Set<ShownSink>();
+  /** Of the open request for the next state. */
+  #request = new AbortController();
+  #last: ShownState | null = null;
+  #isFollowing = false;
+  #isChecking = false;
+
+  constructor(clock: Clock, ask: Ask, ended: () => void) {
+    this.#clock = clock;
+    this.#ask = ask;
+    this.#ended = ended;
+  }
+
+  add(sink: ShownSink): void {
+    this.#joiners.add(sink);
+    if (this.#isFollowing) void this.#check();
+    else void this.#follow();
+  }
+
+  /** False for a sink that has left before. */
+  remove(sink: ShownSink): boolean {
+    const isKnown = this.#sinks.delete(sink) || this.#joiners.delete(sink);
+    if (!isKnown || this.#sinks.size + this.#joiners.size > 0) return isKnown;
+    this.#ended();
+    this.#ending.abort();
+    this.#request.abort();
+    return true;
+  }
+
+  async #follow(): Promise<void> {
+    this.#isFollowing = true;
+    while (!this.#ending.signal.aborted) {
+      this.#request = new AbortController();
+      const { signal } = this.#request;
+      const joiners = [...this.#joiners];
+      const tag = joiners.length > 0 || this.#last === null ? NO_TAG : this.#last.tag;
+      try {
+        const answer = await this.#ask(
+          { type: 'next', tag },
+          { signal, timeoutMs: DURABLE.watchMs },
+        );
+        // The same tag: nothing has changed for a while.
+        if (answer.type !== 'state' || answer.tag === tag) continue;
+        this.#take(answer);
+        this.#admit(joiners);
+      } catch (error) {
+        if (signal.aborted) continue;
+        // Nobody serves the entity for the moment, or this node does not run.
+        if (isRetryable(error)) await pause(this.#clock, AGAIN_MS);
+        else this.#fail(error);
+      }
+    }
+  }
+
+  /**
+   * Admits the joiners if the last state is still the present one. Otherwise the open request gives
+   * way to one for the present state. If they have left meanwhile, later ones get their own check.
+   */
+  async #check(): Promise<void> {
+    const { signal } = this.#ending;
+    if (this.#isChecking || this.#last === null) return;
+    this.#isChecking = true;
+    while (this.#joiners.size > 0) {
+      const joiners = [...this.#joiners];
+      try {
+        const answer = await this.#ask({ type: 'read' }, { signal });
+        // After a deploy, the next node may show the same record as another state.
+        const isSame =
+          answer.type === 'state' &&
+          answer.tag === this.#last.tag &&
+          answer.version === this.#last.version &&
+          isSameState(answer, this.#last) &&
+          isDeepStrictEqual(answer.delays, this.#last.delays);
+        if (isSame) this.#admit(joiners);
+        else if (joiners.some((sink) => this.#joiners.has(sink))) {
+          this.#request.abort();
+          break;
+        }
+      } catch {
+        if (!signal.aborted) await pause(this.#clock, AGAIN_MS);
+      }
+    }
+    this.#isChecking = false;
+  }
+
+  #take(shown: ShownState): void {
+    const last = this.#last;
+    this.#last = shown;
+    const isNew = last === null || isAnother(shown, last) || !isSameState(shown, last);
+    // The next record may only say that the effects have run.
+    if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
+    if (shown.state !== undefined || last?.state !== undefined) this.#tell([...this.#sinks], isNew);
+  }
+
+  #admit(joiners: readonly ShownSink[]): void {
+    const waiting = joiners.filter((sink) => this.#joiners.delete(sink));
+    for (const sink of waiting) this.#sinks.add(sink);
+    this.#tell(waiting, true);
+  }
+
+  #tell(sinks: readonly ShownSink[], isNew: boolean): void {
+    const last = this.#last;
+    for (const sink of sinks) if (last && this.#sinks.has(sink)) sink.next(last, isNew);
+  }
+
+  #fail(error: unknown): void {
+    for (const sink of [...this.#sinks, ...this.#joiners]) if (this.remove(sink)) sink.error(error);
+  }
+}
+
+/** The entity of `last` is gone. A node of format 1 tells no life. */
+function isAnother(shown: ShownState, last: ShownState): boolean {
+  return shown.state === undefined || (shown.life ?? last.life) !== (last.life ?? shown.life);
+}
+
+function isSameState(one: ShownState, other: ShownState): boolean {
+  const rest = ({ state }: ShownState) => ({ ...fieldsOf(state), revision: 0, context: 0 });
+  return (
+    isDeepStrictEqual(rest(one), rest(other)) &&
+    isSameInOrder(fieldsOf(one.state).context, fieldsOf(other.state).context)
+  );
+}
+
+/**
+ * `isDeepStrictEqual` ignores the order of a Set, a Map and keys, which may be that of a queue. It
+ * also takes two invalid dates for different.
+ */
+function isSameInOrder(one: unknown, other: unknown): boolean {
+  const [parts, others] = [partsOf(one), partsOf(other)];
+  if (!parts || !others) return isDeepStrictEqual(one, other);
+  return (
+    Object.getPrototypeOf(one) === Object.getPrototypeOf(other) &&
+    parts.length === others.length &&
+    parts.every((part, at) => isSameInOrder(part, others[at]))
+  );
+}
+
+function partsOf(value: unknown): readonly unknown[] | undefined {
+  if (Array.isArray(value)) return value;
+  if (value instanceof Date) return [value.getTime()];
+  if (value instanceof Set || value instanceof Map) return [...value];
+  return isPlain(value) ? Object.entries(value) : undefined;
+}

@@ -1,0 +1,95 @@
+/**
+ * Calls about a whole kind, which need its store and no entity. Any node that serves the kind
+ * answers them, so nodes that only ask and guests can make them, too.
+ */
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import type { Clock, Random } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { failed, type Outcome } from '../entity/outcome.ts';
+import type { RecordForm } from '../executor/record-form.ts';
+import { dropPortion } from '../feed/drop-feed.ts';
+import { listDeadLetters, takeDeadLetters } from '../query/dead-letter-queries.ts';
+import { historyRows } from '../query/history.ts';
+import { countEntities, listEntities } from '../query/listing.ts';
+import type { EnvelopeCodec } from '../record/envelope.ts';
+import type { StoreSession } from '../store/entity-store.ts';
+import type { StoreAddress } from '../store/letters.ts';
+import type { EntityAnswer, QueryRequest } from './frames.ts';
+import { storePost } from './post-query.ts';
+
+/** What a query gets of the node that answers it. */
+export interface ServedKind {
+  readonly kind: EntityKind;
+  readonly store: StoreSession;
+  /** Null for a store that a program has wrapped. */
+  readonly address: StoreAddress | null;
+  readonly form: RecordForm;
+  readonly envelopes: EnvelopeCodec;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Of a message. A larger result fails as `too_large`. */
+  readonly maxBytes: number;
+  /** Whether people shall not see the fields of that name. */
+  isSecret(name: string): boolean;
+  /** The inbox has new rows for these entities, or may have them. */
+  posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
+}
+
+interface Query {
+  /**
+   * `args` come from another process, and have to be checked. The caller repeats a query until its
+   * time is over, when the store or a link fails. So a second run must do no harm.
+   *
+   * @throws InvalidEntityOptionError and EntityError, which the caller gets as they are
+   */
+  run(served: ServedKind, args: unknown): Promise<unknown>;
+  /** `manages`: a guest needs `guestsMayManage`. */
+  readonly effect: 'reads' | 'writes' | 'manages';
+}
+
+const QUERIES = {
+  list: { run: listEntities, effect: 'reads' },
+  count: { run: countEntities, effect: 'reads' },
+  address: { run: async ({ address }) => address, effect: 'reads' },
+  post: { run: storePost, effect: 'writes' },
+  deadLetters: { run: listDeadLetters, effect: 'reads' },
+  resend: { run: (served, args) => takeDeadLetters(served, args, true), effect: 'manages' },
+  discard: { run: (served, args) => takeDeadLetters(served, args, false), effect: 'manages' },
+  history: { run: historyRows, effect: 'reads' },
+  dropFeed: { run: dropPortion, effect: 'manages' },
+} satisfies Readonly<Record<string, Query>>;
+
+export type QueryName = keyof typeof QUERIES;
+export type QueryResult<TName extends QueryName> = Awaited<
+  ReturnType<(typeof QUERIES)[TName]['run']>
+>;
+
+/** Undefined for a query of a later release. */
+export function queryOf(name: string): Query | undefined {
+  return Object.hasOwn(QUERIES, name) ? QUERIES[name as QueryName] : undefined;
+}
+
+export async function answerQuery(
+  served: ServedKind,
+  { name, args }: QueryRequest,
+): Promise<Outcome | EntityAnswer> {
+  const query = queryOf(name);
+  if (query === undefined) {
+    const error = new Error(`the node does not know ${name}(): its release may be older`);
+    return failed('not_served', 'no', error);
+  }
+  try {
+    return { type: 'answer', value: await query.run(served, args), isResult: true };
+  } catch (error) {
+    if (error instanceof InvalidEntityOptionError) {
+      return { type: 'failed', reason: 'option', delivered: 'no', error: error.reason };
+    }
+    if (error instanceof EntityError) return failed(error.reason, error.delivered, error.cause);
+    const isUndone =
+      query.effect === 'reads' || (error instanceof StoreError && error.outcome === 'undone');
+    if (!(error instanceof StoreError)) return failed('threw', isUndone ? 'no' : 'maybe', error);
+    if (!error.retryable && error.reason !== 'closed') return failed('store', 'no', error);
+    return { type: 'moved', mayHaveRun: !isUndone, cause: error.retryable ? error : undefined };
+  }
+}

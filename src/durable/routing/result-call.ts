@@ -1,0 +1,138 @@
+/**
+ * The caller's side of `result()`. A request waits at the owner, and is repeated until the entity
+ * has ended. An owner of an earlier release takes it for a request of the next state.
+ */
+import type { AskOptions } from '../../actors/association/association.ts';
+import { checkAskOptions, timeLimitMs } from '../../actors/association/deadlines.ts';
+import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
+import { fieldsOf } from '../../fields.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import type { ShownState } from '../entity/shown-state.ts';
+import { pause } from '../support/timers.ts';
+import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
+
+/** The pause before a request that would get the same answer at once. */
+const AGAIN_MS = 250;
+/** An earlier release does not report a creation in its inbox, so its poll gets this time. */
+const INBOX_MS = 5_000;
+/** An earlier release sends only a message for an unreadable record, which contains this. */
+const UNREADABLE = 'The stored entity cannot be restored';
+
+export interface RequestOptions extends AskOptions {
+  /** Gets what the owner reports while the request waits there. */
+  noticed?(value: unknown): void;
+}
+
+export interface ResultRoute {
+  /** `kind/key`. */
+  readonly entity: string;
+  readonly clock: Clock;
+  isRunning(): boolean;
+  /** Whether events or a creation of this node are on their way to the entity. */
+  hasEvents(): boolean;
+  request(request: EntityRequest, options: RequestOptions): Promise<EntityAnswer>;
+}
+
+type Result = { readonly output: unknown } | null;
+
+export function resultSubject(entity: string): string {
+  return `The call result() for ${entity}`;
+}
+
+export class ResultCall {
+  readonly #route: ResultRoute;
+  /** The life that the call waits for; undefined until an owner has found the entity. */
+  #life: unknown;
+  #hasOwnerAnswered = false;
+  /** These two concern only owners of earlier releases. */
+  #tag: number | null = NO_TAG;
+  #missingSince: number | null = null;
+
+  constructor(route: ResultRoute) {
+    this.#route = route;
+  }
+
+  /** Rejects with EntityError or InvalidArgumentError. */
+  async output(options: AskOptions | undefined): Promise<unknown> {
+    checkAskOptions(options);
+    const { timeoutMs, signal } = options ?? {};
+    if (timeoutMs !== undefined) timeLimitMs(timeoutMs);
+    const { clock } = this.#route;
+    const until = clock.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+    for (;;) {
+      const result = await this.#ask(until, signal);
+      if (result) return result.output;
+      if (clock.now() >= until) throw this.#error('timeout');
+    }
+  }
+
+  /** Null: ask again. */
+  async #ask(until: number, signal: AskOptions['signal']): Promise<Result> {
+    const route = this.#route;
+    const { clock } = route;
+    const hadEvents = route.hasEvents();
+    const longestMs = route.isRunning() ? DURABLE.watchMs : DURABLE.askMs;
+    const timeoutMs = Math.max(1, Math.min(longestMs, until - clock.now()));
+    // A notice of another life ends the request, which would wait for the wrong entity.
+    let noticed = (_life: unknown) => {};
+    const replaced = new Promise<never>((_, reject) => {
+      noticed = (life) => this.#isSameLife(life) || reject(this.#error('forgotten'));
+    });
+    try {
+      const request = { type: 'result', tag: this.#tag } as const;
+      const asked = route.request(request, { timeoutMs, signal, noticed });
+      const answer = await Promise.race([asked, replaced]);
+      this.#hasOwnerAnswered = true;
+      if (answer.type === 'state') return await this.#resultInState(answer);
+      if (answer.type !== 'answer' || answer.value === undefined) return null;
+      const { life, output } = fieldsOf(answer.value);
+      if (this.#isSameLife(life)) return { output };
+      throw this.#error('forgotten');
+    } catch (error) {
+      if (!(error instanceof EntityError)) throw error;
+      const { reason } = error;
+      if (reason === 'not_found' && this.#life !== undefined) throw this.#error('forgotten');
+      const mayPass =
+        reason === 'timeout' ||
+        (reason === 'not_found' && hadEvents) ||
+        // A kind that was served comes back after a restart. A misspelt one never does.
+        (reason === 'not_served' && this.#hasOwnerAnswered);
+      if (!mayPass) throw error;
+      if (clock.now() >= until) throw this.#error('timeout', error.cause);
+      if (reason !== 'timeout') await pause(clock, Math.min(AGAIN_MS, until - clock.now()));
+      return null;
+    }
+  }
+
+  #isSameLife(life: unknown): boolean {
+    this.#hasOwnerAnswered = true;
+    // A node of format 1 reports null.
+    this.#life ??= life ?? null;
+    return life === null || life === this.#life;
+  }
+
+  async #resultInState({ tag, state, life }: ShownState): Promise<Result> {
+    const { clock } = this.#route;
+    // The same tag says that nothing has changed for a while.
+    if (tag === this.#tag) return null;
+    if (state === undefined) {
+      this.#missingSince ??= clock.now();
+      const isGone = this.#life !== undefined || clock.now() - this.#missingSince >= INBOX_MS;
+      if (isGone) throw this.#error('not_found');
+      await pause(clock, AGAIN_MS);
+      return null;
+    }
+    this.#tag = tag;
+    if (!this.#isSameLife(life)) throw this.#error('forgotten');
+    const { status, output, halted } = fieldsOf(state);
+    if (status === 'done') return { output };
+    if (typeof halted !== 'string') return null;
+    throw this.#error(halted.includes(UNREADABLE) ? 'unreadable' : 'halted', new Error(halted));
+  }
+
+  #error(reason: EntityErrorReason, cause?: unknown): EntityError {
+    const { entity } = this.#route;
+    return new EntityError(entity, reason, 'no', { cause, subject: resultSubject(entity) });
+  }
+}

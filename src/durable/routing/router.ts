@@ -1,0 +1,440 @@
+/** The step "route": the requests of this node's program, on their way to entities anywhere. */
+
+import type { Observable } from 'rxjs';
+import type { AskOptions } from '../../actors/association/association.ts';
+import {
+  checkAskOptions,
+  Deadlines,
+  timeLimitMs,
+  usableSignal,
+} from '../../actors/association/deadlines.ts';
+import { onAbort } from '../../actors/association/on-abort.ts';
+import type {
+  EntityAskOptions,
+  EntityEndHandler,
+  EntityRouter,
+} from '../../actors/refs/entity-ref.ts';
+import { withMatches } from '../../actors/refs/matches.ts';
+import { stream } from '../../actors/refs/observe.ts';
+import type { Delivered } from '../../errors/actors.ts';
+import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
+import { kindOf } from '../../inspect/dead-letter.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Clock, Counters, Random } from '../../ports.ts';
+import { checkBy, idOfOnce } from '../entity/checked-strings.ts';
+import type { Expectation } from '../entity/expectation.ts';
+import type { AdminCommand } from '../entity/queue.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { noState, type ShownState } from '../entity/shown-state.ts';
+import { checkMayWait } from '../feed/locking-handlers.ts';
+import { checkHistoryPage } from '../query/history.ts';
+import { isOnce } from '../record/request-id.ts';
+import { type HistoryEntry, readEntry } from '../record/step-entry.ts';
+import { Deferred } from '../support/deferred.ts';
+import { atMost } from '../support/timers.ts';
+import { Acknowledgements } from './acknowledgements.ts';
+import { Channel, NO_SHARD } from './channel.ts';
+import type { EntityMesh } from './entity-mesh.ts';
+import { Followers } from './followers.ts';
+import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './frames.ts';
+import type { QueryName, QueryResult } from './queries.ts';
+import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
+
+/** Idle channels stay, since the next request for the entity may follow soon. */
+const MAX_IDLE = 1_000;
+/** Requests that change nothing. */
+const READS: readonly EntityRequest['type'][] = ['read', 'next', 'result', 'query'];
+
+export interface RouterHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly counters: Counters;
+  /** Nothing has come of a `send`. */
+  dead(entity: string, event: unknown, error: unknown): void;
+  readonly post: EntityRouter['post'];
+}
+
+type CallOptions = Omit<EntityAskOptions, 'once'>;
+type Answered = Extract<EntityAnswer, { type: 'answer' }>;
+
+export class Router implements EntityRouter {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly followers: Followers;
+  /** Null while the node does not run. */
+  mesh: EntityMesh | null = null;
+  suspect: object | null = null;
+  readonly #host: RouterHost;
+  readonly #channels = new Map<string, Channel>();
+  readonly #deadlines: Deadlines;
+  readonly #acknowledgements = new Acknowledgements();
+  /** Begins the ids of this router's requests. */
+  readonly #name: string;
+  #last = 0;
+  /** Idle channels are looked for at this size. */
+  #maxChannels = MAX_IDLE;
+  /** Requests without an outcome. */
+  #open = 0;
+  /** Those of `send`, and the wait for their end. */
+  #sends = 0;
+  #sent: Deferred<void> | null = null;
+
+  constructor(host: RouterHost) {
+    this.#host = host;
+    this.clock = host.clock;
+    this.random = host.random;
+    this.#name = Buffer.from(host.random.bytes(8)).toString('base64url');
+    this.#deadlines = new Deadlines(host.clock, (now) => this.#expire(now));
+    this.followers = new Followers(host.clock, (kind, key, request, options) =>
+      this.#request(kind, key, request, options, (answer) => answer),
+    );
+  }
+
+  // ---- what references do -----------------------------------------------------------------------
+
+  /** Rejects with EntityError or NotSerializableError. @throws InvalidEntityOptionError */
+  ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
+    return this.#ask(kind, key, event, options, undefined, valueIn);
+  }
+
+  /** See `LiveKind.ask`. */
+  askIf(
+    kind: string,
+    key: string,
+    event: unknown,
+    expect: Expectation,
+    options: EntityAskOptions,
+  ): Promise<Pick<Answered, 'value' | 'after'>> {
+    return this.#ask(kind, key, event, options, expect, (answer) =>
+      answer.type === 'answer' ? answer : { value: undefined },
+    );
+  }
+
+  #ask<TAnswer>(
+    kind: string,
+    key: string,
+    event: unknown,
+    options: EntityAskOptions,
+    expect: Expectation | undefined,
+    read: (answer: EntityAnswer) => TAnswer,
+  ): Promise<TAnswer> {
+    checkAskOptions(options, 'once', 'by');
+    const { once } = options;
+    const [id, mode] = [this.#idOf(once), once === undefined ? 'ask' : 'once'] as const;
+    const ask = (trace?: string) =>
+      this.#request(
+        kind,
+        key,
+        this.#eventRequest(kind, key, event, id, mode, options, trace, expect),
+        options,
+        read,
+      );
+    const { probe } = this.#host.counters;
+    return probe ? probe.ask('entity', kind, ask, kindOf(event)) : ask();
+  }
+
+  send(kind: string, key: string, event: unknown, once?: string): void {
+    const ended = () => {
+      this.#sends -= 1;
+      if (this.#sends === 0) this.#sent?.resolve();
+    };
+    this.#sends += 1;
+    this.deliver(kind, key, event, { once }).then(ended, (error) => {
+      this.#host.dead(`${kind}/${key}`, event, error);
+      ended();
+    });
+  }
+
+  /** Resolves when the event is stored. Rejects with EntityError. */
+  async deliver(
+    kind: string,
+    key: string,
+    event: unknown,
+    options: EntityAskOptions = {},
+  ): Promise<void> {
+    const trace = this.#host.counters.probe?.trace();
+    const request = this.#eventRequest(
+      kind,
+      key,
+      event,
+      this.#idOf(options.once),
+      'send',
+      options,
+      trace,
+    );
+    await this.#request(kind, key, request, options, valueIn);
+  }
+
+  /** Resolves when the entity is stored. Rejects with EntityError or NotSerializableError. */
+  async create(
+    kind: string,
+    key: string,
+    input: unknown,
+    options: CallOptions = {},
+    once?: string,
+  ): Promise<void> {
+    checkAskOptions(options, 'by', 'tx');
+    const trace = this.#host.counters.probe?.trace();
+    const event = { type: 'create', input };
+    const request = this.#eventRequest(
+      kind,
+      key,
+      event,
+      this.#idOf(once),
+      'create',
+      options,
+      trace,
+    );
+    await this.#request(kind, key, request, options, valueIn);
+  }
+
+  readonly post: EntityRouter['post'] = (...call) => this.#host.post(...call);
+
+  async snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown> {
+    return withMatches((await this.read(kind, key, options)).state);
+  }
+
+  async read(kind: string, key: string, options?: AskOptions): Promise<ShownState> {
+    checkAskOptions(options);
+    return this.#request(kind, key, { type: 'read' }, options ?? {}, (answer) =>
+      answer.type === 'state' ? answer : noState(null),
+    );
+  }
+
+  snapshots(kind: string, key: string): Observable<unknown> {
+    return stream((sink) =>
+      this.followers.add(kind, key, {
+        next: (state) => sink.next(withMatches(state)),
+        complete: () => sink.complete(),
+        removed: () => sink.complete(),
+        error: (error) => sink.error(error),
+      }),
+    );
+  }
+
+  result(kind: string, key: string, options?: AskOptions): Promise<unknown> {
+    return new ResultCall({
+      entity: `${kind}/${key}`,
+      clock: this.clock,
+      isRunning: () => this.mesh !== null,
+      hasEvents: () => this.#channels.get(`events/${kind}/${key}`)?.isIdle === false,
+      request: (request, given) => this.#request(kind, key, request, given, (answer) => answer),
+    }).output(options);
+  }
+
+  monitor(kind: string, key: string, handler: EntityEndHandler): () => void {
+    return this.followers.add(kind, key, {
+      next: () => {},
+      complete: (output) => handler.down('normal', output),
+      removed: () => handler.down('stopped'),
+      error: (error) => handler.down('error', error),
+    });
+  }
+
+  /**
+   * Sends an admin command, in order with this node's events for the key. Resolves to the entity's
+   * answer, which owners of stored format 1 leave out. Rejects with EntityError.
+   */
+  manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
+    return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
+  }
+
+  /** Rejects with EntityError, InvalidEntityOptionError or UnreadableRecordError. */
+  async history(kind: string, key: string, page: unknown): Promise<HistoryEntry[]> {
+    const bodies = await this.query(kind, 'history', { key, page: checkHistoryPage(page) });
+    return bodies.map((body) => readEntry(key, body));
+  }
+
+  /** Rejects with EntityError, InvalidEntityOptionError or NotSerializableError. */
+  async query<TName extends QueryName>(
+    kind: string,
+    name: TName,
+    args: unknown,
+    options?: AskOptions,
+  ): Promise<QueryResult<TName>> {
+    checkAskOptions(options);
+    const request = { type: 'query', name, args } as const;
+    const result = await this.#request(kind, '', request, options ?? {}, valueIn);
+    return result as QueryResult<TName>;
+  }
+
+  // ---- called by the node -----------------------------------------------------------------------
+
+  /** The owners of some shards have become known. */
+  routed(): void {
+    for (const channel of [...this.#channels.values()]) channel.routed();
+  }
+
+  /** Resolves when no `send` is under way, or after the time. Null when none is. */
+  sent(limitMs: number): Promise<void> | null {
+    if (this.#sends === 0) return null;
+    this.#sent = new Deferred();
+    return atMost(this.clock, limitMs, this.#sent.promise);
+  }
+
+  /**
+   * The node has stopped, and its calls fail. Later calls, and watchers, wait for its next start.
+   */
+  stop(): void {
+    this.mesh = null;
+    for (const [name, channel] of [...this.#channels])
+      if (!name.startsWith('next/')) channel.giveUp();
+    this.#rest();
+  }
+
+  /** Without a node and open requests, no timer has to keep the process alive. */
+  #rest(): void {
+    if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
+  }
+
+  // -----------------------------------------------------------------------------------------------
+
+  #eventRequest(
+    kind: string,
+    key: string,
+    event: unknown,
+    id: string,
+    mode: AskMode,
+    options: CallOptions,
+    trace: string | undefined,
+    expect?: Expectation,
+  ): EntityRequest {
+    const by = checkBy(options.by);
+    const acknowledged = this.#acknowledgements.take(`${kind}/${key}`);
+    const callId = isOnce(id) ? this.#nextId() : id;
+    return {
+      type: 'ask',
+      event,
+      id,
+      callId,
+      mode,
+      acknowledged,
+      isStored: false,
+      trace,
+      by,
+      expect,
+    };
+  }
+
+  /** `read` takes the answer, unless the request has failed. */
+  #request<TAnswer>(
+    kind: string,
+    key: string,
+    request: EntityRequest,
+    options: RequestOptions,
+    read: (answer: EntityAnswer) => TAnswer,
+  ): Promise<TAnswer> {
+    return new Promise((resolve, reject) => {
+      const isSent = request.type === 'ask' && request.mode === 'send';
+      if (!isSent && request.type !== 'next') checkMayWait();
+      const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
+      const signal = usableSignal(options.signal);
+      const isRepeatable =
+        request.type !== 'ask' || request.mode === 'create' || isOnce(request.id);
+      const isQuery = request.type === 'query';
+      const about = isQuery ? kind : `${kind}/${key}`;
+      const subject = subjectOf(request, about);
+      let detach: (() => void) | undefined;
+      const ended = () => {
+        detach?.();
+        this.#open -= 1;
+        this.#rest();
+      };
+      const refused = (error: unknown) => {
+        ended();
+        reject(error);
+      };
+      const fail = (reason: EntityErrorReason, delivered: Delivered, cause?: unknown) =>
+        refused(new EntityError(about, reason, delivered, { cause, isRepeatable, subject }));
+      this.#open += 1;
+      if (signal?.aborted) return fail('cancelled', 'no', signal.reason);
+      if ((isQuery || request.type === 'ask') && this.#open > DURABLE.maxOpenRequests) {
+        return fail('overloaded', 'no', new RangeError(`the limit is ${DURABLE.maxOpenRequests}`));
+      }
+      let giveUp = (): Delivered => 'no';
+      if (signal) detach = onAbort(signal, () => fail('cancelled', giveUp(), signal.reason));
+      this.#deadlines.expect(until);
+      giveUp = this.#channel(kind, key, request).ask({
+        request,
+        until,
+        refused,
+        noticed: options.noticed,
+        unserved: (problem, delivered) => fail('not_served', delivered, problem),
+        timedOut: (delivered, cause) =>
+          fail(this.#silence(kind), delivered, cause ?? this.#problemOf(kind, key)),
+        answered: (answer, hasCopy) => {
+          // The entity must know a request again for as long as a copy may arrive.
+          if (request.type === 'ask' && !hasCopy) this.#acknowledgements.add(about, request.callId);
+          if (answer.type === 'failed') {
+            return refused(errorOf(about, answer, { isRepeatable, subject }));
+          }
+          ended();
+          resolve(read(answer));
+        },
+      });
+    });
+  }
+
+  /** Only what changes the state needs an order. Reads come back when the store fails. */
+  #channel(kind: string, key: string, { type }: EntityRequest): Channel {
+    // Neither a lane nor a kind has a slash, and a key may hold anything.
+    const lane = READS.includes(type) ? type : 'events';
+    // A query that the store holds up must not hold up the others.
+    const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;
+    const present = this.#channels.get(name);
+    if (present) return present;
+    if (this.#channels.size >= this.#maxChannels) this.#forgetIdle();
+    this.#last += 1;
+    const shard = type === 'query' ? NO_SHARD : shardOf(key);
+    const channel = new Channel(this, { kind, key, shard, number: this.#last });
+    this.#channels.set(name, channel);
+    return channel;
+  }
+
+  #forgetIdle(): void {
+    for (const [name, channel] of this.#channels) if (channel.isIdle) this.#channels.delete(name);
+    this.#maxChannels = Math.max(MAX_IDLE, 2 * this.#channels.size);
+  }
+
+  #expire(now: number): number {
+    let next = Number.POSITIVE_INFINITY;
+    for (const channel of [...this.#channels.values()]) next = Math.min(next, channel.expire(now));
+    return next;
+  }
+
+  /** Why no answer came. */
+  #silence(kind: string): EntityErrorReason {
+    if (this.mesh === null) return 'stopped';
+    return this.mesh.routes.isServed(kind) ? 'timeout' : 'not_served';
+  }
+
+  /** For example, that this node cannot reach the store. */
+  #problemOf(kind: string, key: string): unknown {
+    const stranger = this.mesh?.routes.strangerOf(kind, shardOf(key));
+    if (stranger === undefined) return this.mesh?.routes.problemOf(kind);
+    const problem = `${stranger} has the entity, and this node has no connection to it`;
+    return new Error(
+      `${problem}: start both with common \`seeds\`, or with Cluster.start({ store })`,
+    );
+  }
+
+  /** @throws InvalidEntityOptionError */
+  #idOf(once: string | undefined): string {
+    return once === undefined ? this.#nextId() : idOfOnce(once);
+  }
+
+  #nextId(): string {
+    this.#last += 1;
+    return `${this.#name}${this.#last.toString(36)}`;
+  }
+}
+
+/** How an error names a call that is no event. */
+function subjectOf(request: EntityRequest, about: string): string | undefined {
+  if (request.type === 'result') return resultSubject(about);
+  return request.type === 'query' ? `The call ${request.name}() for ${about}` : undefined;
+}
+
+function valueIn(answer: EntityAnswer): unknown {
+  return answer.type === 'answer' ? answer.value : undefined;
+}

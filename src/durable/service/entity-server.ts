@@ -1,0 +1,514 @@
+/** The entities of one store that this node serves, during one life of the node. */
+
+import type { Life } from '../../actors/actors.ts';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import { StoresDifferError } from '../../errors/durable.ts';
+import { thrownText } from '../../errors/short-text.ts';
+import { StoreError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
+import { kindOf } from '../../inspect/dead-letter.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
+import { DURABLE } from '../../limits.ts';
+import type { BlockReports } from '../admin/block-reports.ts';
+import { StoreHealth } from '../admin/store-health.ts';
+import { StoredKind, type StoredKindHost } from '../admin/stored-kind.ts';
+import { unservedIn } from '../admin/unserved.ts';
+import type { CrashIsolation } from '../entity/crash-isolation.ts';
+import type { Entity } from '../entity/entity.ts';
+import { EntityTable } from '../entity/entity-table.ts';
+import { checkEvent } from '../entity/event-checks.ts';
+import type { IdleCache } from '../entity/idle-cache.ts';
+import { forgetNotes } from '../entity/indexed-fields.ts';
+import { redactingInspector } from '../entity/inspected.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
+import type { EventRequest, Request } from '../entity/queue.ts';
+import { Refusals } from '../entity/refusals.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { noState, type ShownState } from '../entity/shown-state.ts';
+import { RecordForm } from '../executor/record-form.ts';
+import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
+import { Relay } from '../inbox/relay.ts';
+import type { NodePermits } from '../machine/permits.ts';
+import type { RunningAttempts } from '../machine/running-attempts.ts';
+import { fixedLeaseWarning } from '../ownership/lease.ts';
+import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
+import { missingLinkWarning } from '../ownership/missing-links.ts';
+import { Ownership } from '../ownership/ownership.ts';
+import { GRACE_PERIOD_SHARE, timingFor } from '../ownership/timing.ts';
+import { EnvelopeCodec } from '../record/envelope.ts';
+import { eventHash } from '../record/event-hash.ts';
+import { isOnce } from '../record/request-id.ts';
+import { storedReferences } from '../record/stored-references.ts';
+import { Arrivals } from '../routing/arrivals.ts';
+import type { EntityMesh, Response } from '../routing/entity-mesh.ts';
+import {
+  comesAgain,
+  type EntityAnswer,
+  type EntityRequest,
+  type QueryRequest,
+  type RelayRequest,
+  type RequestFrame,
+} from '../routing/frames.ts';
+import { answerQuery, type ServedKind } from '../routing/queries.ts';
+import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { measured } from '../store/measured.ts';
+import { CachedResult } from '../support/cached-result.ts';
+import { Alarm, pause } from '../support/timers.ts';
+import { waitForResult } from './result-wait.ts';
+
+/** After the asker has given up, in case that a copy is on its way on a link that seems silent. */
+const REPEATED_FOR_MS = 20_000;
+/** Between two looks at who owns the shards of a kind. */
+const LOOK_MS = 20;
+/** An asker hears that nothing has changed before it gives up. */
+const WATCH_SHARE = 0.8;
+/** Between two looks at the requests that wait in queues. */
+const SWEEP_MS = 500;
+
+export interface ServerHost {
+  readonly mesh: EntityMesh;
+  /** In the stores: one for each server of this process. */
+  readonly lives: Set<number>;
+  /** One for all servers of this process. */
+  readonly crashIsolation: CrashIsolation;
+  readonly turns: NodePermits;
+  readonly attempts: RunningAttempts;
+  readonly blocks: BlockReports;
+  readonly idle: IdleCache;
+  readonly feeds: Feeds;
+  refTo(kind: string, key: string): EntityRef;
+  /** Tells other nodes, and the servers of this process that get shards. */
+  say(message: OwnershipMessage, to: string | null): void;
+  /** Whether the address of a node still answers. */
+  probe(node: string): Promise<boolean>;
+  /** Requests may find an owner. */
+  routed(): void;
+}
+
+type Asked = Extract<EntityRequest, { type: 'ask' }>;
+type Respond = (outcome: Outcome | ShownState | Extract<EntityAnswer, { type: 'answer' }>) => void;
+
+export class EntityServer {
+  readonly ownership: Ownership;
+  readonly table: EntityTable;
+  readonly health: StoreHealth;
+  readonly #storeName: string;
+  readonly #store: StoreSession;
+  readonly #life: Life;
+  readonly #host: ServerHost;
+  readonly #form: RecordForm;
+  readonly #post: Relay;
+  readonly #feeds: StoreFeeds;
+  readonly #forPeople: StoredKindHost;
+  readonly #forQueries: Omit<ServedKind, 'kind'>;
+  readonly #listed = new Map<string, StoredKind>();
+  /** The kinds of which this node has told that another node has another store. */
+  readonly #split = new Set<string>();
+  readonly #arrivals = new Arrivals();
+  readonly #sweep: Alarm;
+  /** Requests in the queues of entities, and those of them that only wait for an answer. */
+  #queued = 0;
+  #open = 0;
+  #stopped: Promise<void> | null = null;
+
+  constructor(home: EntityStore, opened: StoreSession, life: Life, host: ServerHost) {
+    const { name, simulation } = home;
+    const { node, ports, reporter, limits } = life;
+    const { clock, counters, random } = ports;
+    const { mesh, refTo, crashIsolation } = host;
+    const { nodeId } = node.loopback;
+    this.health = new StoreHealth(name, clock, reporter);
+    const store = measured(opened, ports, this.health);
+    const form = new RecordForm(storedReferences(node.foreign, refTo));
+    const troubled = (entity: string, error: unknown) => reporter.entityTroubled(entity, error);
+    const ownership = () => this.ownership;
+    const envelopes = new EnvelopeCodec();
+    const posted: ServedKind['posted'] = (rows) => {
+      this.#post.posted(rows);
+      this.#feeds.posted(rows);
+    };
+    const isSecret = node.inventory?.isSecret ?? isSecretName;
+    const isLocking = name === 'sqlite';
+    this.#feeds = new StoreFeeds(host.feeds, { store, clock, isLocking, troubled });
+    this.#storeName = name;
+    this.#store = store;
+    this.#life = life;
+    this.#host = host;
+    this.#form = form;
+    const maxBytes = Math.floor(limits.maxMessageBytes / 2);
+    this.#post = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
+    this.table = new EntityTable(
+      {
+        node: nodeId,
+        store,
+        simulation,
+        clock,
+        random,
+        counters,
+        form,
+        envelopes,
+        crashIsolation,
+        turns: host.turns,
+        attempts: host.attempts,
+        idle: host.idle,
+        refusals: new Refusals(),
+        inventory: node.inventory,
+        inspect: node.inspect ? redactingInspector(node.inspect, isSecret) : undefined,
+        refTo,
+        troubled,
+        halted: (entity, error) => reporter.entityHalted(entity, error),
+        attemptFailed: (entity, failure) => reporter.attemptFailed(entity, failure),
+        dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
+        posted,
+        waiting: (kinds, packed) => {
+          this.#post.waiting(kinds);
+          this.#post.packed(packed);
+          this.#feeds.waiting(kinds);
+        },
+        refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
+        moved: (kind, shard) => this.#moved(kind, shard),
+        reached: (reach) => this.health.reached(reach),
+        rewound: () => {
+          forgetNotes(store);
+          this.health.rewound();
+        },
+      },
+      ownership,
+    );
+    const timing = timingFor(life.leaseMs);
+    this.ownership = new Ownership({
+      node: nodeId,
+      store,
+      clock,
+      random,
+      host: this.table,
+      shards: DURABLE.shards,
+      timing,
+      siblings: host.lives,
+      mesh: { send: host.say, probe: host.probe },
+      unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
+      overridden: (other) => life.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
+    });
+    this.#sweep = new Alarm(clock, () => {
+      this.table.sweep();
+      if (this.#queued > 0) this.#sweep.set(SWEEP_MS);
+    });
+    this.#forQueries = {
+      store,
+      form,
+      envelopes,
+      clock,
+      random,
+      address: home.addressOf?.(life.clusterName) ?? null,
+      maxBytes: limits.maxMessageBytes,
+      isSecret,
+      posted,
+    };
+    this.#forPeople = {
+      ...this.#forQueries,
+      table: this.table,
+      ownerOf: (kind, key) => this.ownership.ownerOf(kind, shardOf(key)).node,
+      isServed: (kind, key) => this.#isServed(kind, key),
+      owners: (kind) => this.#owners(kind),
+      unserved: new CachedResult(clock, () =>
+        unservedIn(store, (kind) => mesh.routes.isServed(kind)),
+      ),
+    };
+  }
+
+  // ---- requests ---------------------------------------------------------------------------------
+
+  /** Keeps the order of the asker's channel, and puts the request into the queue of its entity. */
+  answer(frame: RequestFrame, response: Response): void {
+    const { kind, key, epoch, request, sequence } = frame;
+    if (request.type === 'relay') return void this.#relay(kind, request, response);
+    if (request.type === 'query') return void this.#query(kind, request, response);
+    this.ownership.outdated(kind, shardOf(key), epoch);
+    const turn = this.#arrivals.accept(response.association.uid, sequence);
+    if (turn === null) return response.answer(this.#elsewhere(kind, key));
+    const respond: Respond = (outcome) => {
+      const isMoved = outcome.type === 'moved';
+      if (request.type === 'read' || request.type === 'result') tellCause(outcome, response);
+      if (request.type === 'forget') this.table.watchers.endings.erase(kind, key);
+      const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
+      if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
+      this.#arrivals.ended(turn);
+      response.answer(answer);
+    };
+    if (request.type === 'read') return void this.table.read(kind, key).then(respond);
+    if (request.type === 'next') return void this.#next(kind, key, request.tag).then(respond);
+    if (request.type === 'result') return void this.#result(kind, key, response).then(respond);
+    let queued: Request;
+    try {
+      queued = request.type === 'ask' ? this.#eventRequest(request, frame, response) : request;
+    } catch (error) {
+      return respond(failed('not_an_event', 'no', error));
+    }
+    const entity = this.table.entity(kind, key);
+    if (entity) return this.#enqueue(entity, queued, frame, response, respond);
+    void this.table.settled(kind, key).then(() => {
+      const found = this.#arrivals.isPresent(turn, sequence) && this.table.entity(kind, key);
+      if (found) this.#enqueue(found, queued, frame, response, respond);
+      else respond(MOVED);
+    });
+  }
+
+  /** @throws TypeError, NotStorableError */
+  #eventRequest(
+    asked: Asked,
+    { timeoutMs }: RequestFrame,
+    { association }: Response,
+  ): EventRequest {
+    const { event, id, callId, mode, acknowledged, by, expect } = asked;
+    checkEvent(event);
+    const isCreation = mode === 'create';
+    const isSent = mode === 'send' || isCreation;
+    const replyTo: unknown = Reflect.get(event, 'replyTo') ?? null;
+    if (!isSent && replyTo !== null && !(replyTo instanceof ActorRefBase)) {
+      const problem = `the event has a replyTo of its own, ${preview(replyTo)}, where an ask puts its own`;
+      throw new TypeError(`${problem}: rename the field, or use send()`);
+    }
+    const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
+    const print = isOnce(id) ? eventHash(event, this.#form.outside) : null;
+    const from = association.nodeId;
+    return {
+      type: 'event',
+      event,
+      id,
+      callId,
+      print,
+      isSent,
+      isCreation,
+      from,
+      by,
+      expect,
+      timeoutMs,
+      until,
+      acknowledged,
+    };
+  }
+
+  #enqueue(
+    entity: Entity,
+    queued: Request,
+    frame: RequestFrame,
+    response: Response,
+    respond: Respond,
+  ): void {
+    const { clock, counters } = this.#life.ports;
+    const { kind, request, timeoutMs, isRepeated } = frame;
+    const isFull = this.#queued - this.#open >= DURABLE.maxWaitingEvents;
+    if (isFull) {
+      entity.look(false);
+      return respond(
+        failed('store', 'no', new StoreError(this.#storeName, 'overloaded', 'undone')),
+      );
+    }
+    const { trace, isStored, event } =
+      request.type === 'ask' ? request : { trace: undefined, isStored: false, event: null };
+    const work =
+      trace === undefined ? undefined : counters.probe?.begin('entity', kind, trace, kindOf(event));
+    let isOpen = false;
+    this.#queued += 1;
+    if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
+    entity.add(queued, {
+      // A node of format 1 waits for the end of its message however long that takes.
+      givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
+      isRepeated,
+      work,
+      settle: (outcome) => {
+        this.#queued -= 1;
+        if (isOpen) this.#open -= 1;
+        if (outcome.type === 'failed') work?.end(true, outcome.reason);
+        else work?.end(false);
+        const wantsState = queued.type === 'event' && queued.expect !== undefined;
+        const after = wantsState && outcome.type === 'answer' ? entity.shown() : null;
+        respond(
+          outcome.type === 'answer' && after?.type === 'state' ? { ...outcome, after } : outcome,
+        );
+      },
+      notify: (delivered, cause) => {
+        if (delivered === 'yes' && !isOpen) this.#open += 1;
+        isOpen ||= delivered === 'yes';
+        response.notify(delivered, cause);
+      },
+    });
+  }
+
+  async #next(kind: string, key: string, tag: number | null): Promise<Outcome | ShownState> {
+    const found = await this.table.next(kind, key, tag, DURABLE.watchMs * WATCH_SHARE);
+    return found ?? noState(tag);
+  }
+
+  async #result(kind: string, key: string, response: Response): Promise<Parameters<Respond>[0]> {
+    const limitMs = DURABLE.watchMs * WATCH_SHARE;
+    const found = (life: string | null) => response.notify('yes', life);
+    const outcome = await waitForResult(
+      { ...this.#forQueries, table: this.table },
+      { kind, key, limitMs, found },
+    );
+    return outcome.type === 'answer' ? { ...outcome, isResult: true } : outcome;
+  }
+
+  async #query(name: string, request: QueryRequest, response: Response): Promise<void> {
+    const kind = this.table.kindOf(name);
+    const answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
+    if (answer.type !== 'moved') return response.answer(answer);
+    tellCause(answer, response);
+    response.answer({ type: 'moved', node: null, epoch: 0, mayHaveRun: answer.mayHaveRun });
+  }
+
+  async #relay(kind: string, request: RelayRequest, response: Response): Promise<void> {
+    const { uid, isGuest } = response.association;
+    if (isGuest) return response.answer(failed('not_allowed', 'no', undefined));
+    try {
+      response.answer({ type: 'answer', value: await this.#post.receive(kind, uid, request) });
+    } catch (error) {
+      response.answer(failed('store', 'maybe', error));
+    }
+  }
+
+  // ---- kinds ------------------------------------------------------------------------------------
+
+  get storeId(): string {
+    return this.#store.id;
+  }
+
+  /** That node serves the kind from the store with this id. */
+  compare(kind: string, node: string, storeId: string): void {
+    if (node === this.#host.mesh.self) return;
+    const tell = () => {
+      if (this.#split.has(kind)) return;
+      this.#split.add(kind);
+      this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
+    };
+    if (storeId === this.storeId) this.ownership.clonedStores.expect(node, tell);
+    else tell();
+  }
+
+  serve(kind: EntityKind): void {
+    this.table.serve(kind);
+    this.#feeds.serve(kind);
+    const { inventory } = this.#life.node;
+    if (inventory === null) return;
+    inventory.forget(`entity:${kind.name}`);
+    const listed = new StoredKind(kind, inventory, this.#forPeople);
+    this.#listed.set(kind.name, listed);
+    inventory.stored.set(`entity:${kind.name}`, listed);
+  }
+
+  /** Resolves when the owners of all shards of the kind are known. */
+  async start(kind: string): Promise<void> {
+    const { clock } = this.#life.ports;
+    // Kinds that a program registers together begin together.
+    await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+    for (const node of this.#host.mesh.routes.nodes) {
+      if (node !== this.#host.mesh.self) this.ownership.peerUp(node);
+    }
+    await this.ownership.start();
+    while (!this.#stopped && !this.#isOwned(kind)) await pause(clock, LOOK_MS);
+  }
+
+  /** Hands a kind over to the other nodes that serve it. The other kinds stay. */
+  async withdraw(kind: string): Promise<void> {
+    const { clock } = this.#life.ports;
+    const { routes, self } = this.#host.mesh;
+    const limitMs = this.table.handOverMs(kind);
+    const patienceMs = limitMs * GRACE_PERIOD_SHARE;
+    const until = clock.now() + limitMs;
+    this.table.stopAttempts(kind);
+    this.#feeds.withdraw(kind);
+    // Nodes with a newer version come first, and every version is newer.
+    this.ownership.serve(kind, 0, patienceMs);
+    const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
+    while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, LOOK_MS);
+    await this.table.withdraw(kind, Math.min(patienceMs, until - clock.now()));
+    this.#hide(kind);
+  }
+
+  #hide(kind: string): void {
+    const { inventory } = this.#life.node;
+    const machine = `entity:${kind}`;
+    // The program may have given the kind another store meanwhile.
+    if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
+    inventory.stored.delete(machine);
+    inventory.forget(machine);
+  }
+
+  #isOwned(kind: string): boolean {
+    return !this.#owners(kind).includes(null);
+  }
+
+  #owners(kind: string): readonly (string | null)[] {
+    const shards = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
+    return shards.map((shard) => this.ownership.ownerOf(kind, shard).node);
+  }
+
+  /** Greets a node, which may only ask, and tells it what this node serves. */
+  meet(node: string): void {
+    const { leaseId: life } = this.ownership;
+    this.ownership.peerUp(node);
+    // Its nudges may have been lost.
+    this.table.poll.soon();
+    if (life !== null) this.#host.mesh.say(ownerMessage(life, this.table.shards), node);
+  }
+
+  stopAttempts(): void {
+    for (const kind of this.table.kinds) this.table.stopAttempts(kind);
+  }
+
+  /** Hands everything over to other nodes, within the longest limit of its kinds. */
+  async leave(): Promise<void> {
+    this.stopAttempts();
+    this.#feeds.leave();
+    await this.ownership.leave(this.table.handOverMs(null));
+  }
+
+  /** This life of the node is over, or it serves no entities of this store any more. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#stop();
+    return this.#stopped;
+  }
+
+  async #stop(): Promise<void> {
+    for (const kind of this.table.kinds) this.#hide(kind);
+    this.table.stop();
+    this.#post.stop();
+    this.#sweep.stop();
+    this.health.stop();
+    const fed = this.#feeds.stop();
+    await this.ownership.leave(0);
+    await fed;
+    await this.#store.close();
+  }
+
+  /** By this node, or one that this node can reach. */
+  #isServed(kind: string, key: string): boolean {
+    const { node: owner } = this.ownership.ownerOf(kind, shardOf(key));
+    const { node } = this.#life;
+    return [node.loopback, ...node.linked()].some(({ nodeId }) => nodeId === owner);
+  }
+
+  #elsewhere(kind: string, key: string, mayHaveRun?: boolean): EntityAnswer {
+    const { node, epoch } = this.ownership.ownerOf(kind, shardOf(key));
+    return { type: 'moved', node, epoch, mayHaveRun };
+  }
+
+  /** The owner of a shard has changed. */
+  #moved(kind: string, shard: number): void {
+    const { node, epoch } = this.ownership.ownerOf(kind, shard);
+    if (node === null) return;
+    this.#host.mesh.routes.learn(kind, shard, node, epoch);
+    this.#host.routed();
+  }
+}
+
+/** The asker tries again, and names this cause if its time runs out. */
+function tellCause(outcome: Outcome | EntityAnswer, response: Response): void {
+  if (!('cause' in outcome) || outcome.cause === undefined) return;
+  // Each try brings a notice, and a text costs less than an error with its stack.
+  response.notify('no', thrownText(outcome.cause));
+}

@@ -1,0 +1,266 @@
+/** The entities of a Cluster object, through all stops and starts of its node. */
+import type { Actors, Life } from '../../actors/actors.ts';
+import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import type { Clock, ClusterStore, Counters, Random } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { Feeds } from '../feed/feeds.ts';
+import { type Home, Poster } from '../inbox/poster.ts';
+import type { EventMessage } from '../record/message.ts';
+import { Router } from '../routing/router.ts';
+import type { EntityStore } from '../store/entity-store.ts';
+import { isDatabase } from '../store/sqlite/driver.ts';
+import { atMost } from '../support/timers.ts';
+import { EntitySession } from './entity-session.ts';
+
+/** How long a stop waits for the events of `send`. The rest are dead letters. */
+const SENDS_MS = 1_000;
+
+export interface ServiceHost {
+  readonly actors: Actors;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly counters: Counters;
+  /** The store of `Cluster.start`. */
+  store(): ClusterStore | null;
+  /** Whether the address of a node still answers. */
+  probe(node: string): Promise<boolean>;
+}
+
+interface Served {
+  readonly kind: EntityKind;
+  /** Null: the store of the node, which may be another one after its next start. */
+  readonly store: EntityStore | null;
+}
+
+export class EntityService {
+  readonly router: Router;
+  readonly #host: ServiceHost;
+  readonly #feeds = new Feeds();
+  readonly #served = new Map<string, Served>();
+  /** The last stop of each kind. */
+  readonly #stops = new Map<string, Promise<void>>();
+  #session: EntitySession | null = null;
+  #poster: Poster | null = null;
+  /** The present life of the node, or the last one. */
+  #life: Life | null = null;
+  readonly #waiting: ((session: EntitySession) => void)[] = [];
+  /** Kinds that wait until this node is a member of its store's cluster. */
+  readonly #heldBack: (() => void)[] = [];
+
+  constructor(host: ServiceHost) {
+    const { actors, clock, counters, random } = host;
+    this.#host = host;
+    this.router = new Router({
+      clock,
+      counters,
+      random,
+      dead: (...letter) => this.#life?.node.deadLetters.unanswerable(...letter),
+      post: (...call) => this.post('event', ...call),
+    });
+    actors.entities = this.router;
+    actors.lives.add((life) => this.#begin(life));
+    actors.membershipChanges.add(() => this.#standingChanged());
+    actors.beforeLeaving.add(() => this.#leave());
+    const session = () => this.#session;
+    actors.serving.add({
+      get obstacle() {
+        return session()?.obstacle ?? null;
+      },
+      get shards() {
+        return session()?.shards ?? [];
+      },
+    });
+    if (actors.openLife) this.#begin(actors.openLife);
+  }
+
+  /**
+   * Resolves when this node knows who serves what, once it runs.
+   *
+   * @throws InvalidEntityOptionError when the node serves another machine of this name
+   */
+  serve(kind: EntityKind, store: EntityStore | null): Promise<void> {
+    const { name, machine } = kind;
+    const present = this.#served.get(name);
+    const isSame = present?.store === store && present.kind.machine.source === machine.source;
+    if (present !== undefined && !isSame) {
+      const advice = `call its stop() first, or entities(cluster, { name: '${name}' }) to ask`;
+      throw new InvalidEntityOptionError(
+        `this node serves '${name}' with another machine or store: ${advice}`,
+      );
+    }
+    if (this.#session) this.#storeOf({ kind, store });
+    this.#served.set(name, { kind, store });
+    return this.#start(name, store);
+  }
+
+  async #start(name: string, store: EntityStore | null): Promise<void> {
+    const session = await this.#running();
+    // The program may have stopped the kind meanwhile, and may have given it another store.
+    const served = this.#served.get(name);
+    if (served?.store === store) await this.#serveIn(session, served);
+    if (store !== null && this.#life?.isGuest) await this.#poster?.open(store);
+    await session.mesh.whenHeard();
+  }
+
+  async #serveIn(session: EntitySession, served: Served): Promise<void> {
+    let store: EntityStore | null;
+    try {
+      store = this.#storeOf(served);
+    } catch (error) {
+      session.mesh.routes.failed(served.kind.name, error);
+      throw error;
+    }
+    if (store === null) return;
+    while (this.#isHeldBack && this.#session === session) {
+      await new Promise<void>((resume) => this.#heldBack.push(resume));
+      if (this.#session !== session || !this.#isWanted(served)) return;
+    }
+    await session.serve(served.kind, store);
+  }
+
+  /**
+   * A node without a link to the others of its store takes no shard, since their events would not
+   * reach it. With the id of one of them it would even end that node's life.
+   */
+  get #isHeldBack(): boolean {
+    return (this.#host.actors.listed?.status ?? 'member') !== 'member';
+  }
+
+  #isWanted({ kind, store }: Served): boolean {
+    const present = this.#served.get(kind.name);
+    return present?.store === store && present.kind.machine.source === kind.machine.source;
+  }
+
+  #standingChanged(): void {
+    const session = this.#session;
+    if (session === null) return;
+    if (!this.#isHeldBack) return this.#resume();
+    for (const served of this.#served.values()) {
+      session.stop(served.kind.name).catch(() => {});
+      this.#serveIn(session, served).catch(() => {});
+    }
+  }
+
+  #resume(): void {
+    for (const resume of this.#heldBack.splice(0)) resume();
+  }
+
+  /** Null on a guest, which only asks. @throws InvalidEntityOptionError */
+  #storeOf({ kind, store }: Served): EntityStore | null {
+    if (this.#life?.isGuest) return null;
+    if (store !== null) return store;
+    // The core knows less of a store than this layer, which makes all stores.
+    const ofNode = this.#host.store() as EntityStore | null;
+    if (ofNode !== null) return ofNode;
+    throw new InvalidEntityOptionError(
+      `the kind '${kind.name}' needs a store: give one to Cluster.start({ store }) or entities(cluster, kind, { store })`,
+    );
+  }
+
+  async started(): Promise<void> {
+    const session = await this.#running();
+    await session.mesh.whenHeard();
+  }
+
+  /** Hands the entities of a kind over to other nodes. */
+  stop(name: string): Promise<void> {
+    this.#served.delete(name);
+    const stopped = this.#session?.stop(name) ?? Promise.resolve();
+    this.#stops.set(name, stopped);
+    return stopped;
+  }
+
+  /** A `stop` for the kind as it is served now. It leaves alone what is served after a stop. */
+  stopOf(name: string): () => Promise<void> {
+    const before = this.#stops.get(name);
+    return async () => (this.#stops.get(name) === before ? this.stop(name) : this.#stops.get(name));
+  }
+
+  /** See `Poster`. It throws only where a transaction of SQLite may not wait for a rejection. */
+  post(
+    type: EventMessage['type'],
+    kind: string,
+    key: string,
+    event: unknown,
+    options?: EntityPostOptions,
+  ): Promise<void> {
+    try {
+      if (this.#poster === null) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
+      return this.#poster.post(type, kind, key, event, options ?? {});
+    } catch (error) {
+      if (isDatabase(options?.tx)) throw error;
+      return Promise.reject(error);
+    }
+  }
+
+  #homeOf(kind: string): Home | null {
+    const served = this.#served.get(kind);
+    const store = served?.store ?? (this.#host.store() as EntityStore | null);
+    return store && { store, isSure: served !== undefined };
+  }
+
+  /** @throws InvalidEntityOptionError */
+  feed: Feeds['add'] = (...call) => {
+    if (this.#session === null || !this.#life?.isGuest) return this.#feeds.add(...call);
+    throw new InvalidEntityOptionError('a guest has no store: call feed() on a node of the kind');
+  };
+
+  /** The kinds that connected nodes serve. */
+  get kinds(): readonly string[] {
+    return this.#session?.mesh.routes.kinds ?? [];
+  }
+
+  refTo(kind: string, key: string): EntityRef {
+    return new EntityRef(this.#host.actors, kind, key);
+  }
+
+  /** Nobody waits for a `send`, so the stop does: also for those of the entities' last actions. */
+  async #leave(): Promise<void> {
+    this.#session?.stopAttempts();
+    const sent = this.router.sent(SENDS_MS);
+    if (sent) await sent;
+    await this.#session?.leave();
+    await this.router.sent(SENDS_MS);
+    const closed = this.#poster?.stop();
+    if (closed) await atMost(this.#host.clock, SENDS_MS, closed);
+  }
+
+  #begin(life: Life): void {
+    const { router } = this;
+    const session: EntitySession = new EntitySession(life, {
+      probe: (node) => this.#host.probe(node),
+      refTo: (kind, key) => this.refTo(kind, key),
+      routed: () => router.routed(),
+      announced: () => this.#poster?.announced(),
+      feeds: this.#feeds,
+      stopped: () => {
+        if (this.#session !== session) return;
+        this.#session = null;
+        void this.#poster?.stop();
+        this.#poster = null;
+        this.#resume();
+        router.stop();
+      },
+    });
+    if (life.isGuest) this.#feeds.refuse((...trouble) => life.reporter.entityTroubled(...trouble));
+    this.#life = life;
+    this.#session = session;
+    this.#poster = new Poster(life, {
+      mesh: session.mesh,
+      router,
+      refTo: (kind, key) => this.refTo(kind, key),
+      storeOf: (kind) => this.#homeOf(kind),
+    });
+    router.mesh = session.mesh;
+    session.mesh.routes.whyApart = () =>
+      (this.#isHeldBack && this.#host.actors.listed?.problem) || undefined;
+    for (const served of this.#served.values()) this.#serveIn(session, served).catch(() => {});
+    for (const resolve of this.#waiting.splice(0)) resolve(session);
+  }
+
+  #running(): Promise<EntitySession> {
+    if (this.#session) return Promise.resolve(this.#session);
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+}

@@ -1,0 +1,324 @@
+/** The entities of one life of this node: those that it serves, by store, and the way to others. */
+import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { StoreError } from '../../errors/stores.ts';
+import { BlockReports } from '../admin/block-reports.ts';
+import { CrashIsolation } from '../entity/crash-isolation.ts';
+import { defaultBudget, IdleCache } from '../entity/idle-cache.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { NodePermits } from '../machine/permits.ts';
+import { RunningAttempts } from '../machine/running-attempts.ts';
+import { EntityMesh } from '../routing/entity-mesh.ts';
+import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
+import { queryOf } from '../routing/queries.ts';
+import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { atMost, pause } from '../support/timers.ts';
+import { EntityServer, type ServerHost } from './entity-server.ts';
+
+/** Between two attempts to open a store that is away. */
+const REOPEN_MS = 500;
+/** For the close of a store at the stop of the node. A store that is away must not hold it up. */
+const CLOSE_MS = 2_000;
+
+const ELSEWHERE: EntityAnswer = { type: 'moved', node: null, epoch: 0 };
+
+/** A kind that this node should serve. */
+interface Wanted {
+  readonly kind: EntityKind;
+  readonly store: EntityStore;
+  readonly started: Promise<void>;
+  isStarted: boolean;
+}
+
+export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'routed' | 'feeds'> {
+  /** A node has said which kinds it serves. */
+  announced(): void;
+  /** This life of the node is over. */
+  stopped(): void;
+}
+
+export class EntitySession {
+  readonly mesh: EntityMesh;
+  readonly #life: Life;
+  readonly #host: SessionHost;
+  readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
+  /** Those that are open. */
+  readonly #opened = new Set<EntityServer>();
+  /** Of all servers. */
+  readonly #lives = new Set<number>();
+  /** By the name of the kind, from the call of `serve` to that of `stop`. */
+  readonly #wanted = new Map<string, Wanted>();
+  /** By the name of each kind that this node serves. */
+  readonly #serving = new Map<string, EntityServer>();
+  /** Kinds that go to other nodes at this moment. */
+  readonly #leaving = new Set<string>();
+  /** By store: the end of all stops, for which the next start waits. */
+  readonly #stops = new Map<EntityStore, Promise<void>>();
+  readonly #crashIsolation = new CrashIsolation();
+  readonly #turns = new NodePermits();
+  readonly #attempts: RunningAttempts;
+  readonly #blocks: BlockReports;
+  readonly #idle: IdleCache;
+  /** No store is opened any more. */
+  #isLeaving = false;
+
+  constructor(life: Life, host: SessionHost) {
+    this.#life = life;
+    this.#host = host;
+    this.#attempts = new RunningAttempts(life.ports.clock);
+    this.#blocks = new BlockReports(this.#attempts, {
+      troubled: (entity, error) => life.reporter.entityTroubled(entity, error),
+      warn: (warning) => life.warn?.([warning]),
+    });
+    this.#idle = new IdleCache(life.entityCacheBytes ?? defaultBudget(life.ports.heapLimitBytes));
+    this.mesh = new EntityMesh(life.node, {
+      serve: (frame, response) => {
+        const refusal = life.node.refusalOf(rightOf(frame.request), response.association);
+        const server = this.#serving.get(frame.kind);
+        if (refusal !== null) response.answer(notAllowed(refusal));
+        else if (server) server.answer(frame, response);
+        else response.answer(ELSEWHERE);
+      },
+      nudged: (kind, keys) => {
+        if (keys.length === 0) this.#serving.get(kind)?.table.poll.soon();
+        for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
+      },
+      announced: (node, stores) => {
+        for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
+        // Messages may wait for a kind in another store.
+        this.#each(({ table }) => table.poll.soon());
+        host.announced();
+      },
+      heard: (message, from) => this.#each(({ ownership }) => ownership.receive(message, from)),
+      nodeUp: (node) => this.#each((server) => server.meet(node)),
+      nodeGone: (node, isGuest) =>
+        this.#each(({ ownership, table }) => {
+          ownership.peerGone(node, isGuest);
+          // The node may have died between a write and its nudges.
+          if (!isGuest) table.poll.soon();
+        }),
+      routed: host.routed,
+      stopped: () => {
+        this.#isLeaving = true;
+        host.stopped();
+        this.#each((server) => void server.stop().catch(() => {}));
+      },
+    });
+    this.#announce();
+  }
+
+  /** Resolves when the owners of all shards of the kind are known. */
+  serve(kind: EntityKind, store: EntityStore): Promise<void> {
+    const present = this.#wanted.get(kind.name);
+    if (present?.kind === kind) return present.started;
+    const started = this.#serve(kind, store);
+    const wanted = { kind, store, started, isStarted: false };
+    this.#wanted.set(kind.name, wanted);
+    started.then(
+      () => {
+        wanted.isStarted = true;
+      },
+      () => {},
+    );
+    return started;
+  }
+
+  async #serve(kind: EntityKind, store: EntityStore): Promise<void> {
+    const { routes } = this.mesh;
+    const isWanted = () => this.#wanted.get(kind.name)?.kind === kind;
+    routes.repaired(kind.name);
+    await this.#stops.get(store);
+    try {
+      const server = await this.#serverOf(store);
+      if (!isWanted()) return;
+      this.#serving.set(kind.name, server);
+      server.serve(kind);
+      this.#announce();
+      for (const [node, stores] of this.mesh.announcements()) {
+        const id = stores.get(kind.name);
+        if (id) server.compare(kind.name, node, id);
+      }
+      await server.start(kind.name);
+    } catch (error) {
+      if (isWanted()) routes.failed(kind.name, error);
+      throw error;
+    }
+  }
+
+  /** The node is about to stop, so no attempt of a step starts any more. */
+  stopAttempts(): void {
+    this.#each((server) => server.stopAttempts());
+  }
+
+  /**
+   * Hands everything over and closes the stores. Requests learn the new owners until the goodbye.
+   */
+  async leave(): Promise<void> {
+    this.#isLeaving = true;
+    const leave = async (server: EntityServer) => {
+      await server.leave();
+      await atMost(this.#life.ports.clock, CLOSE_MS, server.stop());
+    };
+    await Promise.all([...this.#opened].map(leave));
+  }
+
+  /** Hands the entities of a kind over to other nodes. */
+  async stop(kind: string): Promise<void> {
+    const store = this.#wanted.get(kind)?.store;
+    this.#wanted.delete(kind);
+    if (store === undefined) return;
+    // Until its turn comes, the program may give the kind another store.
+    const server = this.#serving.get(kind);
+    const before = this.#stops.get(store) ?? Promise.resolve();
+    this.#leaving.add(kind);
+    const stopped = before
+      .then(() => this.#stop(kind, store, server))
+      .finally(() => this.#leaving.delete(kind));
+    this.#stops.set(store, stopped);
+    await stopped;
+  }
+
+  /** The number of shards of each kind. */
+  get shards(): Serving['shards'] {
+    return [...this.#serving].map(([entity, server]) => [
+      { entity },
+      server.table.shardsOf(entity).length,
+    ]);
+  }
+
+  /** Why entities of this node cannot answer now, or null. */
+  get obstacle(): Obstacle | null {
+    const [leaving] = this.#leaving;
+    if (leaving !== undefined) {
+      return { reason: 'entities', detail: `${leaving} go to other nodes` };
+    }
+    for (const [kind, { store, isStarted }] of this.#wanted) {
+      const { ownership, health } = this.#serving.get(kind) ?? {};
+      const { reach } = ownership ?? {};
+      // A short failure of the store only delays answers.
+      if (!reach || (reach.state === 'away' && reach.isReplaceable)) {
+        return { reason: 'store', detail: `${kind} wait for the ${store.name} store` };
+      }
+      if (health?.failure) {
+        return {
+          reason: 'store',
+          detail: `${kind} wait for the ${store.name} store: ${textOf(health.failure)}`,
+        };
+      }
+      // Without a life, the others took this node for dead, and it joins them again.
+      if (!isStarted || ownership?.leaseId === null) {
+        return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
+      }
+      // Shards are only given over links. So of two such nodes the later one has none.
+      if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
+        return {
+          reason: 'entities',
+          detail: `this node has no link to the nodes that serve ${kind}`,
+        };
+      }
+    }
+    return null;
+  }
+
+  #isCutOff(kind: string): boolean {
+    const { routes, self } = this.mesh;
+    return (
+      !routes.isServed(kind, self) && this.#serving.get(kind)?.table.shardsOf(kind).length === 0
+    );
+  }
+
+  async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {
+    // The stop of another kind may have stopped the server.
+    if (server === undefined || !this.#opened.has(server)) return;
+    const isLast = [...this.#wanted.values()].every((wanted) => wanted.store !== store);
+    if (isLast) await server.leave();
+    else await server.withdraw(kind);
+    for (const [name, of] of this.#serving) {
+      // The program may have given the kind another store meanwhile.
+      if (of === server && (isLast || name === kind)) this.#serving.delete(name);
+    }
+    this.#announce();
+    if (!isLast) return;
+    this.#servers.delete(store);
+    this.#opened.delete(server);
+    await server.stop();
+  }
+
+  #announce(): void {
+    this.mesh.announce(new Map([...this.#serving].map(([kind, { storeId }]) => [kind, storeId])));
+  }
+
+  #each(run: (server: EntityServer) => void): void {
+    for (const server of this.#opened) run(server);
+  }
+
+  #serverOf(store: EntityStore): Promise<EntityServer> {
+    const present = this.#servers.get(store);
+    if (present) return present;
+    const opened = this.#open(store);
+    this.#servers.set(store, opened);
+    // By the next call the store may have been repaired.
+    opened.catch(() => this.#servers.delete(store));
+    return opened;
+  }
+
+  /** Waits for a store that is away. Rejects when something has to be changed first. */
+  async #open(store: EntityStore): Promise<EntityServer> {
+    const { clusterName, ports } = this.#life;
+    const { clock } = ports;
+    const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
+    for (let tries = 1; ; tries += 1) {
+      try {
+        const opened = await store.open(clusterName, clock);
+        if (tries > 1) this.#life.reporter.storeRecovered(store.name);
+        if (!this.#isLeaving && kinds().length > 0) return this.#newServer(store, opened);
+        await opened.close();
+      } catch (error) {
+        if (tries === 1) this.#life.reporter.storeFailed(store.name, error);
+        if (!(error instanceof StoreError && error.retryable)) throw error;
+        for (const { kind } of kinds()) this.mesh.routes.failed(kind.name, error);
+        await pause(clock, REOPEN_MS);
+      }
+      if (this.#isLeaving || kinds().length === 0) {
+        throw new StoreError(store.name, 'closed', 'undone');
+      }
+    }
+  }
+
+  #newServer(store: EntityStore, opened: StoreSession): EntityServer {
+    const { refTo, probe, routed } = this.#host;
+    const server: EntityServer = new EntityServer(store, opened, this.#life, {
+      mesh: this.mesh,
+      lives: this.#lives,
+      crashIsolation: this.#crashIsolation,
+      turns: this.#turns,
+      attempts: this.#attempts,
+      blocks: this.#blocks,
+      idle: this.#idle,
+      feeds: this.#host.feeds,
+      refTo,
+      probe,
+      routed,
+      say: (message, to) => {
+        this.mesh.say(message, to);
+        if (message.type !== 'owner') return;
+        this.#each((other) => {
+          const isSuccessor = other !== server && other.ownership.leaseId === message.life;
+          if (isSuccessor) other.ownership.receive(message, this.mesh.self);
+        });
+      },
+    });
+    this.#opened.add(server);
+    return server;
+  }
+}
+
+/** The name under which a guest may make the request, or may not. */
+function rightOf(request: EntityRequest): string {
+  const manages = request.type === 'query' && queryOf(request.name)?.effect === 'manages';
+  return manages ? 'manage' : request.type;
+}
+
+function notAllowed(refusal: string): EntityAnswer {
+  return { type: 'failed', reason: 'not_allowed', delivered: 'no', error: new Error(refusal) };
+}

@@ -1,0 +1,75 @@
+import { DURABLE } from '../../../limits.ts';
+import { compareStrings } from '../comparators.ts';
+import type { StoredReceipt } from '../entity-store.ts';
+import { SortedSet } from './sorted-set.ts';
+
+class ReceiptRow {
+  readonly entity: string;
+  readonly born: number | null;
+  readonly id: string;
+  readonly print: string;
+  readonly until: number;
+  answer: Uint8Array;
+
+  constructor(entity: string, { id, print, until, answer }: StoredReceipt, born: number | null) {
+    this.entity = entity;
+    this.born = born;
+    this.id = id;
+    this.print = print;
+    this.until = until;
+    this.answer = new Uint8Array(answer);
+  }
+
+  copy(): StoredReceipt {
+    return { id: this.id, print: this.print, until: this.until, answer: this.answer.slice() };
+  }
+}
+
+/** The receipts of events with an idempotency key. `entity` is a string made of kind and key. */
+export class ReceiptTable {
+  /** The receipts by entity, then by idempotency key. */
+  readonly #entities = new Map<string, Map<string, ReceiptRow>>();
+  readonly #byExpiry = new SortedSet<ReceiptRow>(
+    (a, b) => a.until - b.until || compareStrings(a.entity, b.entity) || compareStrings(a.id, b.id),
+  );
+
+  get(entity: string): ReadonlyMap<string, ReceiptRow> | undefined {
+    return this.#entities.get(entity);
+  }
+
+  set(entity: string, answer: StoredReceipt, born: number | null): void {
+    const rows = this.#entities.get(entity) ?? new Map<string, ReceiptRow>();
+    const replaced = rows.get(answer.id);
+    if (replaced !== undefined) this.#byExpiry.delete(replaced);
+    const row = new ReceiptRow(entity, answer, born);
+    this.#entities.set(entity, rows.set(row.id, row));
+    this.#byExpiry.add(row);
+  }
+
+  /**
+   * Empties the replies in receipts of generation `born` or without a generation; null selects all
+   * receipts. Returns how many were emptied.
+   */
+  empty(entity: string, born: number | null, limit: number): number {
+    let emptied = 0;
+    for (const row of this.#entities.get(entity)?.values() ?? []) {
+      if (emptied === limit) break;
+      const isOwn = born === null || row.born === null || row.born === born;
+      if (row.answer.length === 0 || !isOwn) continue;
+      row.answer = new Uint8Array();
+      emptied += 1;
+    }
+    return emptied;
+  }
+
+  /** Removes receipts that expired before the given time, and returns their number. */
+  clean(before: number): number {
+    const ended = this.#byExpiry.shift(({ until }) => until < before, DURABLE.maxCleaned);
+    for (const { entity, id } of ended) {
+      const rows = this.#entities.get(entity);
+      rows?.delete(id);
+      if (rows?.size === 0) this.#entities.delete(entity);
+    }
+    return ended.length;
+  }
+}

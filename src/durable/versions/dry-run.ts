@@ -1,0 +1,195 @@
+/**
+ * A dry run that loads stored entities as a node does, but without a node. No timer fires, and no
+ * effect runs because `act` is never called.
+ */
+import { createEmptyActor } from 'xstate';
+import type { IndexValueError } from '../../errors/durable.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { Clock, Random } from '../../ports.ts';
+import { coreOf, isMachine } from '../../xstate/machines.ts';
+import { fieldsFrom } from '../entity/indexed-fields.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { readersOf } from '../entity/step-rows.ts';
+import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
+import {
+  droppedQuestion,
+  failedRestore,
+  halts,
+  missingField,
+  noIndexValue,
+  type Placed,
+  placed,
+  unreadableBytes,
+} from '../executor/migration/incompatibilities.ts';
+import { entryFor, reconcileRecord } from '../executor/migration/reconcile.ts';
+import { RecordForm } from '../executor/record-form.ts';
+import { StepLog } from '../executor/step-log.ts';
+import { NodePermits, Permits } from '../machine/permits.ts';
+import type { EntityRecord } from '../record/entity-record.ts';
+import { type Envelope, EnvelopeCodec } from '../record/envelope.ts';
+import type { ScannedRecord } from '../store/entity-store.ts';
+import type { Fields } from '../store/search.ts';
+import { InertReferences, NO_NODE_ID } from './inert-references.ts';
+import type { Verdict } from './report.ts';
+
+/** The result of a dry run for one entity, with its next record under the current machine. */
+export interface DryRunResult extends Verdict {
+  /** Null if the entity is incompatible. */
+  readonly next: { readonly written: Written; readonly life: string } | null;
+}
+
+/** Grants no permits, so a step that a migration starts waits for a node and uses no attempt. */
+class NoTurns extends NodePermits {
+  override of(): Permits {
+    return new Permits(0);
+  }
+}
+
+export class DryRun {
+  readonly #references = new InertReferences();
+  readonly form = new RecordForm(this.#references.codec);
+  readonly envelopes = new EnvelopeCodec();
+  readonly #kind: EntityKind;
+  readonly #host: Omit<ExecutionHost, 'id' | 'self' | 'steps'>;
+  /** The context fields of a new entity. Null until they are first needed. */
+  #fields: readonly string[] | null = null;
+
+  constructor(kind: EntityKind, clock: Clock, random: Random) {
+    this.#kind = kind;
+    this.#host = {
+      input: undefined,
+      clock: withoutTimers(clock),
+      random,
+      form: this.form,
+      node: NO_NODE_ID,
+      lentMs: kind.onceForMs,
+      watchesContext: false,
+      wasHalted: false,
+      policies: kind.policies,
+      turns: new NoTurns(),
+      trace: () => undefined,
+      wake: ignore,
+      lent: ignore,
+      answered: ignore,
+      warn: ignore,
+      attemptFailed: ignore,
+    };
+  }
+
+  /** The machine version that wrote the record. Null if this release cannot read the bytes. */
+  versionOf(body: Uint8Array): number | null {
+    try {
+      return this.envelopes.read(body).version;
+    } catch {
+      return null;
+    }
+  }
+
+  /** Whether the record was written without one of the kind's indexes. */
+  lacks(fields: Fields = {}): boolean {
+    return [...this.#kind.index.keys()].some((name) => !Object.hasOwn(fields, name));
+  }
+
+  of({ key, body, fields }: ScannedRecord): DryRunResult {
+    const kind = this.#kind;
+    const misfits: Placed[] = [];
+    let envelope: Envelope | undefined;
+    let next: DryRunResult['next'] = null;
+    try {
+      envelope = this.envelopes.read(body);
+      next = this.#load(key, envelope, misfits);
+    } catch (error) {
+      const misfit = envelope ? failedRestore(envelope.version, error) : unreadableBytes(error);
+      if (!misfits.some(halts)) misfits.push(placed(misfit, [], entryFor(kind.version, kind)));
+    }
+    const failed = ({ index }: IndexValueError) =>
+      void misfits.push(placed(noIndexValue(index), [], entryFor(kind.version, kind)));
+    const present = next && fieldsFrom(kind, next.written.snapshot.context, failed);
+    const isMended = Object.keys(present ?? {}).some((n) => fields?.[n] === null && present?.[n]);
+    const isOutdated = envelope?.version !== kind.version || this.lacks(fields) || isMended;
+    return { isOutdated, misfits, next };
+  }
+
+  /** Appends to `incompatibilities`, even when it throws. */
+  #load(key: string, { record, version }: Envelope, misfits: Placed[]): DryRunResult['next'] {
+    const kind = this.#kind;
+    const fit = (stored: EntityRecord) => {
+      const fitted = reconcileRecord(stored, version, kind, true);
+      const missing = this.#missingIn(fitted.record, key).map(missingField);
+      misfits.push(
+        ...fitted.misfits,
+        ...missing.map((m) => placed(m, [], entryFor(version, kind))),
+      );
+      return fitted;
+    };
+    // Always log transitions: a child that a migration starts may send to its parent, and the row
+    // may name a feed. Only nodes know their `secretNames`, so the history redacts every field.
+    const steps = new StepLog(
+      { ...readersOf(kind, undefined, () => true), feeds: 1 },
+      this.#host.clock,
+      ignore,
+    );
+    const host = {
+      ...this.#host,
+      id: `${kind.name}/${key}`,
+      self: this.#references.refTo(kind.name, key),
+      steps,
+    };
+    // Clear any refusal left by an earlier record that failed midway.
+    this.#references.takeRefusal();
+    const execution = new Execution(kind.machine, host, { record, fit });
+    try {
+      if (execution.spoiled) throw execution.spoiled.cause;
+      const written = execution.record();
+      const refusal = this.#references.takeRefusal();
+      if (refusal) throw refusal;
+      // A request whose `replyTo` is no longer held gets the reply `undefined`.
+      const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
+      if (
+        execution.carried.hasDropped ||
+        (isUnheld && version !== kind.version && !execution.isFinished)
+      ) {
+        misfits.push(placed(droppedQuestion(), [], entryFor(version, kind)));
+      }
+      return { written, life: execution.life };
+    } finally {
+      execution.stop();
+    }
+  }
+
+  #missingIn({ root: { status, context } }: EntityRecord, key: string): readonly string[] {
+    if (status !== 'active') return [];
+    this.#fields ??= newFields(this.#kind, key);
+    return this.#fields.filter((field) => !(field in fieldsOf(context)));
+  }
+}
+
+/**
+ * The context fields that have a value in a new entity. A kind without an `input` function gets
+ * `{}` as input, which many machines accept. Empty if the context cannot be computed that way.
+ */
+function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
+  try {
+    const given: unknown = isMachine(source) ? coreOf(source).config.context : undefined;
+    const input = inputOf ? inputOf(key) : {};
+    const args = { input, self: createEmptyActor(), spawn: () => createEmptyActor() };
+    const context = fieldsOf(typeof given === 'function' ? given(args) : given);
+    return Object.keys(context).filter((field) => context[field] !== undefined);
+  } catch {
+    return [];
+  }
+}
+
+function withoutTimers(clock: Clock): Clock {
+  return {
+    machineStartedAt: clock.machineStartedAt,
+    now: () => clock.now(),
+    wallNow: () => clock.wallNow(),
+    setTimeout: () => null,
+    clearTimeout: ignore,
+    endOfTurn: ignore,
+    afterPoll: ignore,
+  };
+}
+
+function ignore(): void {}

@@ -1,0 +1,248 @@
+/** What guests see of entities, asleep or awake. */
+import { expect, onTestFinished, test } from 'vitest';
+import { assign, createActor, createMachine, fromPromise, fromTransition, setup } from 'xstate';
+import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { StoredKind } from '../../../src/durable/admin/stored-kind.ts';
+import { entities, memoryStore } from '../../../src/durable/index.ts';
+import { createGuest } from '../../../src/index.ts';
+import { Inventory } from '../../../src/inventory/inventory.ts';
+import { isStored } from '../../../src/inventory/machine-id.ts';
+import { TestClock } from '../../../src/testing/clock/clock.ts';
+import { LocalNode } from '../../support/local-node.ts';
+
+const DAY_MS = 86_400_000;
+
+const machine = setup({
+  types: { context: {} as { readonly password: string; readonly cents: number } },
+  actors: { charge: fromPromise(() => new Promise<never>(() => {})) },
+  delays: { patience: DAY_MS },
+  actions: {
+    add: assign({ cents: ({ context }) => context.cents + 1 }),
+    print: () => {
+      throw new Error('out of paper');
+    },
+  },
+}).createMachine({
+  ...{ id: 'order', initial: 'open', context: { password: 'x', cents: 0 } },
+  states: {
+    open: { on: { add: { actions: 'add' }, pay: 'paying', print: { actions: 'print' } } },
+    paying: {
+      initial: 'asked',
+      on: { cancel: 'open' },
+      after: { patience: 'open' },
+      states: { asked: { on: { charge: 'charging' } }, charging: { invoke: { src: 'charge' } } },
+    },
+  },
+});
+
+async function shop() {
+  const store = memoryStore();
+  const options = { name: 'orders', machine, store, idleMs: 20 };
+  const one = await LocalNode.start({ nodeName: 'one' });
+  const two = await LocalNode.start({ nodeName: 'two', seeds: one.id });
+  const nodes = [entities(one.cluster, options), entities(two.cluster, options)];
+  await Promise.all(nodes.map(({ started }) => started));
+  const guest = await createGuest({ seeds: one.id });
+  onTestFinished(() => guest.stop());
+  const tell = async (key: string, ...types: readonly string[]) => {
+    for (const type of types) await nodes[0]?.get(key).ask({ type });
+  };
+  return { reader: new InventoryReader(guest), tell, ids: [one.id, two.id] };
+}
+
+test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, async () => {
+  const { reader, tell, ids } = await shop();
+  const began = Date.now();
+  await tell('a', 'add');
+  await tell('b', 'pay');
+  await tell('c', 'pay', 'charge');
+  const total = async () =>
+    (await reader.counts()).machines.find(({ machine: id }) => id === 'entity:orders');
+  // Only the one with running code stays awake.
+  await expect.poll(async () => (await total())?.running).toBe(1);
+  await expect.poll(total).toMatchObject({
+    ...{ total: 3, halted: 0 },
+    states: {
+      'order.open': { count: 1 },
+      'order.paying': { count: 2 },
+      'order.paying.asked': { count: 1 },
+      'order.paying.charging': { count: 1 },
+    },
+  });
+  expect(Object.keys((await total())?.shards ?? {}).sort()).toEqual([...ids].sort());
+
+  const { rows } = await reader.list({ machine: 'entity:orders', state: 'paying' });
+  expect(rows.map(({ key, state, due }) => [key, state, due])).toEqual([
+    ['b', 'paying.asked', expect.any(Number)],
+    // Its code runs, and nobody knows until when.
+    ['c', 'paying.charging', null],
+  ]);
+  const first = await reader.list({ machine: 'entity:orders', limit: 2 });
+  expect(first.rows.map(({ key }) => key)).toEqual(['a', 'b']);
+  const rest = await reader.list({ machine: 'entity:orders', limit: 2, after: first.next ?? '' });
+  expect([rest.rows.map(({ key }) => key), rest.next]).toEqual([['c'], null]);
+
+  const asleep = await reader.show({ machine: 'entity:orders', key: 'b' });
+  expect(asleep).toMatchObject({
+    ...{ key: 'b', state: 'paying.asked', status: 'active', steps: [], invocations: [] },
+    ...{ node: expect.toBeOneOf(ids), context: { cents: 0, password: '[hidden]' } },
+    ...{ delays: [{ event: 'xstate.after.patience.order.paying' }], events: ['cancel', 'charge'] },
+  });
+  expect(asleep?.due).toBeGreaterThanOrEqual(began + DAY_MS - 1_000);
+  const [awake] = await reader.find('c');
+  expect(awake).toMatchObject({
+    ...{ machine: 'entity:orders', invocations: [{ name: 'charge' }], due: null },
+  });
+  // On a busy machine it has slept before its last event, and then tells that one alone.
+  expect(awake?.steps.at(-1)).toMatchObject({ event: 'charge', state: 'paying.charging' });
+  expect(await reader.show({ machine: 'entity:orders', key: 'none' })).toBeUndefined();
+});
+
+test('a list follows an entity into a state that was empty', async () => {
+  const { reader, tell } = await shop();
+  const listed = async () => {
+    const { rows } = await reader.list({ machine: 'entity:orders' });
+    return rows.map(({ key, state }) => [key, state]);
+  };
+  await tell('a', 'add');
+  expect(await listed()).toEqual([['a', 'open']]);
+  await tell('a', 'pay');
+  expect(await listed()).toEqual([['a', 'paying.asked']]);
+});
+
+test('a list needs no count, which takes long in a large store', async () => {
+  const fate = (statement: string) =>
+    statement === 'count' ? ({ lost: 'refused' } as const) : null;
+  const { cluster } = await LocalNode.start({ nodeName: 'one' });
+  const options = { name: 'orders', machine, store: memoryStore({ fate }) };
+  await entities(cluster, options).get('a').ask({ type: 'pay' });
+  const { rows } = await new InventoryReader(cluster).list({ machine: 'entity:orders' });
+  expect(rows.map(({ key, state }) => [key, state])).toEqual([['a', 'paying.asked']]);
+});
+
+test('a sleeping entity of an earlier version is in the state that it had', async () => {
+  const store = memoryStore();
+  const before = await LocalNode.start({ nodeName: 'one' });
+  await entities(before.cluster, { name: 'orders', machine, store }).get('a').ask({ type: 'add' });
+  await before.cluster.stop();
+  const after = await LocalNode.start({ nodeName: 'two' });
+  const renamed = createMachine({ id: 'order', initial: 'placed', states: { placed: {} } });
+  const migrate = { 1: () => ({ value: 'placed', context: {} }) };
+  const options = { name: 'orders', machine: renamed, version: 2, migrate, store };
+  await entities(after.cluster, options).started;
+  const reader = new InventoryReader(after.cluster);
+  const [total] = (await reader.counts()).machines.filter(({ machine: id }) => isStored(id));
+  expect(total?.states).toMatchObject({ 'order.open': { count: 1 } });
+  const { rows } = await reader.list({ machine: 'entity:orders', state: 'open' });
+  expect(rows.map(({ key }) => key)).toEqual(['a']);
+});
+
+test('an entity in very many states at once is listed, too', async () => {
+  const names = Array.from({ length: 60 }, (_, index) => `region ${index} ${'x'.repeat(40)}`);
+  const region = { initial: 'on', states: { on: {} } };
+  const many = createMachine({
+    ...{ id: 'many', type: 'parallel', on: { look: { actions: () => {} } } },
+    states: Object.fromEntries(names.map((name) => [name, region])),
+  });
+  const { cluster } = await LocalNode.start({ nodeName: 'one' });
+  const options = { name: 'many', machine: many, store: memoryStore() };
+  await entities(cluster, options).get('a').ask({ type: 'look' });
+  const reader = new InventoryReader(cluster);
+  const [total] = (await reader.counts()).machines.filter(({ machine: id }) => isStored(id));
+  expect(total?.total).toBe(1);
+  const { rows } = await reader.list({ machine: 'entity:many' });
+  expect(rows.map(({ key }) => key)).toEqual(['a']);
+});
+
+test('an entity that has halted says why', async () => {
+  const { reader, tell } = await shop();
+  await tell('a', 'add');
+  await tell('b', 'add');
+  await tell('b', 'print').catch(() => {});
+  const halted = async () => (await reader.list({ machine: 'entity:orders', isHalted: true })).rows;
+  await expect.poll(halted).toMatchObject([{ key: 'b', halted: 'out of paper' }]);
+  expect(await reader.show({ machine: 'entity:orders', key: 'b' })).toMatchObject({
+    ...{ state: 'open', halted: 'out of paper', context: { cents: 1 } },
+  });
+});
+
+test('entities without states are counted, listed and shown, too', async () => {
+  const add = ({ sum }: { readonly sum: number }, _: { type: 'add' }) => ({ sum: sum + 1 });
+  const { cluster } = await LocalNode.start({ nodeName: 'one' });
+  const options = { name: 'sums', machine: fromTransition(add, { sum: 0 }), store: memoryStore() };
+  const sums = entities(cluster, options);
+  await sums.started;
+  for (const key of ['a', 'b']) await sums.get(key).ask({ type: 'add' });
+  const reader = new InventoryReader(cluster);
+  const { machines } = await reader.counts();
+  const total = machines.find(({ machine: id }) => id === 'entity:sums');
+  expect(total).toMatchObject({ total: 2, halted: 0, states: { active: { count: 2 } } });
+  const { rows } = await reader.list({ machine: 'entity:sums', state: 'active' });
+  expect(rows).toMatchObject([
+    { key: 'a', state: 'active', halted: null },
+    { key: 'b', state: 'active', halted: null },
+  ]);
+  expect(await reader.find('b')).toMatchObject([{ machine: 'entity:sums', context: { sum: 1 } }]);
+  const chart = total && (await reader.chart(total));
+  expect(chart?.states.map(({ id }) => id)).toEqual(['plain', 'active', 'done']);
+});
+
+test('an entity without states is listed when it has halted', async () => {
+  const logic = fromTransition((sum: number, { type }: { readonly type: string }, { self }) => {
+    if (type === 'print') throw new Error('out of paper');
+    // No caller waits for this event.
+    if (type === 'order') setImmediate(() => self.send({ type: 'print' }));
+    return sum + 1;
+  }, 0);
+  const { cluster } = await LocalNode.start({ nodeName: 'one' });
+  const sums = entities(cluster, { name: 'sums', machine: logic, store: memoryStore() });
+  await sums.get('a').ask({ type: 'add' });
+  sums.get('a').send({ type: 'order' });
+  const reader = new InventoryReader(cluster);
+  const halted = async () => (await reader.list({ machine: 'entity:sums', isHalted: true })).rows;
+  await expect.poll(halted).toMatchObject([{ key: 'a', state: 'active', halted: 'out of paper' }]);
+  const { machines } = await reader.counts();
+  expect(machines.find(({ machine: id }) => id === 'entity:sums')).toMatchObject({ halted: 1 });
+});
+
+test('an open page does not ask for the stuck ones at each count', async () => {
+  const clock = new TestClock();
+  const inventory = new Inventory(clock);
+  const busy = createActor(machine);
+  inventory.watch(busy, 'entity:orders', 'busy');
+  busy.start();
+  // So the usual stay is known.
+  for (let round = 0; round < 60; round += 1) {
+    clock.advance(10);
+    busy.send({ type: round % 2 === 0 ? 'pay' : 'cancel' });
+  }
+  const asked: string[] = [];
+  const answer = (name: string, value: unknown) => async () => {
+    asked.push(name);
+    return value;
+  };
+  const store = {
+    count: answer('count', { states: [{ state: 'open', count: 1, since: 0 }], halted: 0 }),
+    states: answer('states', ['open']),
+    stays: answer('stays', { count: 1, isCut: false }),
+    feedLag: answer('feedLag', []),
+    trouble: answer('trouble', { groups: [] }),
+  };
+  const unserved = { get: async () => [] };
+  const host = { clock, store, ownerOf: () => null, owners: () => [], unserved };
+  const kind = {
+    name: 'orders',
+    version: 1,
+    feeds: [],
+    index: new Map(),
+    machine: { source: machine },
+  };
+  const orders = new StoredKind(Object(kind), inventory, Object(host));
+  const stuck = async () => (await orders.totals()).states['order.open']?.stuck;
+  expect(await stuck()).toBe(1);
+  for (let second = 1; second < 10; second += 1) {
+    clock.advance(1_000);
+    expect(await stuck()).toBe(1);
+  }
+  expect(asked.filter((name) => name === 'stays')).toHaveLength(2);
+});

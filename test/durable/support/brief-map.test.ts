@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { ExpiringMap } from '../../../src/durable/support/expiring-map.ts';
+
+test('an entry that comes after the first one has left stays behind the others', () => {
+  const map = new ExpiringMap<string, number>();
+  map.set('a', 1);
+  map.set('b', 2);
+  map.delete('a');
+  map.set('a', 3);
+  map.set('b', 4);
+  expect([map.size, map.values()]).toEqual([2, [4, 3]]);
+});
+
+test.each([1, 3, 200])('holds what a Map holds, while up to %i keys come and go', (keys) => {
+  const [map, model] = [new ExpiringMap<number, number>(), new Map<number, number>()];
+  for (let step = 0, chance = 1; step < 1_500; step += 1) {
+    chance = (chance * 48_271) % 2_147_483_647;
+    const key = (chance >> 4) % keys;
+    if (chance % 2 === 0) expect(map.delete(key)).toBe(model.delete(key));
+    else for (const each of [map, model]) each.set(key, step);
+    expect([map.size, map.get(key)]).toEqual([model.size, model.get(key)]);
+    expect(map.values().join()).toBe([...model.values()].join());
+  }
+});

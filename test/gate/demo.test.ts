@@ -31,7 +31,7 @@ test('the demo shows an order that outlives its node, which returns, and a node 
   expect(stdout.split('\n')[0]).toBe(
     'chartmesh demo: a cluster forms, an order is paid, its node is killed, and the order ships.',
   );
-  expect(stdout).toMatch(/ a {5}cluster {3}starting\.binding {5}-> running\n/);
+  expect(stdout).toMatch(/ a {5}cluster {3}starting\.binding {5}-> starting\.joining\n/);
   expect(stdout).toMatch(/ c {5}cluster {3}starting\.joining {5}-> running\n/);
   for (const [node, peer] of ['ab', 'ac', 'ba', 'bc', 'ca', 'cb']) {
     expect(stdout).toMatch(new RegExp(` ${node} +peer ${peer} +\\S+ +-> connected\\.alive\n`));

@@ -1,4 +1,6 @@
-/** All stored entities of a kind against its present machine: before a deploy, and after it. */
+/**
+ * Checks stored entities against the current machine before a deploy, and migrates them after it.
+ */
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
@@ -19,7 +21,7 @@ export interface ScanOptions {
   readonly clusterName?: string | undefined;
   /** Aborting it ends the scan, which then rejects with the reason `cancelled`. */
   readonly signal?: AbortSignal | undefined;
-  /** Hears the numbers so far, after every few hundred entities. */
+  /** Called with the counts so far, after every few hundred entities. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -38,15 +40,15 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
 }
 
 /**
- * Like `check`, and writes each outdated entity that fits. It works beside running nodes, and may
- * be stopped and repeated.
+ * Like `check`, but also rewrites each outdated entity that is compatible. It is safe beside
+ * running nodes, and can be stopped and run again.
  *
  * @throws the errors of `check`; EntityError `outdated` while a node serves another version
  */
 export async function migrateAll(kind: AnyKind, options: ScanOptions): Promise<Report> {
   const scan = new Scan('migrateAll', kind, options);
   const { cluster, clock, random, rehearsal } = scan;
-  // A wrong database is refused here, where `open` would give it tables.
+  // Read first, so that a wrong database fails. `open()` would create tables in it.
   for await (const _first of scan.pages()) break;
   const store = await options.store.open(cluster, clock);
   try {
@@ -98,7 +100,7 @@ class Scan {
         if (verdict) tally.add(key, verdict);
       }
       onProgress?.(tally.progress);
-      // SQLite answers at once, and this process may have a node, or wait for a signal.
+      // SQLite is synchronous. Yield, so that a node or a signal handler in this process can run.
       if (store.simulation === undefined) await pause(this.clock, 0);
     }
     const report = tally.report();

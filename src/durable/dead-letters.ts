@@ -1,4 +1,4 @@
-/** What a program does with the dead letters of a kind, on any node or guest. */
+/** The calls that list, resend and discard the dead letters of a kind, on any node or guest. */
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -9,30 +9,30 @@ import { checkLimit, type EntityDeadLetter } from './query/dead-letter-queries.t
 import type { EntityService } from './service/entity-service.ts';
 
 export interface DeadLetterPage {
-  /** Only the letters to this entity. */
+  /** Lists only the dead letters addressed to the entity with this key. */
   readonly key?: string | undefined;
-  /** The `id` of the last letter of the page before. */
+  /** The `id` of the last dead letter on the previous page. */
   readonly after?: string | undefined;
   /** Default: 100. At most 1,000. */
   readonly limit?: number | undefined;
 }
 
-/** The letters with these ids, those to one entity, or all of the kind. */
+/** Selects dead letters by id, by entity key, or all of the kind. */
 export type DeadLetterSelection =
   | { readonly ids: readonly string[] }
   | { readonly key: string }
   | { readonly all: true };
 
 export interface DeadLetterCalls {
-  /** The refused messages and posts, the newest first. @throws EntityError */
+  /** Lists the refused messages and posts, newest first. @throws EntityError */
   deadLetters(page?: DeadLetterPage, options?: AskOptions): Promise<EntityDeadLetter[]>;
   /**
-   * Moves letters back into the inbox, whole and in their order. Resolves to their number.
+   * Moves dead letters back into the inbox, unchanged and in order. Resolves to their number.
    *
    * @throws EntityError
    */
   resend(letters: DeadLetterSelection, options?: AskOptions): Promise<number>;
-  /** Removes letters for good. Resolves to their number. @throws EntityError */
+  /** Deletes dead letters permanently. Resolves to their number. @throws EntityError */
   discard(letters: DeadLetterSelection, options?: AskOptions): Promise<number>;
 }
 
@@ -75,7 +75,7 @@ function pageIn(page: DeadLetterPage): DeadLetterPage {
   throw new InvalidEntityOptionError(problem);
 }
 
-/** A key that is `undefined` by mistake must not stand for all letters. */
+/** Requires exactly one selector, so that an accidental `key: undefined` does not select all. */
 function selectionIn(given: unknown): object {
   const { ids, key, all } = fieldsOf(given);
   const isSingle = Object.keys(fieldsOf(given)).length === 1;

@@ -12,7 +12,7 @@ import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
 import type { MigrationsTo } from './executor/migration/migration.ts';
 import { checkKindOptions, type EntityOptions, type Tuning } from './options.ts';
 
-/** A Standard Schema with the type of its result. */
+/** A Standard Schema whose output has the type `TOutput`. */
 type SchemaOf<TOutput> = StandardSchema & {
   readonly '~standard': { readonly types?: { readonly output: TOutput } | undefined };
 };
@@ -35,22 +35,22 @@ export interface KindOptions<
   /** Checks each event that comes from outside the entity. The machine gets its result. */
   readonly schema?: SchemaOf<TEvent> | undefined;
   /**
-   * Turns on `history()`, and keeps each step for `keepMs`. With `Infinity`, steps stay until
-   * `forget`. Default: no history.
+   * Enables `history()`, and keeps each transition for `keepMs`. With `Infinity`, transitions stay
+   * until `forget`. Default: no history.
    */
   readonly history?: { readonly keepMs: number } | undefined;
   /**
-   * The names of the feeds that get each step. A step stays until the handler that `feed()` has set
-   * for that name has taken it. Default: none.
+   * The names of the change feeds that receive each transition. A transition is kept until the
+   * handler registered with `feed()` has processed it. Default: none.
    */
   readonly feeds?: readonly string[] | undefined;
-  /** Values for `where`. They are written with the state. */
+  /** Computes the values that `where` can filter by. They are written with the state. */
   readonly index?: {
     readonly [TKey in keyof TIndex]: (state: {
       readonly context: ContextOf<NoInfer<TMachine>>;
     }) => TIndex[TKey];
   };
-  /** The version of the machine. Raise it when stored states do not fit any more. Default: 1. */
+  /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
   readonly version?: TVersion | undefined;
   /**
    * For each other version, the function that takes a stored state from that version one step
@@ -59,7 +59,7 @@ export interface KindOptions<
   readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
 }
 
-/** Exists as a type only. */
+/** A type-only brand. It has no value at run time. */
 declare const TYPES: unique symbol;
 
 export interface AnyKind {
@@ -69,7 +69,7 @@ export interface AnyKind {
   readonly [TYPES]: { readonly event: unknown; readonly index: unknown };
 }
 
-/** Options that are no kind, although a kind has their `name` and `machine`. */
+/** Excludes kinds from an options type, which they would match by `name` and `machine`. */
 export interface NoKind {
   readonly [TYPES]?: never;
 }
@@ -96,16 +96,14 @@ export interface Kind<
   ): this;
 }
 
-/** The events of the machine that the schema lets in. Only they have the types of the answers. */
+/** The machine's events that the schema accepts. Unlike the schema's, they have reply types. */
 type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
   ? [TType & TChecked[keyof TChecked & 'type']] extends [never]
     ? never
     : TAll
   : never;
 
-/**
- * A registered symbol, since the command line may run another copy of the package than a module.
- */
+/** A registered symbol, since the CLI and the user's module may load different package copies. */
 const OPTIONS = Symbol.for('chartmesh.kind');
 
 type Options = Omit<EntityOptions, 'store'> & {
@@ -166,7 +164,7 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
   return definition;
 }
 
-/** With the defaults of `entities(cluster, { name, machine, store })`. */
+/** Builds a definition with the defaults of `entities(cluster, { name, machine, store })`. */
 export function entityKindOf(options: Options): EntityKind {
   const { name, machine, forgetAfterMs } = options;
   checkXState();
@@ -190,7 +188,7 @@ export function entityKindOf(options: Options): EntityKind {
   };
 }
 
-/** `Infinity` is no date that a store can hold. */
+/** Caps a retention period, because a store cannot hold `Infinity` as a timestamp. */
 function kept(ms: number): number {
   return Math.min(ms, DURABLE.maxKeptMs);
 }

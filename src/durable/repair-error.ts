@@ -21,7 +21,7 @@ export type RepairErrorReason = keyof typeof REPAIR_ADVICE.hints;
 /** A repair was refused, or its outcome is uncertain. */
 export class RepairError extends ReasonError<RepairErrorReason> {
   readonly code = 'NOT_REPAIRED';
-  /** `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly entity: string;
   /** The planned repair. Undefined for `not_found` and `not_halted`. */
   readonly plan: RepairPlan | undefined;

@@ -61,7 +61,7 @@ export async function repair(
   checkArguments(changes, options);
   const { inputs = {}, newKeys = [], reveal = false, by, confirm, ...limits } = options;
   const wanted = { changes, inputs, newKeys, reveals: reveal, by: checkBy(by) ?? null };
-  // Without a stamp the owner only returns the plan. With one it applies that very plan.
+  // Without a stamp, the owner only returns the plan. With one, it applies exactly that plan.
   const send = (stamp: string | null) =>
     router.manage(kind, key, { type: 'retry', repair: { ...wanted, stamp } }, limits);
 

@@ -1,13 +1,18 @@
-/** For all entities together. What goes beyond is forgotten by time. */
+/**
+ * Maximum of unsent acknowledgements on this node. If one is dropped, its receipt simply expires.
+ */
 const MAX_IDS = 100_000;
-/** In one event, so that it stays small. */
-const MAX_TOLD = 1_000;
+/** Maximum of acknowledgements attached to one event, so that the frame stays small. */
+const MAX_PER_EVENT = 1_000;
 
 const NONE: readonly string[] = [];
 
-/** Ids of asks and sends that this node will not repeat, until its next events tell the entity. */
+/**
+ * Ids of completed calls that this node will not retry. They are attached to the next event for the
+ * same entity, which can then delete their receipts.
+ */
 export class Acknowledgements {
-  /** By entity, those with the oldest ids first. */
+  /** Call ids by entity. The entity with the oldest ids comes first. */
   readonly #ids = new Map<string, string[]>();
   #count = 0;
 
@@ -22,10 +27,10 @@ export class Acknowledgements {
   take(entity: string): readonly string[] {
     const ids = this.#ids.get(entity);
     if (ids === undefined) return NONE;
-    const told = ids.length > MAX_TOLD ? ids.splice(0, MAX_TOLD) : ids;
-    if (told === ids) this.#ids.delete(entity);
-    this.#count -= told.length;
-    return told;
+    const taken = ids.length > MAX_PER_EVENT ? ids.splice(0, MAX_PER_EVENT) : ids;
+    if (taken === ids) this.#ids.delete(entity);
+    this.#count -= taken.length;
+    return taken;
   }
 
   #forgetOldest(): void {

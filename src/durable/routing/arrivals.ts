@@ -1,24 +1,24 @@
 import { LRUCache } from 'lru-cache';
 import type { Sequence } from './frames.ts';
 
-/** An idle channel beyond them begins a new turn, which costs its requests one round trip. */
+/** Idle channels to remember. An evicted one starts a new turn, which costs one round trip. */
 const MAX_CHANNELS = 10_000;
 
 export interface Turn {
-  /** Of the channel. */
+  /** Identifies the channel: the caller's process and its channel number. */
   readonly id: string;
   turn: number;
   next: number;
-  /** Accepted requests without an answer. */
+  /** Number of accepted requests that have no reply yet. */
   open: number;
 }
 
 /**
- * Keeps the order of each channel. A link that is replaced may lose a request while the next ones
- * arrive; and after a request that had to go back, none of the same turn may run.
+ * Enforces the order of each channel on the receiving side. A reconnect may lose one request while
+ * later ones arrive. After such a gap, or a bounced request, the rest of the turn is rejected.
  */
 export class Arrivals {
-  /** By channel: the present turn, and the place that comes next in it. */
+  /** The current turn of each channel, with the index of the request that is expected next. */
   readonly #turns = new LRUCache<string, Turn>({
     max: MAX_CHANNELS,
     dispose: (known, id) => {
@@ -26,12 +26,14 @@ export class Arrivals {
     },
   });
   /**
-   * More turns, with open requests. The asker would hold new requests back until all of these have
-   * an answer, if their turn were forgotten.
+   * Turns that were evicted from `#turns` while they had pending requests. If they were dropped,
+   * the caller would hold new requests back until all pending ones had a reply.
    */
   readonly #busy = new Map<string, Turn>();
 
-  /** Returns the turn of the request, for `ended`. Null when the request has to go back. */
+  /**
+   * Returns the turn to pass to `ended`, or null if the request is out of order and must bounce.
+   */
   accept(node: string, { channel, turn, place }: Sequence): Turn | null {
     const id = `${node} ${channel}`;
     const known = this.#turns.get(id) ?? this.#busy.get(id) ?? { id, turn: 0, next: 0, open: 0 };
@@ -44,7 +46,7 @@ export class Arrivals {
     return isNext ? known : null;
   }
 
-  /** A request went back after it had been accepted. */
+  /** Rejects the rest of the turn, because an accepted request has bounced. */
   returned(known: Turn, { turn }: Sequence): void {
     if (known.turn === turn) known.next = Number.POSITIVE_INFINITY;
   }
@@ -54,7 +56,7 @@ export class Arrivals {
     return known.turn === turn && known.next !== Number.POSITIVE_INFINITY;
   }
 
-  /** An accepted request has its answer, or has gone back. */
+  /** Records that an accepted request has got its reply, or has bounced. */
   ended(known: Turn): void {
     known.open -= 1;
     if (known.open === 0 && this.#busy.delete(known.id)) this.#turns.set(known.id, known);

@@ -1,6 +1,6 @@
 /**
- * The requests of this node for one entity, in order. At any time one node at most has some of
- * them: when the entity moves, all come back before they leave for the next node.
+ * The ordered requests of this node for one entity. They are in flight to at most one node at a
+ * time: when the entity moves, all of them return before any is sent to the next node.
  */
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
@@ -9,22 +9,22 @@ import { ExpiringMap } from '../support/expiring-map.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from './frames.ts';
 
-/** Before requests leave again: doubles with each further try. */
+/** Backoff before requests are sent again. It doubles with each retry. */
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
 /**
- * After so many processes were lost with an event, it may be the cause. Such events of a node leave
- * one at a time, and the one that meets a further loss is given up.
+ * An event that was in flight during this many crashes is suspected of causing them. A node sends
+ * suspect events one at a time, and fails one that meets a further crash.
  */
 const DEATHS_OF_SUSPECT = 2;
-/** A node fails with these before it can see whether the record holds the event. */
+/** Failures that can occur before the owner has checked whether the event is already stored. */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
-/** A process that has got a request. */
+/** A process to which a request was sent. */
 interface Target {
   readonly node: string;
   readonly uid: string | undefined;
-  /** Of the shard at that time; 0 if the node was only a guess. */
+  /** The shard's epoch at the time of sending; 0 if the node was only a guess. */
   readonly epoch: number;
 }
 
@@ -32,70 +32,70 @@ const NO_LOSSES: readonly Target[] = [];
 
 export interface Exchange {
   readonly request: EntityRequest;
-  /** By `clock.now`: the request is given up. */
+  /** The deadline of the request, in `clock.now()` time. */
   readonly until: number;
-  /** `hasCopy`: the request may still reach the node that had it before. */
+  /** `hasCopy` is true if a duplicate of the request may still reach an earlier target. */
   answered(answer: EntityAnswer, hasCopy: boolean): void;
-  /** `cause`: what the node of the entity has said that the request waits for. */
+  /** `cause` is what the owner last reported the request to be waiting for. */
   timedOut(delivered: Delivered, cause: unknown): void;
-  /** For a request without an event: gets what the node reports while the request waits there. */
+  /** Receives the owner's progress notices. Only requests without an event use it. */
   readonly noticed?: ((value: unknown) => void) | undefined;
-  /** The request cannot be sent at all. */
+  /** Called if the request can never be sent, for example because it is not serializable. */
   refused(error: unknown): void;
-  /** No node serves the entity before the problem is solved. */
+  /** Called if no node can serve the entity until `problem` is fixed. */
   unserved(problem: unknown, delivered: Delivered): void;
 }
 
 interface Pending {
   readonly exchange: Exchange;
   isUnderWay: boolean;
-  /** How often it has left for a node. */
+  /** How many times the request has been sent. */
   departures: number;
-  /** A node that may only be silent has had the request. */
+  /** True if the request went to a node that did not reply, but may still be running. */
   hasCopy: boolean;
-  /** What the nodes that have had the request know of its event. */
+  /** Whether the event was delivered, according to the nodes that received the request. */
   delivered: Delivered;
   cause: unknown;
-  /** For which the request has last left. */
+  /** The process to which the request was last sent; null before the first send. */
   target: Target | null;
-  /** Those that were lost while they had the request. */
+  /** The processes that were lost while the request was in flight to them. */
   losses: readonly Target[];
 }
 
 export interface ChannelHost {
   readonly clock: Clock;
   readonly random: Random;
-  /** The suspect event of this node that is under way. */
+  /** The one event in flight from this node that is suspected of crashing its owner, or null. */
   suspect: object | null;
   /** Null while the node does not run. */
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
 }
 
-/** The shard of a query, which has no owner. */
+/** The shard number for queries, which belong to no shard and so have no owner. */
 export const NO_SHARD = -1;
 
 export interface ChannelEnd {
   readonly kind: string;
   readonly key: string;
   readonly shard: number;
-  /** Tells the channels of this node apart. */
+  /** Unique among the channels of this node. */
   readonly number: number;
 }
 
 export class Channel {
   readonly #host: ChannelHost;
   readonly #end: ChannelEnd;
-  /** All requests without an outcome, in their order. */
+  /** All pending requests, in call order. */
   readonly #open = new ExpiringMap<Pending, Pending>();
-  /** Those that have yet to leave in this turn. Some may have been given up. */
+  /** Requests not yet sent in the current turn (see `Sequence`). Some may have been cancelled. */
   readonly #unsent = new Fifo<Pending>();
   #underWay = 0;
-  /** The node that has them. */
+  /** The node to which requests are in flight. */
   #node: string | null = null;
-  /** A request came back: nothing leaves before the others are back. */
+  /** True after a request has bounced. Nothing is sent until the others have returned, too. */
   #isMoving = false;
   #turn = 0;
-  #place = 0;
+  #index = 0;
   #tries = 0;
   #retry: Timer = null;
 
@@ -108,7 +108,7 @@ export class Channel {
     return this.#open.size === 0;
   }
 
-  /** Returns a function to give the request up. It says whether the event has run. */
+  /** Queues a request. Returns a function that cancels it and returns its delivery status. */
   ask(exchange: Exchange): () => Delivered {
     const pending: Pending = {
       exchange,
@@ -130,7 +130,7 @@ export class Channel {
     };
   }
 
-  /** Gives up the requests whose time is over, and returns when the next one's is. */
+  /** Times out overdue requests, and returns the next deadline. */
   expire(now: number): number {
     let next = Number.POSITIVE_INFINITY;
     for (const pending of this.#open.values()) {
@@ -138,20 +138,20 @@ export class Channel {
       if (exchange.until > now) next = Math.min(next, exchange.until);
       else exchange.timedOut(this.#remove(pending), errorIn(cause));
     }
-    // While no node takes them, the requests that were given up would keep their events in memory.
+    // Drop expired requests now: while no node is available, they would keep events in memory.
     while (this.#unsent.first && !this.#open.get(this.#unsent.first)) this.#unsent.shift();
     this.#pump();
     return next;
   }
 
-  /** Gives up all requests, as if their time were over. */
+  /** Times out all requests at once. */
   giveUp(): void {
     this.expire(Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Some owners have become known. A former owner may be silent; what it still has can change
-   * nothing, as its writes are refused.
+   * Resends requests if the shard has a new owner. There is no need to wait for the former owner,
+   * which may be unresponsive: fencing rejects its writes.
    */
   routed(): void {
     const owner = this.isIdle ? undefined : this.#owner();
@@ -190,10 +190,10 @@ export class Channel {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // A node that has started anew knows nothing of the turn before.
+    // Start a new turn whenever nothing is in flight, since the node may have restarted.
     if (this.#underWay === 0) {
       this.#turn += 1;
-      this.#place = 0;
+      this.#index = 0;
     }
     this.#node = node;
     this.#isMoving = false;
@@ -205,7 +205,7 @@ export class Channel {
 
   #isUnserved(): boolean {
     const problem = this.#host.mesh?.routes.problemOf(this.#end.kind);
-    // A store that is away comes back by itself.
+    // Keep waiting if the problem is temporary, such as an unavailable store.
     if (problem === undefined || isRetryable(problem)) return false;
     for (const pending of this.#open.values()) {
       pending.exchange.unserved(problem, this.#remove(pending));
@@ -213,7 +213,7 @@ export class Channel {
     return true;
   }
 
-  /** False when the request cannot leave now. */
+  /** Sends a request. Returns false if it cannot be sent now. */
   #depart(node: string, pending: Pending): boolean {
     const { clock, mesh } = this.#host;
     const isSuspect = deathsIn(pending.losses) >= DEATHS_OF_SUSPECT && pending.delivered !== 'yes';
@@ -225,9 +225,9 @@ export class Channel {
       kind,
       key,
       epoch: mesh.routes.epochOf(kind, shard),
-      sequence: { channel: number, turn: this.#turn, place: this.#place },
+      sequence: { channel: number, turn: this.#turn, place: this.#index },
       request: exchange.request,
-      // Whole, as on the wire: a fraction would change the shape of all requests.
+      // Round to an integer: a fraction would change V8's object shape for all requests.
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
@@ -235,7 +235,7 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A process that answers has only handed the entity over, or has renewed its link.
+          // A process that replies has not crashed. It only handed the entity over, or reconnected.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -259,7 +259,7 @@ export class Channel {
     pending.departures = departure;
     pending.isUnderWay = true;
     this.#underWay += 1;
-    this.#place += 1;
+    this.#index += 1;
     return true;
   }
 
@@ -270,10 +270,10 @@ export class Channel {
       if (answer.mayHaveRun && pending.delivered === 'no') pending.delivered = 'maybe';
     }
     if (!pending.isUnderWay) return;
-    // Of a former owner, only an answer counts: it cannot know what the next one does.
+    // Accept only a success from a former owner, which cannot know what the new owner does.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
-      // The node may only be silent.
+      // Without a reply, the node may still be running and process the request later.
       if (answer === null) pending.hasCopy = true;
       this.#return(pending);
       if (answer === null) this.#lost(pending);
@@ -282,12 +282,12 @@ export class Channel {
     this.#tries = 0;
     pending.isUnderWay = false;
     this.#underWay -= 1;
-    const told = doubted(answer, this.#remove(pending), pending.cause);
-    pending.exchange.answered(told, pending.hasCopy);
+    const reply = withDeliveryStatus(answer, this.#remove(pending), pending.cause);
+    pending.exchange.answered(reply, pending.hasCopy);
     this.#pump();
   }
 
-  /** An event that ends the process of its entity must not go on to each further node. */
+  /** Counts a lost target, so that an event that crashes its owner cannot crash every node. */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
     // The attempts of a stored event are counted in the store.
@@ -331,7 +331,7 @@ export class Channel {
     if (pending.isUnderWay) this.#underWay -= 1;
     pending.isUnderWay = false;
     if (this.#open.delete(pending) && this.isIdle) {
-      // Nothing of earlier requests counts any more.
+      // Reset the channel, so that the backoff of earlier requests does not delay new ones.
       if (this.#retry !== null) this.#stopRetry();
       if (this.#unsent.length > 0) this.#unsent.take();
       this.#isMoving = false;
@@ -342,8 +342,9 @@ export class Channel {
 }
 
 /**
- * A node that is cut off loses all others, too. So a loss counts only where the cluster has moved
- * on since the losses before: the shard had a newer owner, or the node a new process.
+ * Counts the losses that were probably crashes. A partitioned node also loses all its peers, so a
+ * further loss counts only if the cluster moved on: the shard had a newer owner, or the node a new
+ * process.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -358,15 +359,19 @@ function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {
   return delivered === 'no' && (isUnderWay || hasCopy) ? 'maybe' : delivered;
 }
 
-/** The node that answers can only say that it has not run the event itself. */
-function doubted(answer: EntityAnswer, delivered: Delivered, cause: unknown): EntityAnswer {
+/** Corrects `delivered` in a failure: the replying node cannot know what earlier targets did. */
+function withDeliveryStatus(
+  answer: EntityAnswer,
+  delivered: Delivered,
+  cause: unknown,
+): EntityAnswer {
   if (answer.type !== 'failed' || !UNSEEN.includes(answer.reason)) return answer;
   const error = answer.error ?? errorIn(cause);
   const isKnown = answer.delivered === 'yes' || delivered === 'no';
   return isKnown ? { ...answer, error } : { ...answer, delivered, error };
 }
 
-/** Notices may have a text, since most are never used and the stack of an error takes long. */
+/** Wraps a string cause. Notices carry strings, as most go unused and stack traces are slow. */
 function errorIn(cause: unknown): unknown {
   return typeof cause === 'string' ? new Error(cause) : cause;
 }

@@ -1,4 +1,4 @@
-/** The entities of one life of this node, as other nodes reach them, and the way to theirs. */
+/** The network endpoint for entities: exchanges requests, replies and notifications with nodes. */
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
@@ -21,29 +21,29 @@ import {
 import { Routes, type StoreIds } from './routes.ts';
 
 const KIND = 'chartmesh.entities';
-/** With the longest keys a frame has 50 kB. One that a link does not take is a lost nudge. */
-const KEYS_IN_NUDGE = 50;
+/** Keys per inbox notification: at most 50 kB. A frame too large for the link would be lost. */
+const KEYS_PER_NOTIFICATION = 50;
 
 export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
-  /** The inbox has rows for these entities. */
+  /** Called when the inbox has new rows for these entities. */
   nudged(kind: string, keys: readonly string[]): void;
   heard(message: unknown, from: string): void;
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
-  /** A node has said which kinds it serves. */
+  /** Called when a node has announced which kinds it serves. */
   announced(node: string, stores: StoreIds): void;
-  /** The owners of some shards have become known. */
+  /** Called when the owners of some shards have become known. */
   routed(): void;
-  /** This life of the node is over. */
+  /** Called when the node has stopped. */
   stopped(): void;
 }
 
-/** Hears what comes of a request. */
+/** Receives the outcome of a request. */
 export interface Listener {
-  /** Null when no answer will come. */
+  /** `answer` is null if no reply will come, as after the loss of the link. */
   answered(answer: EntityAnswer | null): void;
-  /** The request takes longer. `cause`: what it waits for. */
+  /** Reports progress of a request that is still pending. `cause` is what it waits for. */
   noticed?(delivered: Delivered, cause: unknown): void;
 }
 
@@ -53,11 +53,11 @@ interface Waiting {
   readonly listener: Listener;
 }
 
-/** The way back to the node of a request. */
+/** Sends the reply and progress notices for one request to the calling node. */
 export class Response {
   readonly association: Association;
   readonly #node: ActorNode;
-  /** Of the asking endpoint, and of its request. */
+  /** The numbers of the caller's endpoint and of its request. */
   readonly #endpoint: number;
   readonly #request: number;
 
@@ -68,7 +68,7 @@ export class Response {
     this.#request = request;
   }
 
-  /** An answer waits while the link is full. For one that cannot be sent, the asker hears why. */
+  /** Sends the reply, or queues it while the link is full. An unsendable one becomes a failure. */
   answer(answer: EntityAnswer): void {
     const { association } = this;
     if (association.isClosed) return;
@@ -77,7 +77,7 @@ export class Response {
       association.send(this.#endpoint, wire, false);
     } catch (error) {
       const isFinal = error instanceof NotSerializableError;
-      // The asker reads the state by itself, and hears then what is wrong with it.
+      // Omit the state. The caller then reads it separately, and gets the error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
       const instead = writeAnswer(this.#request, unsendable(answer, error));
@@ -85,7 +85,7 @@ export class Response {
     }
   }
 
-  /** Releases without notices skip the frame. */
+  /** Sends a progress notice. Releases that predate notices ignore the frame. */
   notify(delivered: Delivered, cause: unknown): void {
     const wire = [FRAME.notice, this.#request, delivered, cause];
     this.#node.retryQueue.deliver(this.association, this.#endpoint, wire, wire.slice(0, -1));
@@ -100,8 +100,8 @@ export class EntityMesh implements EndpointHandler {
   readonly #endpoint: LocalEndpoint;
   readonly #waiting = new ExpiringMap<number, Waiting>();
   #last = 0;
-  /** Of this node, as it has told others. */
-  #life: number | null = null;
+  /** The lease id that this node last announced in a `hello`. */
+  #leaseId: number | null = null;
 
   constructor(node: ActorNode, host: MeshHost) {
     this.#node = node;
@@ -113,22 +113,18 @@ export class EntityMesh implements EndpointHandler {
     return this.#node.loopback.nodeId;
   }
 
-  /** Resolves once the connected nodes have said which kinds they serve. */
+  /** Resolves once the connected nodes have announced which kinds they serve. */
   whenHeard(): Promise<void> {
     return this.#node.endpoints.whenHeard();
   }
 
-  /** Tells all nodes which kinds this node serves. */
+  /** Announces to all nodes which kinds this node serves. */
   announce(served: StoreIds): void {
     const notice = { kinds: [...served.keys()], stores: [...served.values()] };
     this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
   }
 
-  /**
-   * False when the request cannot leave now.
-   *
-   * @throws NotSerializableError
-   */
+  /** Sends a request. Returns false if it cannot be sent now. @throws NotSerializableError */
   ask(node: string, frame: RequestFrame, listener: Listener): boolean {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint === undefined || endpoint.association.isClosed) return false;
@@ -142,34 +138,34 @@ export class EntityMesh implements EndpointHandler {
     } catch (error) {
       this.#waiting.delete(number);
       if (!(error instanceof NotSerializableError)) return false;
-      // The event lies within the frame.
+      // Strip the frame's array index, so that the path is relative to the event.
       const path = error.path.replace(/^\[\d+\]\.?/, '');
       throw new NotSerializableError(path, error.reason, error.hint);
     }
   }
 
-  /** Tells the node to look into the inbox of these entities. Its poll makes up for a loss. */
+  /** Notifies a node of new inbox rows for these keys. If this is lost, its poll finds them. */
   nudge(node: string, kind: string, keys: readonly string[]): void {
     const endpoint = this.routes.endpointOf(node);
-    for (let at = 0; endpoint && at < keys.length; at += KEYS_IN_NUDGE) {
-      trySend(endpoint, [FRAME.nudge, 0, kind, keys.slice(at, at + KEYS_IN_NUDGE)]);
+    for (let at = 0; endpoint && at < keys.length; at += KEYS_PER_NOTIFICATION) {
+      trySend(endpoint, [FRAME.nudge, 0, kind, keys.slice(at, at + KEYS_PER_NOTIFICATION)]);
     }
   }
 
-  /** A nudge without keys: the node should look for rows of the kind that nobody has announced. */
+  /** Sends a notification without keys, which makes the node poll its inbox soon. */
   hint(node: string, kind: string): void {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
   }
 
-  /** To one node, or to all others. The message may be lost. */
+  /** Sends an ownership message to one node, or to all others if `to` is null. It may be lost. */
   say(message: OwnershipMessage, to: string | null): void {
-    if (message.type === 'hello') this.#life = message.life;
+    if (message.type === 'hello') this.#leaseId = message.life;
     for (const node of to === null ? this.routes.nodes : [to]) {
       const endpoint = this.routes.endpointOf(node);
       if (!endpoint || node === this.self) continue;
-      const isOwn = message.type === 'owner' && message.life === this.#life;
-      if (isOwn && endpoint.association.isGuest) tellOwner(endpoint, message, this.self);
+      const isOwn = message.type === 'owner' && message.life === this.#leaseId;
+      if (isOwn && endpoint.association.isGuest) sendOwner(endpoint, message, this.self);
       else trySend(endpoint, [FRAME.ownership, 0, message]);
     }
   }
@@ -209,7 +205,7 @@ export class EntityMesh implements EndpointHandler {
     this.routes.set(endpoint, served, nodeId === this.self);
     if (isNew && endpoint.association.isGuest) {
       for (const [owner, shards] of this.routes.owners())
-        tellOwner(endpoint, ownerMessage(0, shards), owner);
+        sendOwner(endpoint, ownerMessage(0, shards), owner);
     }
     if (isNew && nodeId !== this.self) this.#host.nodeUp(nodeId);
     this.#host.announced(nodeId, served);
@@ -227,14 +223,14 @@ export class EntityMesh implements EndpointHandler {
     this.routes.delete(endpoint);
   }
 
-  /** What waits for an answer is asked again, and both sides tell each other what they serve. */
+  /** Retries the pending requests, and exchanges shard ownership with the peer again. */
   resync(association: Association): void {
-    this.#askAgain(association);
+    this.#retryPending(association);
     if (association.nodeId !== this.self) this.#host.nodeUp(association.nodeId);
   }
 
   nodeLost(association: Association): void {
-    this.#askAgain(association);
+    this.#retryPending(association);
     const { isGuest, nodeId } = association;
     if (nodeId !== this.self) this.#host.nodeGone(nodeId, isGuest);
   }
@@ -250,7 +246,7 @@ export class EntityMesh implements EndpointHandler {
 
   // -----------------------------------------------------------------------------------------------
 
-  #askAgain(association: Association): void {
+  #retryPending(association: Association): void {
     for (const waiting of this.#waiting.values()) {
       if (waiting.association === association) this.#done(waiting.number, null);
     }
@@ -259,7 +255,7 @@ export class EntityMesh implements EndpointHandler {
   #learn(message: unknown, from: string, named?: string): void {
     const owner = this.routes.heard(message, from, named);
     if (owner === null) return;
-    for (const guest of this.routes.guests) tellOwner(guest, message, owner);
+    for (const guest of this.routes.guests) sendOwner(guest, message, owner);
     this.#host.routed();
   }
 
@@ -270,7 +266,7 @@ export class EntityMesh implements EndpointHandler {
   }
 }
 
-/** What the asker hears in place of the answer. `error`: of the attempt to send it. */
+/** The failure to send in place of a reply whose sending threw `error`. */
 function unsendable(answer: EntityAnswer, error: unknown): EntityAnswer {
   const why = error instanceof NotSerializableError ? error.reason : 'cannot be sent in a message';
   if (answer.type === 'state') {
@@ -291,8 +287,8 @@ function unknownRequest(): EntityAnswer {
   return { type: 'failed', reason: 'not_served', delivered: 'no', error };
 }
 
-/** A guest may have no link to the owner, and then does not know its life. */
-function tellOwner(guest: Endpoint, message: unknown, owner: string): void {
+/** Names the owner, since a guest without a link to it cannot map its lease id to a node. */
+function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);
 }
 
@@ -313,8 +309,8 @@ function servedIn(notice: Uint8Array): StoreIds {
   const served = new Map<string, string | null>();
   try {
     const { kinds, stores } = JSON.parse(Buffer.from(notice).toString());
-    for (const [place, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
-      const id: unknown = stores?.[place];
+    for (const [index, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
+      const id: unknown = stores?.[index];
       if (typeof kind === 'string') served.set(kind, typeof id === 'string' ? id : null);
     }
     return served;

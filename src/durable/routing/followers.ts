@@ -11,20 +11,20 @@ import { pause } from '../support/timers.ts';
 import { isRetryable } from './channel.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
-/** Until the next request after a failure. Without a store that opens, each one fails at once. */
-const AGAIN_MS = 500;
+/** Backoff after a failed request. While a store cannot be opened, each request fails at once. */
+const RETRY_MS = 500;
 
 export interface StateSink {
   next(state: unknown): void;
   /** The entity has reached a final state. */
   complete(output: unknown): void;
-  /** The entity was forgotten before that. */
+  /** The entity was deleted before it reached a final state. */
   removed(): void;
   error(error: unknown): void;
 }
 
 export interface ShownSink {
-  /** `isNew`: more has changed than the delays. */
+  /** `isNew` is false if only the pending delays have changed. */
   next(shown: ShownState, isNew: boolean): void;
   error(error: unknown): void;
 }
@@ -34,7 +34,7 @@ type Ask = (request: EntityRequest, options: AskOptions) => Promise<EntityAnswer
 export class Followers {
   readonly #clock: Clock;
   readonly #ask: (kind: string, key: string, ...rest: Parameters<Ask>) => ReturnType<Ask>;
-  /** By `kind/key`. */
+  /** The follower of each watched entity, by `kind/key`. */
   readonly #followers = new Map<string, Follower>();
 
   constructor(
@@ -45,12 +45,12 @@ export class Followers {
     this.#ask = ask;
   }
 
-  /** Tells the sink the states of one life of the entity. Returns a function to end that. */
+  /** Emits the states of one generation of the entity. Returns a function that unsubscribes. */
   add(kind: string, key: string, sink: StateSink): () => void {
     let last: ShownState | null = null;
     const end = this.watch(kind, key, {
       next: (shown, isNew) => {
-        const isRemoved = last?.state !== undefined && isAnother(shown, last);
+        const isRemoved = last?.state !== undefined && isOtherGeneration(shown, last);
         const { status, output } = fieldsOf(shown.state);
         last = shown;
         if (isRemoved) {
@@ -67,8 +67,8 @@ export class Followers {
   }
 
   /**
-   * Tells the sink each stored state of the key, wherever its entity is, and that there is none.
-   * Returns a function to end that, which says whether the sink was still there.
+   * Emits the stored states of the key across generations, including "no entity". Returns a
+   * function that unsubscribes, and returns whether the sink was still subscribed.
    */
   watch(kind: string, key: string, sink: ShownSink): () => boolean {
     const id = `${kind}/${key}`;
@@ -90,11 +90,11 @@ class Follower {
   readonly #ask: Ask;
   readonly #ended: () => void;
   readonly #ending = new AbortController();
-  /** Those that have the last state. */
+  /** The sinks that have received the latest state. */
   readonly #sinks = new Set<ShownSink>();
-  /** Those that wait for their first state, which must have been read after their subscription. */
+  /** The sinks that await their first state, which must be read after they subscribed. */
   readonly #joiners = new Set<ShownSink>();
-  /** Of the open request for the next state. */
+  /** Aborts the pending long poll for the next state. */
   #request = new AbortController();
   #last: ShownState | null = null;
   #isFollowing = false;
@@ -112,7 +112,7 @@ class Follower {
     else void this.#follow();
   }
 
-  /** False for a sink that has left before. */
+  /** Returns false if the sink was already removed. */
   remove(sink: ShownSink): boolean {
     const isKnown = this.#sinks.delete(sink) || this.#joiners.delete(sink);
     if (!isKnown || this.#sinks.size + this.#joiners.size > 0) return isKnown;
@@ -134,22 +134,23 @@ class Follower {
           { type: 'next', tag },
           { signal, timeoutMs: DURABLE.watchMs },
         );
-        // The same tag: nothing has changed for a while.
+        // An unchanged tag means that the long poll ended without a change.
         if (answer.type !== 'state' || answer.tag === tag) continue;
         this.#take(answer);
         this.#admit(joiners);
       } catch (error) {
         if (signal.aborted) continue;
         // Nobody serves the entity for the moment, or this node does not run.
-        if (isRetryable(error)) await pause(this.#clock, AGAIN_MS);
+        if (isRetryable(error)) await pause(this.#clock, RETRY_MS);
         else this.#fail(error);
       }
     }
   }
 
   /**
-   * Admits the joiners if the last state is still the present one. Otherwise the open request gives
-   * way to one for the present state. If they have left meanwhile, later ones get their own check.
+   * Gives new sinks the cached state if a read confirms that it is current. Otherwise it restarts
+   * the long poll, to fetch the current state. If those sinks have left, later ones get their own
+   * check.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -172,7 +173,7 @@ class Follower {
           break;
         }
       } catch {
-        if (!signal.aborted) await pause(this.#clock, AGAIN_MS);
+        if (!signal.aborted) await pause(this.#clock, RETRY_MS);
       }
     }
     this.#isChecking = false;
@@ -181,19 +182,19 @@ class Follower {
   #take(shown: ShownState): void {
     const last = this.#last;
     this.#last = shown;
-    const isNew = last === null || isAnother(shown, last) || !isSameState(shown, last);
-    // The next record may only say that the effects have run.
+    const isNew = last === null || isOtherGeneration(shown, last) || !isSameState(shown, last);
+    // A new record may differ only in marking effects as done, which watchers do not see.
     if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
-    if (shown.state !== undefined || last?.state !== undefined) this.#tell([...this.#sinks], isNew);
+    if (shown.state !== undefined || last?.state !== undefined) this.#emit([...this.#sinks], isNew);
   }
 
   #admit(joiners: readonly ShownSink[]): void {
     const waiting = joiners.filter((sink) => this.#joiners.delete(sink));
     for (const sink of waiting) this.#sinks.add(sink);
-    this.#tell(waiting, true);
+    this.#emit(waiting, true);
   }
 
-  #tell(sinks: readonly ShownSink[], isNew: boolean): void {
+  #emit(sinks: readonly ShownSink[], isNew: boolean): void {
     const last = this.#last;
     for (const sink of sinks) if (last && this.#sinks.has(sink)) sink.next(last, isNew);
   }
@@ -203,8 +204,8 @@ class Follower {
   }
 }
 
-/** The entity of `last` is gone. A node of format 1 tells no life. */
-function isAnother(shown: ShownState, last: ShownState): boolean {
+/** Whether the generation in `last` is gone. A node of format 1 reports no generation. */
+function isOtherGeneration(shown: ShownState, last: ShownState): boolean {
   return shown.state === undefined || (shown.life ?? last.life) !== (last.life ?? shown.life);
 }
 
@@ -217,8 +218,8 @@ function isSameState(one: ShownState, other: ShownState): boolean {
 }
 
 /**
- * `isDeepStrictEqual` ignores the order of a Set, a Map and keys, which may be that of a queue. It
- * also takes two invalid dates for different.
+ * Deep equality that respects the order of Sets, Maps and object keys, which may model a queue.
+ * `isDeepStrictEqual` ignores that order, and treats two invalid dates as different.
  */
 function isSameInOrder(one: unknown, other: unknown): boolean {
   const [parts, others] = [partsOf(one), partsOf(other)];

@@ -1,4 +1,4 @@
-/** Messages between the entities of nodes: arrays, whose positions later releases may add to. */
+/** The wire format of entity messages. Frames are arrays, to which later releases may append. */
 
 import type { Delivered } from '../../errors/actors.ts';
 import {
@@ -16,103 +16,104 @@ import { isOnce } from '../record/request-id.ts';
 
 export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 } as const;
 /**
- * `ask`: the event gets `replyTo`. `once`: the same, and the id is the user's. `send`: the answer
- * only says that the event is stored. `create`: the event has the `input` of a new entity.
+ * `ask`: the event gets a `replyTo`. `once`: an ask whose id is the user's idempotency key. `send`:
+ * the reply only confirms that the event is stored. `create`: the event holds the `input` of a new
+ * entity.
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
-/** No state has this tag, so the state after it is the present one. */
+/** A tag that no state has, so a `next` request with it returns the current state at once. */
 export const NO_TAG = -1;
 
-/** What is asked of the node that serves an entity. */
+/** A request to the node that owns an entity. */
 export type EntityRequest =
   | {
       readonly type: 'ask';
       readonly event: unknown;
-      /** The same in each repetition. */
+      /** The deduplication id, which stays the same across retries. */
       readonly id: string;
-      /** The same. With a `once`, it tells this call from others with that `id`. */
+      /** Also stable across retries. Distinguishes calls that share an idempotency key. */
       readonly callId: string;
       readonly mode: AskMode;
-      /** Earlier ids that need not be remembered any more. */
+      /** Ids of earlier calls whose receipts the entity may delete. */
       readonly acknowledged: readonly string[];
-      /** From a record of format 1, whose node repeats the event until it has arrived. */
+      /** True for an event from a record of format 1, whose node retries until delivery. */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
       readonly trace?: string | undefined;
-      /** Who has caused the event, for the history. */
+      /** The user or system that caused the event, for the history. */
       readonly by?: string | undefined;
-      /** See `LiveKind.ask`. */
+      /** A precondition on the entity's state. If it does not hold, the ask fails. */
       readonly expect?: Expectation | undefined;
     }
   | { readonly type: 'read' }
-  /** The next state after the one with the tag. */
+  /** Waits for a state with a tag other than `tag`. */
   | { readonly type: 'next'; readonly tag: number | null }
-  /** The end of the entity. It travels as a `next` with a flag, which earlier releases skip. */
+  /** Waits for the entity to end. Sent as a `next` with a flag, which earlier releases ignore. */
   | { readonly type: 'result'; readonly tag: number | null }
-  /** `id`: the same in each repetition. Null from a release that gives none. */
+  /** `id` stays the same across retries. It is null from a release that sends none. */
   | (AdminCommand & { readonly id: string | null })
   | RelayRequest
   | QueryRequest;
 
-/** See `queries.ts`. */
+/** A call about a whole kind. `queries.ts` lists the names. */
 export interface QueryRequest {
   readonly type: 'query';
   readonly name: string;
   readonly args: unknown;
 }
 
-/** A part of a batch of messages from another store. Without bytes, it asks for the store's id. */
+/** A chunk of a batch of messages from another store. An empty one requests the store's id. */
 export interface RelayRequest {
   readonly type: 'relay';
   /** The origin of the batch, or else the id of the sending store. */
   readonly source: string;
-  /** The bytes of the batch before this part, and of the whole. */
+  /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
   readonly offset: number;
   readonly total: number;
   readonly bytes: Uint8Array;
 }
 
-/** The order in which an asker has sent its requests for one entity. */
+/** The position of a request among those that a caller has sent to one entity. */
 export interface Sequence {
-  /** Of the asker's node. */
+  /** The number of the channel, unique on the caller's node. */
   readonly channel: number;
-  /** Grows when requests have come back, and when the channel leads to another node. */
+  /** Increases whenever numbering restarts: after a bounce, a change of node or an idle period. */
   readonly turn: number;
-  /** Counts the requests of the turn. */
+  /** The index of the request within its turn, from 0. */
   readonly place: number;
 }
 
 export interface RequestFrame {
   readonly kind: string;
   readonly key: string;
-  /** The newest epoch of the entity's shard that the asker knows. */
+  /** The highest epoch of the entity's shard that the caller knows. */
   readonly epoch: number;
   readonly sequence: Sequence;
   readonly request: EntityRequest;
-  /** The asker waits so long from now on. */
+  /** The caller's remaining timeout at the time of sending. */
   readonly timeoutMs: number;
-  /** Another node, or an earlier link, may have had the request. */
+  /** True for a retry: the request may have been delivered to another node or over another link. */
   readonly isRepeated: boolean;
 }
 
-/** What the node answers. */
+/** The reply to an `EntityRequest`. */
 export type EntityAnswer =
   | {
       readonly type: 'answer';
       readonly value: unknown;
-      /** Of a query, and stored nowhere. The field does not travel. */
+      /** True if the value is a query result, and so is not stored. Not sent on the wire. */
       readonly isResult?: boolean;
-      /** For an ask with an expectation: the stored state that has the event. */
+      /** The stored state after the event. Only an ask with an expectation gets it. */
       readonly after?: ShownState | undefined;
     }
   | ShownState
-  /** Ask the node that is named; null: ask again soon. */
+  /** A redirect to `node`. If `node` is null, the owner is unknown and the caller retries soon. */
   | {
       readonly type: 'moved';
       readonly node: string | null;
       readonly epoch: number;
-      /** The event may be in the last record of the node that answers. */
+      /** True if the replying node may have stored the event in its last write. */
       readonly mayHaveRun?: boolean | undefined;
     }
   | {
@@ -122,7 +123,9 @@ export type EntityAnswer =
       readonly error: unknown;
     };
 
-/** A node of format 1 sends its message again after these failures. Any other one is final. */
+/**
+ * Whether a node of format 1 will resend its message after this reply. Other failures are final.
+ */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;
   return isStored && answer.type === 'failed' && isRepairable(answer.reason);
@@ -143,7 +146,7 @@ export function readDelivered(text: unknown): Delivered {
   return text === 'no' || text === 'yes' ? text : 'maybe';
 }
 
-/** `from`: the number of the endpoint that waits for the answer. */
+/** Encodes a request. `from` is the number of the endpoint that waits for the reply. */
 export function writeRequest(
   from: number,
   number: number,
@@ -183,7 +186,9 @@ export function writeRequest(
   return wire;
 }
 
-/** A node that would skip a part of the request does not know its type, and refuses it. */
+/**
+ * Newer features get their own type, so that an older node refuses them and does not ignore them.
+ */
 function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'result') return 'next';
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
@@ -192,7 +197,7 @@ function wireTypeOf(request: EntityRequest): string {
   return request.type === 'retry' && request.restarts ? 'restart' : request.type;
 }
 
-/** Null for a request of a later release, which this one refuses. */
+/** Decodes a request. Null if it is malformed, or of a type that only a later release knows. */
 export function readRequest(wire: readonly unknown[]): RequestFrame | null {
   const [, , , kind, key, epoch, channel, turn, place, type, ...content] = wire;
   if (typeof kind !== 'string' || typeof key !== 'string') return null;

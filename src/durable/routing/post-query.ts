@@ -1,4 +1,4 @@
-/** The query by which a node that serves a kind stores the post of another node, or its own. */
+/** The query that inserts a `post()` into the inbox, on a node that serves the kind. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock } from '../../ports.ts';
@@ -19,13 +19,13 @@ export interface PostArguments {
   readonly key: string;
   readonly once: string | null;
   readonly body: Uint8Array;
-  /** The same in each repetition. */
+  /** Identifies the call across retries, for deduplication. */
   readonly callId: string;
-  /** The caller repeats the call for at most this time. */
+  /** The caller retries for at most this long. */
   readonly timeoutMs: number;
 }
 
-/** The store keeps the id of the call for a further hour, which is enough for late copies. */
+/** Inserts the post. The store keeps its call id an hour past the timeout, for late duplicates. */
 export async function storePost(
   { kind, store, clock, posted }: Served,
   args: unknown,
@@ -36,7 +36,7 @@ export async function storePost(
   try {
     await store.post({ ...row, callId: `post ${callId}`, until });
   } finally {
-    // A statement without a reply may have inserted the row, too.
+    // Notify even after an error: the insert may have committed although its reply was lost.
     posted([row]);
   }
 }

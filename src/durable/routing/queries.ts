@@ -1,6 +1,6 @@
 /**
- * Calls about a whole kind, which need its store and no entity. Any node that serves the kind
- * answers them, so nodes that only ask and guests can make them, too.
+ * Calls about a whole kind, which need its store but no entity. Any node that serves the kind can
+ * run them, so guests and nodes without the kind can make them, too.
  */
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -18,33 +18,33 @@ import type { StoreAddress } from '../store/letters.ts';
 import type { EntityAnswer, QueryRequest } from './frames.ts';
 import { storePost } from './post-query.ts';
 
-/** What a query gets of the node that answers it. */
+/** What the serving node provides to a query. */
 export interface ServedKind {
   readonly kind: EntityKind;
   readonly store: StoreSession;
-  /** Null for a store that a program has wrapped. */
+  /** Null for a store that the application has wrapped. */
   readonly address: StoreAddress | null;
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly clock: Clock;
   readonly random: Random;
-  /** Of a message. A larger result fails as `too_large`. */
+  /** Maximum size of a message. A larger result fails as `too_large`. */
   readonly maxBytes: number;
-  /** Whether people shall not see the fields of that name. */
+  /** Whether fields with this name must be redacted. */
   isSecret(name: string): boolean;
-  /** The inbox has new rows for these entities, or may have them. */
+  /** Signals that the inbox has, or may have, new rows for these entities. */
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
 }
 
 interface Query {
   /**
-   * `args` come from another process, and have to be checked. The caller repeats a query until its
-   * time is over, when the store or a link fails. So a second run must do no harm.
+   * Runs the query. It must validate `args`, which come from another process. It must also be
+   * idempotent, because the caller retries until its timeout when the store or a link fails.
    *
    * @throws InvalidEntityOptionError and EntityError, which the caller gets as they are
    */
   run(served: ServedKind, args: unknown): Promise<unknown>;
-  /** `manages`: a guest needs `guestsMayManage`. */
+  /** For a query that `manages`, a guest needs `guestsMayManage`. */
   readonly effect: 'reads' | 'writes' | 'manages';
 }
 

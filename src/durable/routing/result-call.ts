@@ -1,6 +1,6 @@
 /**
- * The caller's side of `result()`. A request waits at the owner, and is repeated until the entity
- * has ended. An owner of an earlier release takes it for a request of the next state.
+ * The caller's side of `result()`: long-polls the owner until the entity has ended. An owner of an
+ * earlier release treats each poll as a request for the next state.
  */
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs } from '../../actors/association/deadlines.ts';
@@ -12,11 +12,11 @@ import type { ShownState } from '../entity/shown-state.ts';
 import { pause } from '../support/timers.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
-/** The pause before a request that would get the same answer at once. */
-const AGAIN_MS = 250;
-/** An earlier release does not report a creation in its inbox, so its poll gets this time. */
+/** Backoff before a retry that would otherwise get the same reply at once. */
+const RETRY_MS = 250;
+/** How long to wait for an earlier release to poll its inbox, as it reports no pending creation. */
 const INBOX_MS = 5_000;
-/** An earlier release sends only a message for an unreadable record, which contains this. */
+/** Earlier releases report an unreadable record only by an error message that contains this. */
 const UNREADABLE = 'The stored entity cannot be restored';
 
 export interface RequestOptions extends AskOptions {
@@ -25,7 +25,7 @@ export interface RequestOptions extends AskOptions {
 }
 
 export interface ResultRoute {
-  /** `kind/key`. */
+  /** The entity, as `kind/key`. */
   readonly entity: string;
   readonly clock: Clock;
   isRunning(): boolean;
@@ -42,10 +42,10 @@ export function resultSubject(entity: string): string {
 
 export class ResultCall {
   readonly #route: ResultRoute;
-  /** The life that the call waits for; undefined until an owner has found the entity. */
-  #life: unknown;
+  /** The generation that the call waits for; undefined until an owner has found the entity. */
+  #generation: unknown;
   #hasOwnerAnswered = false;
-  /** These two concern only owners of earlier releases. */
+  /** `#tag` and `#missingSince` are used only with owners of earlier releases. */
   #tag: number | null = NO_TAG;
   #missingSince: number | null = null;
 
@@ -67,17 +67,17 @@ export class ResultCall {
     }
   }
 
-  /** Null: ask again. */
+  /** Makes one long poll. Resolves to null if another is needed. */
   async #ask(until: number, signal: AskOptions['signal']): Promise<Result> {
     const route = this.#route;
     const { clock } = route;
     const hadEvents = route.hasEvents();
     const longestMs = route.isRunning() ? DURABLE.watchMs : DURABLE.askMs;
     const timeoutMs = Math.max(1, Math.min(longestMs, until - clock.now()));
-    // A notice of another life ends the request, which would wait for the wrong entity.
+    // Fail if the owner reports another generation, or the call would wait for the wrong entity.
     let noticed = (_life: unknown) => {};
     const replaced = new Promise<never>((_, reject) => {
-      noticed = (life) => this.#isSameLife(life) || reject(this.#error('forgotten'));
+      noticed = (life) => this.#isSameGeneration(life) || reject(this.#error('forgotten'));
     });
     try {
       const request = { type: 'result', tag: this.#tag } as const;
@@ -87,44 +87,44 @@ export class ResultCall {
       if (answer.type === 'state') return await this.#resultInState(answer);
       if (answer.type !== 'answer' || answer.value === undefined) return null;
       const { life, output } = fieldsOf(answer.value);
-      if (this.#isSameLife(life)) return { output };
+      if (this.#isSameGeneration(life)) return { output };
       throw this.#error('forgotten');
     } catch (error) {
       if (!(error instanceof EntityError)) throw error;
       const { reason } = error;
-      if (reason === 'not_found' && this.#life !== undefined) throw this.#error('forgotten');
-      const mayPass =
+      if (reason === 'not_found' && this.#generation !== undefined) throw this.#error('forgotten');
+      const isTransient =
         reason === 'timeout' ||
         (reason === 'not_found' && hadEvents) ||
-        // A kind that was served comes back after a restart. A misspelt one never does.
+        // A kind that was served returns after a restart. A misspelled kind never does.
         (reason === 'not_served' && this.#hasOwnerAnswered);
-      if (!mayPass) throw error;
+      if (!isTransient) throw error;
       if (clock.now() >= until) throw this.#error('timeout', error.cause);
-      if (reason !== 'timeout') await pause(clock, Math.min(AGAIN_MS, until - clock.now()));
+      if (reason !== 'timeout') await pause(clock, Math.min(RETRY_MS, until - clock.now()));
       return null;
     }
   }
 
-  #isSameLife(life: unknown): boolean {
+  #isSameGeneration(life: unknown): boolean {
     this.#hasOwnerAnswered = true;
-    // A node of format 1 reports null.
-    this.#life ??= life ?? null;
-    return life === null || life === this.#life;
+    // A node of format 1 reports null as the generation.
+    this.#generation ??= life ?? null;
+    return life === null || life === this.#generation;
   }
 
   async #resultInState({ tag, state, life }: ShownState): Promise<Result> {
     const { clock } = this.#route;
-    // The same tag says that nothing has changed for a while.
+    // An unchanged tag means that the long poll ended without a change.
     if (tag === this.#tag) return null;
     if (state === undefined) {
       this.#missingSince ??= clock.now();
-      const isGone = this.#life !== undefined || clock.now() - this.#missingSince >= INBOX_MS;
+      const isGone = this.#generation !== undefined || clock.now() - this.#missingSince >= INBOX_MS;
       if (isGone) throw this.#error('not_found');
-      await pause(clock, AGAIN_MS);
+      await pause(clock, RETRY_MS);
       return null;
     }
     this.#tag = tag;
-    if (!this.#isSameLife(life)) throw this.#error('forgotten');
+    if (!this.#isSameGeneration(life)) throw this.#error('forgotten');
     const { status, output, halted } = fieldsOf(state);
     if (status === 'done') return { output };
     if (typeof halted !== 'string') return null;

@@ -1,4 +1,4 @@
-/** The step "route": the requests of this node's program, on their way to entities anywhere. */
+/** Routes the application's requests from this node to entities on any node. */
 
 import type { Observable } from 'rxjs';
 import type { AskOptions } from '../../actors/association/association.ts';
@@ -40,7 +40,7 @@ import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './
 import type { QueryName, QueryResult } from './queries.ts';
 import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
 
-/** Idle channels stay, since the next request for the entity may follow soon. */
+/** Idle channels to keep, since another request for the same entity often follows soon. */
 const MAX_IDLE = 1_000;
 /** Requests that change nothing. */
 const READS: readonly EntityRequest['type'][] = ['read', 'next', 'result', 'query'];
@@ -49,7 +49,7 @@ export interface RouterHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;
-  /** Nothing has come of a `send`. */
+  /** Reports a failed `send` as a dead letter. */
   dead(entity: string, event: unknown, error: unknown): void;
   readonly post: EntityRouter['post'];
 }
@@ -68,14 +68,14 @@ export class Router implements EntityRouter {
   readonly #channels = new Map<string, Channel>();
   readonly #deadlines: Deadlines;
   readonly #acknowledgements = new Acknowledgements();
-  /** Begins the ids of this router's requests. */
+  /** Random prefix of this router's request ids. */
   readonly #name: string;
   #last = 0;
-  /** Idle channels are looked for at this size. */
+  /** Idle channels are evicted when `#channels` reaches this size. */
   #maxChannels = MAX_IDLE;
-  /** Requests without an outcome. */
+  /** Number of pending requests. */
   #open = 0;
-  /** Those of `send`, and the wait for their end. */
+  /** Number of pending `send` calls. `#sent` resolves when it reaches zero. */
   #sends = 0;
   #sent: Deferred<void> | null = null;
 
@@ -97,7 +97,7 @@ export class Router implements EntityRouter {
     return this.#ask(kind, key, event, options, undefined, valueIn);
   }
 
-  /** See `LiveKind.ask`. */
+  /** An ask that fails unless the entity's state meets `expect`. Used by `LiveKind.ask`. */
   askIf(
     kind: string,
     key: string,
@@ -260,12 +260,12 @@ export class Router implements EntityRouter {
 
   // ---- called by the node -----------------------------------------------------------------------
 
-  /** The owners of some shards have become known. */
+  /** Sends waiting requests, because the owners of some shards have become known. */
   routed(): void {
     for (const channel of [...this.#channels.values()]) channel.routed();
   }
 
-  /** Resolves when no `send` is under way, or after the time. Null when none is. */
+  /** Resolves when no `send` is pending, or after `limitMs`. Returns null if none is pending. */
   sent(limitMs: number): Promise<void> | null {
     if (this.#sends === 0) return null;
     this.#sent = new Deferred();
@@ -273,7 +273,7 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * The node has stopped, and its calls fail. Later calls, and watchers, wait for its next start.
+   * Fails pending calls because the node has stopped. Watchers and later calls wait for a restart.
    */
   stop(): void {
     this.mesh = null;
@@ -282,7 +282,7 @@ export class Router implements EntityRouter {
     this.#rest();
   }
 
-  /** Without a node and open requests, no timer has to keep the process alive. */
+  /** Lets the process exit once the node is stopped and no request is pending. */
   #rest(): void {
     if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
   }
@@ -316,7 +316,7 @@ export class Router implements EntityRouter {
     };
   }
 
-  /** `read` takes the answer, unless the request has failed. */
+  /** Sends a request, and resolves to what `read` extracts from a successful reply. */
   #request<TAnswer>(
     kind: string,
     key: string,
@@ -361,9 +361,9 @@ export class Router implements EntityRouter {
         noticed: options.noticed,
         unserved: (problem, delivered) => fail('not_served', delivered, problem),
         timedOut: (delivered, cause) =>
-          fail(this.#silence(kind), delivered, cause ?? this.#problemOf(kind, key)),
+          fail(this.#noReplyReason(kind), delivered, cause ?? this.#problemOf(kind, key)),
         answered: (answer, hasCopy) => {
-          // The entity must know a request again for as long as a copy may arrive.
+          // Acknowledge only if no duplicate can arrive, since the entity then drops the receipt.
           if (request.type === 'ask' && !hasCopy) this.#acknowledgements.add(about, request.callId);
           if (answer.type === 'failed') {
             return refused(errorOf(about, answer, { isRepeatable, subject }));
@@ -375,15 +375,15 @@ export class Router implements EntityRouter {
     });
   }
 
-  /** Only what changes the state needs an order. Reads come back when the store fails. */
+  /** Writes share one ordered channel. Reads have their own, as they bounce if the store fails. */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
-    // Neither a lane nor a kind has a slash, and a key may hold anything.
+    // The key comes last, because only the key can contain a slash.
     const lane = READS.includes(type) ? type : 'events';
-    // A query that the store holds up must not hold up the others.
+    // Each query gets its own channel, so that a slow one does not block the others.
     const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;
     const present = this.#channels.get(name);
     if (present) return present;
-    if (this.#channels.size >= this.#maxChannels) this.#forgetIdle();
+    if (this.#channels.size >= this.#maxChannels) this.#evictIdle();
     this.#last += 1;
     const shard = type === 'query' ? NO_SHARD : shardOf(key);
     const channel = new Channel(this, { kind, key, shard, number: this.#last });
@@ -391,7 +391,7 @@ export class Router implements EntityRouter {
     return channel;
   }
 
-  #forgetIdle(): void {
+  #evictIdle(): void {
     for (const [name, channel] of this.#channels) if (channel.isIdle) this.#channels.delete(name);
     this.#maxChannels = Math.max(MAX_IDLE, 2 * this.#channels.size);
   }
@@ -402,17 +402,17 @@ export class Router implements EntityRouter {
     return next;
   }
 
-  /** Why no answer came. */
-  #silence(kind: string): EntityErrorReason {
+  /** The error reason for a request that got no reply. */
+  #noReplyReason(kind: string): EntityErrorReason {
     if (this.mesh === null) return 'stopped';
     return this.mesh.routes.isServed(kind) ? 'timeout' : 'not_served';
   }
 
-  /** For example, that this node cannot reach the store. */
+  /** The likely cause of a timeout, such as an unreachable store or owner. Undefined if unknown. */
   #problemOf(kind: string, key: string): unknown {
-    const stranger = this.mesh?.routes.strangerOf(kind, shardOf(key));
-    if (stranger === undefined) return this.mesh?.routes.problemOf(kind);
-    const problem = `${stranger} has the entity, and this node has no connection to it`;
+    const unlinkedOwner = this.mesh?.routes.strangerOf(kind, shardOf(key));
+    if (unlinkedOwner === undefined) return this.mesh?.routes.problemOf(kind);
+    const problem = `${unlinkedOwner} has the entity, and this node has no connection to it`;
     return new Error(
       `${problem}: start both with common \`seeds\`, or with Cluster.start({ store })`,
     );
@@ -429,7 +429,7 @@ export class Router implements EntityRouter {
   }
 }
 
-/** How an error names a call that is no event. */
+/** The subject of the error message for a call that sends no event. */
 function subjectOf(request: EntityRequest, about: string): string | undefined {
   if (request.type === 'result') return resultSubject(about);
   return request.type === 'query' ? `The call ${request.name}() for ${about}` : undefined;

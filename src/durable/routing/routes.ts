@@ -1,7 +1,4 @@
-/**
- * Which node serves an entity, as far as this node knows. A wrong guess is answered by a better
- * one.
- */
+/** This node's cache of shard owners. A request sent to the wrong node returns with a redirect. */
 import type { Endpoint } from '../../actors/endpoints/endpoints.ts';
 import { readMessage } from '../ownership/messages.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
@@ -15,9 +12,9 @@ interface Route {
 }
 
 export class Routes {
-  /** Why this node has no link to the nodes of its store; undefined while it has. */
+  /** Returns why this node is isolated from the nodes of its store, or undefined if it is not. */
   whyApart: () => Error | undefined = () => undefined;
-  /** By kind and shard. */
+  /** The known owners, by kind and shard. */
   readonly #routes = new Map<string, Map<number, Route>>();
   /** The endpoints of all nodes, and the kinds that each serves. */
   readonly #endpoints = new Map<
@@ -27,16 +24,16 @@ export class Routes {
   /** The id of the store from which each kind was last announced. */
   readonly #lastStores = new Map<string, string>();
   #self: string | undefined;
-  /** Why this node does not serve a kind that it should. */
+  /** The error that keeps this node from serving a kind, by kind name. */
   readonly #problems = new Map<string, unknown>();
-  /** The nodes of lives, as they greet. */
-  readonly #lives = new Map<number, string>();
+  /** The node of each lease id, learned from `hello` messages. */
+  readonly #leaseHolders = new Map<number, string>();
 
   get nodes(): readonly string[] {
     return [...this.#endpoints.keys()];
   }
 
-  /** All that some node serves, sorted. */
+  /** The names of the kinds that any node serves, sorted. */
   get kinds(): readonly string[] {
     const all = [...this.#endpoints.values()].flatMap(({ kinds }) => [...kinds.keys()]);
     return [...new Set(all)].sort();
@@ -46,7 +43,7 @@ export class Routes {
     return this.#endpoints.get(node)?.endpoint;
   }
 
-  /** `except`: a node that does not count. */
+  /** Whether any node other than `except` serves the kind. */
   isServed(kind: string, except?: string): boolean {
     return [...this.#endpoints].some(([node, { kinds }]) => node !== except && kinds.has(kind));
   }
@@ -71,7 +68,7 @@ export class Routes {
     this.#problems.delete(kind);
   }
 
-  /** Undefined when some node serves the kind, and when nothing is known. */
+  /** Why no node serves the kind. Undefined if one does, or if the cause is unknown. */
   problemOf(kind: string): unknown {
     return this.isServed(kind) ? undefined : (this.#problems.get(kind) ?? this.whyApart());
   }
@@ -87,10 +84,11 @@ export class Routes {
     const { nodeId } = association;
     if (this.#endpoints.get(nodeId)?.endpoint.number !== number) return;
     this.#endpoints.delete(nodeId);
-    for (const [life, node] of this.#lives) if (node === nodeId) this.#lives.delete(life);
+    for (const [life, node] of this.#leaseHolders)
+      if (node === nodeId) this.#leaseHolders.delete(life);
   }
 
-  /** Newer epochs win: news may arrive late. */
+  /** Records an owner. The highest epoch wins, since messages may arrive out of order. */
   learn(kind: string, shard: number, node: string, epoch: number): void {
     const routes = this.#routes.get(kind) ?? new Map<number, Route>();
     if ((routes.get(shard)?.epoch ?? -1) <= epoch) routes.set(shard, { node, epoch });
@@ -98,20 +96,20 @@ export class Routes {
   }
 
   /**
-   * Owners tell each other of their shards; nodes that only ask listen. `owner`: the node of that
-   * life, if the sender has named it. Returns the node with new shards.
+   * Updates the routes from an ownership message. `owner` is the lease holder's node, if the sender
+   * named it. Returns the node that has new shards, or null.
    */
   heard(message: unknown, from: string, owner?: string): string | null {
     const news = readMessage(message);
-    if (news?.type === 'hello' && news.life !== null) this.#lives.set(news.life, from);
+    if (news?.type === 'hello' && news.life !== null) this.#leaseHolders.set(news.life, from);
     if (news?.type !== 'owner') return null;
-    const node = owner ?? this.#lives.get(news.life);
+    const node = owner ?? this.#leaseHolders.get(news.life);
     if (node === undefined) return null;
     for (const [kind, shard, epoch] of news.shards) this.learn(kind, shard, node, epoch);
     return node;
   }
 
-  /** The known owners of shards, with what each has of a kind. */
+  /** Yields each known owner with its shards, once per kind. */
   *owners(): Iterable<readonly [node: string, shards: readonly ShardClaim[]]> {
     for (const [kind, routes] of this.#routes) {
       const claims = new Map<string, ShardClaim[]>();
@@ -129,9 +127,8 @@ export class Routes {
   }
 
   /**
-   * The asked node has sent a request back, and may have named another one. A store that has lost
-   * commits has lower epochs, so what this node knew of the asked node, or of a lost one, gives
-   * way.
+   * Applies a redirect from `asked`, which may name the owner. The new route replaces one to
+   * `asked` or to a lost node whatever its epoch, because epochs fall when a store loses commits.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;
@@ -150,25 +147,25 @@ export class Routes {
     return owner !== undefined && this.#endpoints.has(owner) ? owner : undefined;
   }
 
-  /** The owner, if this node has no connection to it. */
+  /** The owner of the shard if this node has no link to it; otherwise undefined. */
   strangerOf(kind: string, shard: number): string | undefined {
     const owner = this.#routes.get(kind)?.get(shard)?.node;
     return owner !== undefined && !this.#endpoints.has(owner) ? owner : undefined;
   }
 
-  /** 0 for an unknown owner. */
+  /** The highest known epoch of the shard; 0 if its owner is unknown. */
   epochOf(kind: string, shard: number): number {
     return this.#routes.get(kind)?.get(shard)?.epoch ?? 0;
   }
 
-  /** For queries: this node if it serves the kind, else any that does. Format 1 knows none. */
+  /** Picks a node for a query, preferring this one. Nodes of format 1 do not support queries. */
   answererOf(kind: string, chance: number): string | undefined {
     const able = this.nodes.filter((node) => this.#endpoints.get(node)?.kinds.get(kind));
     if (able.length === 0) return this.guess(kind, chance);
     return able.find((node) => node === this.#self) ?? able[Math.floor(chance * able.length)];
   }
 
-  /** Any node that serves the kind. */
+  /** Picks any node that serves the kind. `chance` is a random number in [0, 1). */
   guess(kind: string, chance: number): string | undefined {
     const serving = [...this.#endpoints].filter(([, { kinds }]) => kinds.has(kind));
     return serving[Math.floor(chance * serving.length)]?.[0];

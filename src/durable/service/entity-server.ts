@@ -1,4 +1,4 @@
-/** The entities of one store that this node serves, during one life of the node. */
+/** Serves the entities of one store, for one run of this node from start to stop. */
 
 import type { Life } from '../../actors/actors.ts';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -58,20 +58,20 @@ import { CachedResult } from '../support/cached-result.ts';
 import { Alarm, pause } from '../support/timers.ts';
 import { waitForResult } from './result-wait.ts';
 
-/** After the asker has given up, in case that a copy is on its way on a link that seems silent. */
+/** How long a duplicate may arrive after the caller's timeout, over a link that was stalled. */
 const REPEATED_FOR_MS = 20_000;
-/** Between two looks at who owns the shards of a kind. */
-const LOOK_MS = 20;
-/** An asker hears that nothing has changed before it gives up. */
+/** Interval for polling the shard owners of a kind. */
+const POLL_MS = 20;
+/** A long poll replies "no change" after this share of the caller's timeout. */
 const WATCH_SHARE = 0.8;
-/** Between two looks at the requests that wait in queues. */
+/** Interval for checking queued requests for timeouts. */
 const SWEEP_MS = 500;
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
-  /** In the stores: one for each server of this process. */
+  /** The lease ids of all servers in this process, one for each. */
   readonly lives: Set<number>;
-  /** One for all servers of this process. */
+  /** Shared by all servers of this process. */
   readonly crashIsolation: CrashIsolation;
   readonly turns: NodePermits;
   readonly attempts: RunningAttempts;
@@ -79,11 +79,11 @@ export interface ServerHost {
   readonly idle: IdleCache;
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
-  /** Tells other nodes, and the servers of this process that get shards. */
+  /** Sends to other nodes, and to the servers of this process that receive shards. */
   say(message: OwnershipMessage, to: string | null): void;
   /** Whether the address of a node still answers. */
   probe(node: string): Promise<boolean>;
-  /** Requests may find an owner. */
+  /** Called when a shard has a new owner, so that waiting requests can be sent. */
   routed(): void;
 }
 
@@ -99,16 +99,16 @@ export class EntityServer {
   readonly #life: Life;
   readonly #host: ServerHost;
   readonly #form: RecordForm;
-  readonly #post: Relay;
+  readonly #postRelay: Relay;
   readonly #feeds: StoreFeeds;
-  readonly #forPeople: StoredKindHost;
+  readonly #forAdmin: StoredKindHost;
   readonly #forQueries: Omit<ServedKind, 'kind'>;
   readonly #listed = new Map<string, StoredKind>();
-  /** The kinds of which this node has told that another node has another store. */
+  /** Kinds for which a `StoresDifferError` was reported, so that it is reported only once. */
   readonly #split = new Set<string>();
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
-  /** Requests in the queues of entities, and those of them that only wait for an answer. */
+  /** `#queued` counts requests in entity queues; `#open`, those stored and awaiting a reply. */
   #queued = 0;
   #open = 0;
   #stopped: Promise<void> | null = null;
@@ -126,7 +126,7 @@ export class EntityServer {
     const ownership = () => this.ownership;
     const envelopes = new EnvelopeCodec();
     const posted: ServedKind['posted'] = (rows) => {
-      this.#post.posted(rows);
+      this.#postRelay.posted(rows);
       this.#feeds.posted(rows);
     };
     const isSecret = node.inventory?.isSecret ?? isSecretName;
@@ -138,7 +138,7 @@ export class EntityServer {
     this.#host = host;
     this.#form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
-    this.#post = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
+    this.#postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -163,8 +163,8 @@ export class EntityServer {
         dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
         posted,
         waiting: (kinds, packed) => {
-          this.#post.waiting(kinds);
-          this.#post.packed(packed);
+          this.#postRelay.waiting(kinds);
+          this.#postRelay.packed(packed);
           this.#feeds.waiting(kinds);
         },
         refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
@@ -207,7 +207,7 @@ export class EntityServer {
       isSecret,
       posted,
     };
-    this.#forPeople = {
+    this.#forAdmin = {
       ...this.#forQueries,
       table: this.table,
       ownerOf: (kind, key) => this.ownership.ownerOf(kind, shardOf(key)).node,
@@ -221,7 +221,7 @@ export class EntityServer {
 
   // ---- requests ---------------------------------------------------------------------------------
 
-  /** Keeps the order of the asker's channel, and puts the request into the queue of its entity. */
+  /** Checks that the request is next in its channel, and adds it to the queue of its entity. */
   answer(frame: RequestFrame, response: Response): void {
     const { kind, key, epoch, request, sequence } = frame;
     if (request.type === 'relay') return void this.#relay(kind, request, response);
@@ -231,7 +231,7 @@ export class EntityServer {
     if (turn === null) return response.answer(this.#elsewhere(kind, key));
     const respond: Respond = (outcome) => {
       const isMoved = outcome.type === 'moved';
-      if (request.type === 'read' || request.type === 'result') tellCause(outcome, response);
+      if (request.type === 'read' || request.type === 'result') notifyCause(outcome, response);
       if (request.type === 'forget') this.table.watchers.endings.erase(kind, key);
       const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
       if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
@@ -315,7 +315,7 @@ export class EntityServer {
     this.#queued += 1;
     if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
     entity.add(queued, {
-      // A node of format 1 waits for the end of its message however long that takes.
+      // A node of format 1 waits for the outcome of its message without a timeout.
       givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
       isRepeated,
       work,
@@ -357,7 +357,7 @@ export class EntityServer {
     const kind = this.table.kindOf(name);
     const answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
     if (answer.type !== 'moved') return response.answer(answer);
-    tellCause(answer, response);
+    notifyCause(answer, response);
     response.answer({ type: 'moved', node: null, epoch: 0, mayHaveRun: answer.mayHaveRun });
   }
 
@@ -365,7 +365,7 @@ export class EntityServer {
     const { uid, isGuest } = response.association;
     if (isGuest) return response.answer(failed('not_allowed', 'no', undefined));
     try {
-      response.answer({ type: 'answer', value: await this.#post.receive(kind, uid, request) });
+      response.answer({ type: 'answer', value: await this.#postRelay.receive(kind, uid, request) });
     } catch (error) {
       response.answer(failed('store', 'maybe', error));
     }
@@ -377,16 +377,16 @@ export class EntityServer {
     return this.#store.id;
   }
 
-  /** That node serves the kind from the store with this id. */
+  /** Reports a `StoresDifferError` if `node` serves the kind from another store or from a clone. */
   compare(kind: string, node: string, storeId: string): void {
     if (node === this.#host.mesh.self) return;
-    const tell = () => {
+    const report = () => {
       if (this.#split.has(kind)) return;
       this.#split.add(kind);
       this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
     };
-    if (storeId === this.storeId) this.ownership.clonedStores.expect(node, tell);
-    else tell();
+    if (storeId === this.storeId) this.ownership.clonedStores.expect(node, report);
+    else report();
   }
 
   serve(kind: EntityKind): void {
@@ -395,7 +395,7 @@ export class EntityServer {
     const { inventory } = this.#life.node;
     if (inventory === null) return;
     inventory.forget(`entity:${kind.name}`);
-    const listed = new StoredKind(kind, inventory, this.#forPeople);
+    const listed = new StoredKind(kind, inventory, this.#forAdmin);
     this.#listed.set(kind.name, listed);
     inventory.stored.set(`entity:${kind.name}`, listed);
   }
@@ -403,13 +403,13 @@ export class EntityServer {
   /** Resolves when the owners of all shards of the kind are known. */
   async start(kind: string): Promise<void> {
     const { clock } = this.#life.ports;
-    // Kinds that a program registers together begin together.
+    // Wait one tick, so that kinds that the application registers together start together.
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     for (const node of this.#host.mesh.routes.nodes) {
       if (node !== this.#host.mesh.self) this.ownership.peerUp(node);
     }
     await this.ownership.start();
-    while (!this.#stopped && !this.#isOwned(kind)) await pause(clock, LOOK_MS);
+    while (!this.#stopped && !this.#isOwned(kind)) await pause(clock, POLL_MS);
   }
 
   /** Hands a kind over to the other nodes that serve it. The other kinds stay. */
@@ -417,22 +417,22 @@ export class EntityServer {
     const { clock } = this.#life.ports;
     const { routes, self } = this.#host.mesh;
     const limitMs = this.table.handOverMs(kind);
-    const patienceMs = limitMs * GRACE_PERIOD_SHARE;
+    const gracePeriodMs = limitMs * GRACE_PERIOD_SHARE;
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
-    // Nodes with a newer version come first, and every version is newer.
-    this.ownership.serve(kind, 0, patienceMs);
+    // Shards move to nodes with a newer version, so announcing version 0 gives them all away.
+    this.ownership.serve(kind, 0, gracePeriodMs);
     const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
-    while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, LOOK_MS);
-    await this.table.withdraw(kind, Math.min(patienceMs, until - clock.now()));
+    while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, POLL_MS);
+    await this.table.withdraw(kind, Math.min(gracePeriodMs, until - clock.now()));
     this.#hide(kind);
   }
 
   #hide(kind: string): void {
     const { inventory } = this.#life.node;
     const machine = `entity:${kind}`;
-    // The program may have given the kind another store meanwhile.
+    // The application may have moved the kind to another store meanwhile.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);
@@ -447,11 +447,11 @@ export class EntityServer {
     return shards.map((shard) => this.ownership.ownerOf(kind, shard).node);
   }
 
-  /** Greets a node, which may only ask, and tells it what this node serves. */
+  /** Sends the shards of this server to a newly connected node, which may serve no entities. */
   meet(node: string): void {
     const { leaseId: life } = this.ownership;
     this.ownership.peerUp(node);
-    // Its nudges may have been lost.
+    // Poll the inbox: notifications from this peer may have been lost while it was disconnected.
     this.table.poll.soon();
     if (life !== null) this.#host.mesh.say(ownerMessage(life, this.table.shards), node);
   }
@@ -460,14 +460,14 @@ export class EntityServer {
     for (const kind of this.table.kinds) this.table.stopAttempts(kind);
   }
 
-  /** Hands everything over to other nodes, within the longest limit of its kinds. */
+  /** Hands all shards over to other nodes, within the longest `handOverMs` of the served kinds. */
   async leave(): Promise<void> {
     this.stopAttempts();
     this.#feeds.leave();
     await this.ownership.leave(this.table.handOverMs(null));
   }
 
-  /** This life of the node is over, or it serves no entities of this store any more. */
+  /** Called when the node stops, or no longer serves any kind from this store. */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
@@ -476,7 +476,7 @@ export class EntityServer {
   async #stop(): Promise<void> {
     for (const kind of this.table.kinds) this.#hide(kind);
     this.table.stop();
-    this.#post.stop();
+    this.#postRelay.stop();
     this.#sweep.stop();
     this.health.stop();
     const fed = this.#feeds.stop();
@@ -485,7 +485,7 @@ export class EntityServer {
     await this.#store.close();
   }
 
-  /** By this node, or one that this node can reach. */
+  /** Whether the owner of the entity is this node, or a node to which it has a link. */
   #isServed(kind: string, key: string): boolean {
     const { node: owner } = this.ownership.ownerOf(kind, shardOf(key));
     const { node } = this.#life;
@@ -506,9 +506,9 @@ export class EntityServer {
   }
 }
 
-/** The asker tries again, and names this cause if its time runs out. */
-function tellCause(outcome: Outcome | EntityAnswer, response: Response): void {
+/** Sends the cause of a failure to the caller, which retries and reports it if it times out. */
+function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;
-  // Each try brings a notice, and a text costs less than an error with its stack.
+  // Every retry sends a notice, and a string is cheaper than an error with its stack.
   response.notify('no', thrownText(outcome.cause));
 }

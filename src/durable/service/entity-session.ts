@@ -1,4 +1,4 @@
-/** The entities of one life of this node: those that it serves, by store, and the way to others. */
+/** The entities of one run of this node: a server for each store, and the routes to other nodes. */
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -15,9 +15,9 @@ import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { atMost, pause } from '../support/timers.ts';
 import { EntityServer, type ServerHost } from './entity-server.ts';
 
-/** Between two attempts to open a store that is away. */
+/** Delay between attempts to open an unavailable store. */
 const REOPEN_MS = 500;
-/** For the close of a store at the stop of the node. A store that is away must not hold it up. */
+/** Timeout for closing a store, so that an unavailable one cannot block shutdown. */
 const CLOSE_MS = 2_000;
 
 const ELSEWHERE: EntityAnswer = { type: 'moved', node: null, epoch: 0 };
@@ -31,9 +31,9 @@ interface Wanted {
 }
 
 export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'routed' | 'feeds'> {
-  /** A node has said which kinds it serves. */
+  /** Called when a node has announced which kinds it serves. */
   announced(): void;
-  /** This life of the node is over. */
+  /** Called when the node has stopped. */
   stopped(): void;
 }
 
@@ -42,24 +42,24 @@ export class EntitySession {
   readonly #life: Life;
   readonly #host: SessionHost;
   readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
-  /** Those that are open. */
+  /** The servers whose store is open. */
   readonly #opened = new Set<EntityServer>();
-  /** Of all servers. */
-  readonly #lives = new Set<number>();
-  /** By the name of the kind, from the call of `serve` to that of `stop`. */
+  /** The lease ids of all servers. */
+  readonly #leaseIds = new Set<number>();
+  /** Kinds by name, from the call of `serve` to the call of `stop`. */
   readonly #wanted = new Map<string, Wanted>();
-  /** By the name of each kind that this node serves. */
+  /** The server of each kind that this node serves, by kind name. */
   readonly #serving = new Map<string, EntityServer>();
-  /** Kinds that go to other nodes at this moment. */
+  /** Kinds that are being handed over to other nodes. */
   readonly #leaving = new Set<string>();
-  /** By store: the end of all stops, for which the next start waits. */
+  /** Resolves, for each store, when its pending stops are done. The next start waits for that. */
   readonly #stops = new Map<EntityStore, Promise<void>>();
   readonly #crashIsolation = new CrashIsolation();
-  readonly #turns = new NodePermits();
+  readonly #permits = new NodePermits();
   readonly #attempts: RunningAttempts;
   readonly #blocks: BlockReports;
   readonly #idle: IdleCache;
-  /** No store is opened any more. */
+  /** True once shutdown has started. No further store is opened. */
   #isLeaving = false;
 
   constructor(life: Life, host: SessionHost) {
@@ -73,7 +73,7 @@ export class EntitySession {
     this.#idle = new IdleCache(life.entityCacheBytes ?? defaultBudget(life.ports.heapLimitBytes));
     this.mesh = new EntityMesh(life.node, {
       serve: (frame, response) => {
-        const refusal = life.node.refusalOf(rightOf(frame.request), response.association);
+        const refusal = life.node.refusalOf(permissionFor(frame.request), response.association);
         const server = this.#serving.get(frame.kind);
         if (refusal !== null) response.answer(notAllowed(refusal));
         else if (server) server.answer(frame, response);
@@ -85,7 +85,7 @@ export class EntitySession {
       },
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
-        // Messages may wait for a kind in another store.
+        // Outgoing messages may have been waiting for a node that serves a kind in another store.
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
@@ -94,7 +94,7 @@ export class EntitySession {
       nodeGone: (node, isGuest) =>
         this.#each(({ ownership, table }) => {
           ownership.peerGone(node, isGuest);
-          // The node may have died between a write and its nudges.
+          // The node may have crashed after a write and before sending its inbox notifications.
           if (!isGuest) table.poll.soon();
         }),
       routed: host.routed,
@@ -145,13 +145,14 @@ export class EntitySession {
     }
   }
 
-  /** The node is about to stop, so no attempt of a step starts any more. */
+  /** Prevents new step attempts, because the node is about to stop. */
   stopAttempts(): void {
     this.#each((server) => server.stopAttempts());
   }
 
   /**
-   * Hands everything over and closes the stores. Requests learn the new owners until the goodbye.
+   * Hands all shards over and closes the stores. Until the node disconnects, it redirects requests
+   * to the new owners.
    */
   async leave(): Promise<void> {
     this.#isLeaving = true;
@@ -167,7 +168,7 @@ export class EntitySession {
     const store = this.#wanted.get(kind)?.store;
     this.#wanted.delete(kind);
     if (store === undefined) return;
-    // Until its turn comes, the program may give the kind another store.
+    // Look the server up now: the kind may move to another store while this stop is queued.
     const server = this.#serving.get(kind);
     const before = this.#stops.get(store) ?? Promise.resolve();
     this.#leaving.add(kind);
@@ -205,11 +206,11 @@ export class EntitySession {
           detail: `${kind} wait for the ${store.name} store: ${textOf(health.failure)}`,
         };
       }
-      // Without a life, the others took this node for dead, and it joins them again.
+      // Without a lease id, other nodes have ended this node's lease, and it is registering again.
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
-      // Shards are only given over links. So of two such nodes the later one has none.
+      // Shards are handed over only via links, so of two unlinked nodes the later one gets none.
       if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
         return {
           reason: 'entities',
@@ -234,7 +235,7 @@ export class EntitySession {
     if (isLast) await server.leave();
     else await server.withdraw(kind);
     for (const [name, of] of this.#serving) {
-      // The program may have given the kind another store meanwhile.
+      // The application may have moved the kind to another store meanwhile.
       if (of === server && (isLast || name === kind)) this.#serving.delete(name);
     }
     this.#announce();
@@ -257,12 +258,12 @@ export class EntitySession {
     if (present) return present;
     const opened = this.#open(store);
     this.#servers.set(store, opened);
-    // By the next call the store may have been repaired.
+    // Do not cache a failure: the store may be fixed by the next call.
     opened.catch(() => this.#servers.delete(store));
     return opened;
   }
 
-  /** Waits for a store that is away. Rejects when something has to be changed first. */
+  /** Retries while the store is unavailable. Rejects on an error that is not retryable. */
   async #open(store: EntityStore): Promise<EntityServer> {
     const { clusterName, ports } = this.#life;
     const { clock } = ports;
@@ -289,9 +290,9 @@ export class EntitySession {
     const { refTo, probe, routed } = this.#host;
     const server: EntityServer = new EntityServer(store, opened, this.#life, {
       mesh: this.mesh,
-      lives: this.#lives,
+      lives: this.#leaseIds,
       crashIsolation: this.#crashIsolation,
-      turns: this.#turns,
+      turns: this.#permits,
       attempts: this.#attempts,
       blocks: this.#blocks,
       idle: this.#idle,
@@ -313,8 +314,8 @@ export class EntitySession {
   }
 }
 
-/** The name under which a guest may make the request, or may not. */
-function rightOf(request: EntityRequest): string {
+/** The name of the permission that a guest needs for the request. */
+function permissionFor(request: EntityRequest): string {
   const manages = request.type === 'query' && queryOf(request.name)?.effect === 'manages';
   return manages ? 'manage' : request.type;
 }

@@ -20,14 +20,17 @@ export interface ResultWait {
   readonly kind: string;
   readonly key: string;
   readonly limitMs: number;
-  /** The entity exists and has not ended. With its life, the caller can detect a replacement. */
+  /**
+   * Called if the entity exists and has not ended. `life` identifies its generation, so that the
+   * caller can detect a replacement.
+   */
   found(life: string | null): void;
 }
 
-/** An answer without a value makes the caller ask again. */
+/** A reply without a value makes the caller repeat the request. */
 const AGAIN: Outcome = { type: 'answer', value: undefined };
 
-/** The value of an answer is `{ life, output }`. */
+/** Waits until the entity ends. A successful reply has the value `{ life, output }`. */
 export async function waitForResult(host: ResultHost, call: ResultWait): Promise<Outcome> {
   const { table } = host;
   const { kind, key, limitMs } = call;
@@ -47,12 +50,12 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }
 
-/** The columns show this without the cost of decoding the record. */
+/** Checks the status column, which is cheaper than decoding the record. */
 function mayHaveEnded({ row }: StoredEntity): boolean {
   return row?.columns.status !== 'active';
 }
 
-/** Null for an entity that is still at work, or missing. */
+/** The outcome of an entity that has ended or halted. Null if it is still active, or missing. */
 function endIn(shown: ShownState | Outcome): Outcome | null {
   if (shown.type !== 'state') return shown;
   const { status, output, halted } = fieldsOf(shown.state);
@@ -61,7 +64,7 @@ function endIn(shown: ShownState | Outcome): Outcome | null {
   return failed(shown.isUnreadable ? 'unreadable' : 'halted', 'no', new Error(halted));
 }
 
-/** Null if the entity may be about to begin. */
+/** The outcome for a key without a record. Null if the entity may be about to be created. */
 async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Outcome | null> {
   const { table, store } = host;
   const { key } = call;
@@ -74,8 +77,9 @@ async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Out
     if (inbox.length > 0) table.nudge(kind.name, key);
     if (inbox.length > 0 || kind.keepAwake.has(key)) return null;
   } catch (cause) {
-    const mayPass = cause instanceof StoreError && (cause.retryable || cause.reason === 'closed');
-    return mayPass ? { type: 'moved', cause } : failed('store', 'no', cause);
+    const isTransient =
+      cause instanceof StoreError && (cause.retryable || cause.reason === 'closed');
+    return isTransient ? { type: 'moved', cause } : failed('store', 'no', cause);
   }
   const ending = table.watchers.endings.get(kind.name, key);
   return (ending && endIn(shownState(ending, kind, host))) ?? failed('not_found', 'no', undefined);

@@ -4,9 +4,9 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { AttemptName, RunningAttempts } from '../machine/running-attempts.ts';
 import type { Stall } from '../ownership/stall-watch.ts';
 
-/** A block of three quarters of the lease can lose it. The report comes before that point. */
+/** Report blocks from this share of the lease on. At three quarters the lease can be lost. */
 const REPORTED_SHARE = 0.5;
-/** More names would not fit one line of a log. */
+/** Maximum of other steps named in a report, so that it fits on one log line. */
 const MAX_OTHER_STEPS = 4;
 
 export interface BlockReporter {
@@ -14,11 +14,11 @@ export interface BlockReporter {
   warn(warning: Warning): void;
 }
 
-/** One for all stores of a node, each of which notices the same stall. */
+/** Shared by all stores of a node, so that a stall that each of them detects is reported once. */
 export class BlockReports {
   readonly #attempts: RunningAttempts;
   readonly #reporter: BlockReporter;
-  /** The longest call of a step since the last stall. */
+  /** The step attempt that has blocked the event loop longest since the last stall. */
   #longest: { readonly attempt: AttemptName; readonly blockedMs: number } | null = null;
   #handledUntilMs = Number.NEGATIVE_INFINITY;
 

@@ -1,4 +1,4 @@
-/** The trouble of a kind, counted in its store. */
+/** Health statistics of a kind, counted in its store: halted, overdue and outdated entities. */
 import { causesOf } from '../../inventory/causes.ts';
 import {
   type FeedLag,
@@ -12,21 +12,23 @@ import type { StoreSession } from '../store/entity-store.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { atMost, pause } from '../support/timers.ts';
 
-/** The delays of a lost node run on another one within this time. */
+/** A timer counts as overdue after this long, which allows for the takeover from a lost node. */
 export const LATE_MS = 10_000;
-/** An idle node looks into its inbox only every 15 s, and a lost node may add to that. */
+/**
+ * A message is late after this long. Idle nodes poll every 15 s, and a takeover may add to that.
+ */
 const LATE_MESSAGE_MS = 60_000;
-/** Different texts that are put together by cause, which stops the event loop for some 30 ms. */
-const MAX_TEXTS = 2_000;
-/** More causes would be no summary. */
+/** Maximum of distinct error messages to group by cause. So many block the event loop for 30 ms. */
+const MAX_ERROR_MESSAGES = 2_000;
+/** Maximum of causes in the summary. */
 const MAX_CAUSES = 20;
-/** A page of versions stops SQLite for some 10 ms. */
+/** Rows per page of the version count. One page blocks SQLite for about 10 ms. */
 const VERSION_PAGE = 2_000;
-/** After each page the store has four times as long for other work. */
+/** After each page, the count sleeps this many times as long as the page took. */
 const VERSION_PAUSE = 4;
-/** So long an answer waits for the versions. A longer count goes on for later answers. */
+/** How long a reply waits for the version count. A longer count continues for later replies. */
 const VERSION_WAIT_MS = 500;
-/** A large kind without old versions gets new ones only through a rollback, so its count lasts. */
+/** How long a large kind's count of zero old versions is cached. Only a rollback can raise it. */
 const NONE_OLD_MS = 3_600_000;
 
 export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
@@ -40,14 +42,14 @@ export class KindHealth {
   readonly #versions: CachedResult<void>;
   #oldVersions: number | null = null;
   #noneOldUntil = Number.NEGATIVE_INFINITY;
-  #versionsBeganAt: number | null = null;
+  #versionsStartedAt: number | null = null;
 
   constructor(kind: CountedKind, store: KindHealthStore, clock: Clock) {
     this.#kind = kind;
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // This count reads the whole kind, and its alert waits for a day.
+    // No limit on the cache time: this count scans the whole kind, and its alert waits for a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });
@@ -65,12 +67,12 @@ export class KindHealth {
       sentBefore: this.#clock.wallNow() - LATE_MESSAGE_MS,
       maxRows: MAX_COUNTED,
       maxMessages: MAX_MESSAGES,
-      maxGroups: MAX_TEXTS,
+      maxGroups: MAX_ERROR_MESSAGES,
     });
     return { ...counts, causes: causesOf(groups).slice(0, MAX_CAUSES), feeds: await this.#feeds() };
   }
 
-  /** Also feeds that the kind declares no more, while steps wait for them. */
+  /** The lag of each feed, including feeds that are no longer declared but still have entries. */
   async #feeds(): Promise<readonly FeedLag[]> {
     const { name: own, feeds } = this.#kind;
     const lags = (await this.#store.feedLag()).filter(({ kind }) => kind === own);
@@ -90,7 +92,7 @@ export class KindHealth {
     const now = this.#clock.now();
     if (this.#kind.version === 1 || now < this.#noneOldUntil) return 0;
     const counted = this.#versions.get();
-    const waitMs = (this.#versionsBeganAt ?? now) + VERSION_WAIT_MS - now;
+    const waitMs = (this.#versionsStartedAt ?? now) + VERSION_WAIT_MS - now;
     if (waitMs > 0) await atMost(this.#clock, waitMs, counted);
     return this.#oldVersions;
   }
@@ -98,7 +100,7 @@ export class KindHealth {
   async #countVersions(): Promise<void> {
     const [clock, { name: kind, version }] = [this.#clock, this.#kind];
     let older = 0;
-    this.#versionsBeganAt = clock.now();
+    this.#versionsStartedAt = clock.now();
     try {
       for (let after = ''; ; ) {
         const sentAt = clock.now();
@@ -113,7 +115,8 @@ export class KindHealth {
       }
       this.#oldVersions = older;
     } catch {
-      // Readers see that the number is not known. The failure of the store is told with the rest.
+      // Null shows the count as unknown. The store failure itself is reported with the other
+      // counts.
       this.#oldVersions = null;
     }
   }

@@ -1,6 +1,6 @@
 /**
- * The entities of `keepAwake` that have no record. An entity that cannot begin is halted, but the
- * store has no row to mark, so counts of rows miss the entity.
+ * Finds the `keepAwake` entities that have no record. An entity that cannot start is halted, but
+ * the store has no row to mark, so row counts miss it.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';

@@ -1,4 +1,4 @@
-/** The entities of a kind for people: all that the store has, asleep or awake. */
+/** The operator's view of a kind: all entities in the store, asleep or awake. */
 import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { storedStepOf } from '../../inventory/history.ts';
@@ -52,21 +52,21 @@ export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   readonly table: Pick<EntityTable, 'look'>;
   /** The node that serves the entity, as far as this node knows. */
   ownerOf(kind: string, key: string): string | null;
-  /** Whether that node is in reach. */
+  /** Whether the owner of the entity is reachable from this node. */
   isServed(kind: string, key: string): boolean;
   /** The owner for each shard of the kind. */
   owners(kind: string): readonly (string | null)[];
-  /** Of the whole store, so its kinds share one count. */
+  /** The kinds that no node serves. All kinds of a store share this cached result. */
   readonly unserved: Pick<CachedResult<readonly Unserved[]>, 'get'>;
 }
 
-/** Open pages count each second. What is stuck stays so for longer. */
-const STUCK_KNOWN_MS = 5_000;
+/** Minimum cache time of a stuck count. Open pages poll each second, but it changes slowly. */
+const STUCK_CACHE_MS = 5_000;
 
-/** Of a history, and of the entities with one value of a field: a few screens. */
+/** Maximum of history entries, or of matches for a field value, to show: a few screens. */
 const MAX_SHOWN = 50;
 
-/** In place of a record that cannot be read. */
+/** Placeholder for a record that cannot be read. */
 const NO_ROOT: StoredActor = { status: 'error' };
 
 export class StoredKind implements StoredInstances {
@@ -76,9 +76,9 @@ export class StoredKind implements StoredInstances {
   /** Null for logic without states. */
   readonly #machine: MachineRecord | null;
   readonly #counts: CachedResult<KindTotals>;
-  readonly #trouble: KindHealth;
-  readonly #unbegun: MissingSingletons;
-  /** By the id of the state. */
+  readonly #health: KindHealth;
+  readonly #missingSingletons: MissingSingletons;
+  /** Cached counts of stuck entities, by state id. */
   readonly #stuck = new Map<string, CachedResult<StuckCount>>();
 
   constructor(kind: EntityKind, inventory: Inventory, host: StoredKindHost) {
@@ -87,9 +87,9 @@ export class StoredKind implements StoredInstances {
     this.#inventory = inventory;
     this.#host = host;
     this.#counts = new CachedResult(host.clock, () => host.store.count(kind.name));
-    this.#trouble = new KindHealth(kind, host.store, host.clock);
-    this.#unbegun = new MissingSingletons(kind, host.store, host.clock);
-    // So the chart is known while all entities sleep.
+    this.#health = new KindHealth(kind, host.store, host.clock);
+    this.#missingSingletons = new MissingSingletons(kind, host.store, host.clock);
+    // Register the machine now, so that its chart is known even while all entities sleep.
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
   }
 
@@ -117,8 +117,8 @@ export class StoredKind implements StoredInstances {
   }
 
   async trouble(): Promise<StoredTrouble> {
-    const [own, unserved] = await Promise.all([this.#trouble.get(), this.#host.unserved.get()]);
-    return this.#unbegun.addTo({ ...own, unserved });
+    const [own, unserved] = await Promise.all([this.#health.get(), this.#host.unserved.get()]);
+    return this.#missingSingletons.addTo({ ...own, unserved });
   }
 
   async overdue(): Promise<Readonly<Record<string, number>>> {
@@ -139,7 +139,7 @@ export class StoredKind implements StoredInstances {
     return shards;
   }
 
-  /** Entities that came into the state before this time may be stuck. */
+  /** Entities that entered the state before this wall-clock time may be stuck. */
   #stuckBefore(id: string): number {
     const { usualMs = null, stuckRule: patience } = this.#machine?.states.get(id) ?? {};
     const { declaredMs = null, isTimed = false } = patience ?? {};
@@ -149,7 +149,7 @@ export class StoredKind implements StoredInstances {
   #stuckIn(id: string): Promise<StuckCount> {
     const count = () => this.#countStuck(id);
     const stuck =
-      this.#stuck.get(id) ?? new CachedResult(this.#host.clock, count, { leastMs: STUCK_KNOWN_MS });
+      this.#stuck.get(id) ?? new CachedResult(this.#host.clock, count, { leastMs: STUCK_CACHE_MS });
     this.#stuck.set(id, stuck);
     return stuck.get();
   }
@@ -207,12 +207,12 @@ export class StoredKind implements StoredInstances {
       throw new Error('the node of the entity is lost, and another one has yet to take over');
     }
     const { body, due, columns, root: awake } = found;
-    const { envelope, record, misfit } = this.#read(key, body, awake !== null);
+    const { envelope, record, incompatibility } = this.#read(key, body, awake !== null);
     const { state, since } = envelope ?? columns;
     const { root = NO_ROOT, delays = [] } = record ?? {};
-    const halted = columns.halted ?? misfit;
+    const halted = columns.halted ?? incompatibility;
     const isUnreadable =
-      columns.halted === null ? misfit !== null : columns.status === 'unreadable';
+      columns.halted === null ? incompatibility !== null : columns.status === 'unreadable';
     const ids = this.#idsIn(state);
     const instance = awake && instanceOf(awake);
     const { offset, isSecret } = this.#inventory;
@@ -248,7 +248,7 @@ export class StoredKind implements StoredInstances {
     if (keepHistoryMs === null) return undefined;
     const since = Math.floor(clock.wallNow()) - keepHistoryMs;
     const steps: StoredStep[] = [];
-    // Large events fill a page with fewer steps.
+    // Large events can make a page short, so several reads may be needed.
     for (let after = Math.max(0, last - MAX_SHOWN); after < last; ) {
       const page = { after, limit: last - after, maxBytes: HISTORY.pageBytes };
       const rows = await store.history({ kind, key, since, ...page });
@@ -258,7 +258,9 @@ export class StoredKind implements StoredInstances {
     return { steps, earlier: Math.max(0, last - steps.length) };
   }
 
-  /** Only the type of the event leaves the node. A damaged entry must not hide the entity. */
+  /**
+   * Summarizes a transition, exposing only the event's type. A damaged entry shows as its error.
+   */
   #stepOf(key: string, { at, body }: HistoryRow): StoredStep {
     try {
       const { event, by, from, to } = readEntry(key, body);
@@ -268,7 +270,7 @@ export class StoredKind implements StoredInstances {
     }
   }
 
-  /** As much of a record as can be read. The store marks a misfit only when the entity wakes. */
+  /** Decodes what it can, and checks compatibility, which the store records only on waking. */
   #read(key: string, body: Uint8Array, isAwake: boolean) {
     const { form } = this.#host;
     let envelope: Envelope | undefined;
@@ -276,19 +278,19 @@ export class StoredKind implements StoredInstances {
     try {
       envelope = this.#host.envelopes.read(body);
       record = form.read(envelope.record);
-      // A migration may change the copy that it gets.
-      const fitted = isAwake
+      // Decode a second copy, because a migration may mutate the one that it gets.
+      const reconciled = isAwake
         ? null
         : reconcileRecord(form.read(envelope.record), envelope.version, this.#kind);
-      const misfits = fitted?.misfits.filter(halts) ?? [];
+      const misfits = reconciled?.misfits.filter(halts) ?? [];
       if (misfits.length > 0) throw unreadable(`${this.#kind.name}/${key}`, misfits);
-      return { envelope, record, misfit: null };
+      return { envelope, record, incompatibility: null };
     } catch (error) {
-      return { envelope, record, misfit: thrownText(error) };
+      return { envelope, record, incompatibility: thrownText(error) };
     }
   }
 
-  /** The ids of the active states, of a state as the store has it. */
+  /** The ids of the active states for a stored state string. */
   #idsIn(stored: string): readonly string[] {
     const value = valueIn(stored);
     const text = positionText(value);
@@ -300,7 +302,7 @@ export class StoredKind implements StoredInstances {
   }
 }
 
-/** `42` may be a text or a number in an index. */
+/** The index values that typed input can mean: `42` may be a string or a number. */
 function meaningsOf(typed: string): readonly unknown[] {
   const isLiteral =
     ['true', 'false', 'null'].includes(typed) || JSON.stringify(Number(typed)) === typed;
@@ -312,7 +314,7 @@ function instanceOf(actor: AnyActorRef): Instance | null {
   return recorder instanceof Instance ? recorder : null;
 }
 
-/** Running code has no time at which it ends. */
+/** The due time to display. Null for running work, which is stored as due at once. */
 export function delayIn(due: number | null): number | null {
   return due === AT_ONCE ? null : due;
 }

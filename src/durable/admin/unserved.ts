@@ -1,6 +1,4 @@
-/**
- * The kinds that a store has and that no node serves. The nodes of its other kinds tell of them.
- */
+/** Finds the kinds in a store that no node serves, so that the nodes of other kinds report them. */
 import type { Unserved } from '../../inventory/stored.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { feedOfQueue } from '../store/feed-session.ts';
@@ -10,7 +8,7 @@ export async function unservedIn(
   isServed: (kind: string) => boolean,
 ): Promise<readonly Unserved[]> {
   const found: Unserved[] = [];
-  // A misspelt kind has messages, and has never had shards. The queue of a feed is no kind.
+  // A misspelled kind has messages but no shards. A feed's queue counts for the feed's kind.
   const waiting = await store.waitingKinds();
   const addressed = new Set(waiting.map(({ kind }) => feedOfQueue(kind)?.kind ?? kind));
   for (const kind of new Set([...(await store.shards()).map(({ kind }) => kind), ...addressed])) {

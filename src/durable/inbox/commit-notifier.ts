@@ -1,30 +1,30 @@
 /**
- * Nobody tells a node when a transaction of the application commits: a `NOTIFY` would make all
- * commits take turns. So the node that has posted asks the owners to look into the inbox, a few
- * times with growing pauses. Their own polls find the posts of longer transactions.
+ * Speeds up posts made in an application's transaction. Nodes get no signal of its commit, since
+ * `NOTIFY` would serialize all commits. So the posting node asks the owners to poll the inbox a few
+ * times, with backoff. Their regular polls find the posts of longer transactions.
  */
 import type { Clock } from '../../ports.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** The pauses after the latest post. The poll of an owner goes on with a second. */
-const PAUSES_MS = [10, 40, 160, 640];
+/** Delays between notifications after the latest post. The owner then polls after a second. */
+const DELAYS_MS = [10, 40, 160, 640];
 
 export class CommitNotifier {
   readonly #mesh: Pick<EntityMesh, 'routes' | 'hint'>;
   readonly #alarm: Alarm;
-  /** The nodes to tell, by kind. */
+  /** The nodes to notify, by kind. */
   readonly #nodes = new Map<string, Set<string>>();
   #step = 0;
   #isStopped = false;
 
   constructor(mesh: Pick<EntityMesh, 'routes' | 'hint'>, clock: Clock) {
     this.#mesh = mesh;
-    this.#alarm = new Alarm(clock, () => this.#hint());
+    this.#alarm = new Alarm(clock, () => this.#notify());
   }
 
-  /** The inbox will have a row for the entity soon, or never. */
+  /** Schedules notifications for a row that appears in the inbox if its transaction commits. */
   expect(kind: string, key: string): void {
     const { routes } = this.#mesh;
     const owner = routes.ownerOf(kind, shardOf(key));
@@ -32,7 +32,7 @@ export class CommitNotifier {
     for (const node of owner === undefined ? routes.nodes : [owner]) nodes.add(node);
     this.#nodes.set(kind, nodes);
     this.#step = 0;
-    this.#plan();
+    this.#schedule();
   }
 
   stop(): void {
@@ -40,15 +40,15 @@ export class CommitNotifier {
     this.#alarm.stop();
   }
 
-  #hint(): void {
+  #notify(): void {
     for (const [kind, nodes] of this.#nodes) for (const node of nodes) this.#mesh.hint(node, kind);
     this.#step += 1;
-    this.#plan();
+    this.#schedule();
   }
 
-  #plan(): void {
-    const pauseMs = PAUSES_MS[this.#step];
-    if (pauseMs === undefined || this.#isStopped) this.#nodes.clear();
-    else this.#alarm.setWithin(pauseMs);
+  #schedule(): void {
+    const delayMs = DELAYS_MS[this.#step];
+    if (delayMs === undefined || this.#isStopped) this.#nodes.clear();
+    else this.#alarm.setWithin(delayMs);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Brings stored messages to their receivers. Within a store, the node of the receiver only needs a
- * nudge. To another store, messages travel in numbered batches, which any node may repeat.
+ * Delivers stored messages to their receivers. Within a store, it only notifies the receiver's
+ * node. To another store, it forwards messages in numbered batches, which any node may retry.
  */
 import { LRUCache } from 'lru-cache';
 import { MessagesWaitError } from '../../errors/durable.ts';
@@ -15,12 +15,12 @@ import type { RelayRequest } from '../routing/frames.ts';
 import type { RelayBatch, StoreSession } from '../store/entity-store.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** A deploy may leave a kind without a node for a moment. Longer waits are told. */
-const TELL_AFTER_MS = 10_000;
-/** For the answer to a part of a batch, and until the next attempt after a failure. */
-const ANSWER_MS = 10_000;
+/** Messages waiting longer than this are reported. A deploy may leave a kind unserved briefly. */
+const REPORT_AFTER_MS = 10_000;
+/** Timeout for the reply to one chunk of a batch. */
+const REPLY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
-/** Batches of which only some parts have come. Nearly all have a single part. */
+/** Maximum of partly received batches. Nearly all batches have a single chunk. */
 const MAX_UNFINISHED = 16;
 
 const NO_SEQUENCE = { channel: 0, turn: 0, place: 0 };
@@ -31,28 +31,28 @@ export interface RelayHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly mesh: EntityMesh;
-  /** Of a part of a batch. */
+  /** Maximum size of one chunk of a batch. */
   readonly maxBytes: number;
   ownership(): Pick<Ownership, 'ownerOf' | 'formatOf'>;
   troubled(kind: string, error: unknown): void;
 }
 
-/** The messages for a kind that has no node in this store. */
+/** The forwarding state for a kind that no node serves from this store. */
 interface Lane {
-  /** By `clock.now`: no batch has arrived since. Infinite once that was told. */
+  /** The `clock.now()` of the last progress. Infinity once the delay has been reported. */
   waitsSince: number;
-  isCarrying: boolean;
-  /** Messages may have come since the last batch was packed. */
+  isForwarding: boolean;
+  /** True if messages may have been added since the last batch was built. */
   hasMore: boolean;
 }
 
 export class Relay {
   readonly #host: RelayHost;
   readonly #lanes = new Map<string, Lane>();
-  /** The parts so far, by the sending node and the kind. */
+  /** The chunks received so far, by sending node, source and kind. */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
-  /** By kind, as `waitsSince` of a lane: of the batches that no node carries any more. */
-  #leftSince = new Map<string, number>();
+  /** When each kind's batch was first seen abandoned (see `packed`). Infinity once reported. */
+  #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
   #isStopped = false;
 
@@ -61,17 +61,17 @@ export class Relay {
     this.#retry = new Alarm(host.clock, () => this.waiting([...this.#lanes.keys()]));
   }
 
-  /** The store has these rows, or may have them. */
+  /** Notifies the owners of rows that were, or may have been, inserted, or forwards the rows. */
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void {
     const ownership = this.#host.ownership();
     const byKind = new Map<string, Set<string>>();
     for (const { kind, key } of rows) byKind.set(kind, (byKind.get(kind) ?? new Set()).add(key));
     for (const [kind, keys] of byKind) {
       if (isFeedKind(kind)) continue;
-      if (ownership.formatOf(kind) === null) this.#carry(kind);
+      if (ownership.formatOf(kind) === null) this.#forward(kind);
       const byNode = new Map<string, string[]>();
       for (const key of keys) {
-        // A node that gets the shard later looks into the inbox by itself.
+        // A shard without an owner needs no notification: its next owner polls the inbox.
         const { node } = ownership.ownerOf(kind, shardOf(key));
         if (node !== null && !byNode.get(node)?.push(key)) byNode.set(node, [key]);
       }
@@ -79,28 +79,30 @@ export class Relay {
     }
   }
 
-  /** All kinds for which the store has messages. */
+  /** Takes all kinds that have messages in the store, and forwards those served elsewhere. */
   waiting(kinds: readonly string[]): void {
     const ownership = this.#host.ownership();
     const stranded = kinds.filter((kind) => !isFeedKind(kind) && ownership.formatOf(kind) !== 2);
-    for (const [kind, { isCarrying }] of this.#lanes) {
-      if (!isCarrying && !stranded.includes(kind)) this.#lanes.delete(kind);
+    for (const [kind, { isForwarding }] of this.#lanes) {
+      if (!isForwarding && !stranded.includes(kind)) this.#lanes.delete(kind);
     }
-    for (const kind of stranded) this.#carry(kind);
+    for (const kind of stranded) this.#forward(kind);
   }
 
   /**
-   * All kinds with a batch on its way. If such a kind is now served from this store, the batch
-   * stays: it may have arrived in the other store, and later messages have overtaken it here.
+   * Takes all kinds with a batch in flight, and reports those now served from this store. Their
+   * batch stays: it may have arrived in the other store, and later messages have overtaken it here.
    */
   packed(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
     const left = kinds.filter((kind) => this.#host.ownership().formatOf(kind) === 2);
     const now = clock.now();
-    this.#leftSince = new Map(left.map((kind) => [kind, this.#leftSince.get(kind) ?? now]));
-    for (const [kind, since] of this.#leftSince) {
-      if (now - since < TELL_AFTER_MS) continue;
-      this.#leftSince.set(kind, Number.POSITIVE_INFINITY);
+    this.#abandonedSince = new Map(
+      left.map((kind) => [kind, this.#abandonedSince.get(kind) ?? now]),
+    );
+    for (const [kind, since] of this.#abandonedSince) {
+      if (now - since < REPORT_AFTER_MS) continue;
+      this.#abandonedSince.set(kind, Number.POSITIVE_INFINITY);
       const why =
         'they were on their way to another store, and go on when the kind is served from there again';
       troubled(kind, new MessagesWaitError(kind, why));
@@ -112,7 +114,7 @@ export class Relay {
     this.#retry.stop();
   }
 
-  /** Takes a part of a batch from another store. Resolves to the id of this one. */
+  /** Receives a chunk of a batch from another store. Resolves to the id of this store. */
   async receive(kind: string, from: string, part: RelayRequest): Promise<string> {
     const { store } = this.#host;
     const { source, offset, total, bytes } = part;
@@ -132,41 +134,41 @@ export class Relay {
     return store.id;
   }
 
-  #carry(kind: string): void {
+  #forward(kind: string): void {
     const { clock, mesh, troubled } = this.#host;
     const lane = this.#lanes.get(kind) ?? {
       waitsSince: clock.now(),
-      isCarrying: false,
+      isForwarding: false,
       hasMore: true,
     };
     this.#lanes.set(kind, lane);
     lane.hasMore = true;
-    if (lane.isCarrying || this.#isStopped) return;
-    const tell = (why: string, cause?: unknown) => {
-      if (clock.now() - lane.waitsSince < TELL_AFTER_MS || this.#isStopped) return;
+    if (lane.isForwarding || this.#isStopped) return;
+    const report = (why: string, cause?: unknown) => {
+      if (clock.now() - lane.waitsSince < REPORT_AFTER_MS || this.#isStopped) return;
       lane.waitsSince = Number.POSITIVE_INFINITY;
       troubled(kind, new MessagesWaitError(kind, why, { cause }));
     };
-    if (this.#host.ownership().formatOf(kind) === 1) return tell('an earlier release serves it');
+    if (this.#host.ownership().formatOf(kind) === 1) return report('an earlier release serves it');
     const node = mesh.routes.guess(kind, this.#host.random.float());
-    if (node === undefined) return tell('no node serves it');
-    lane.isCarrying = true;
-    this.#carryAll(kind, lane, node)
+    if (node === undefined) return report('no node serves it');
+    lane.isForwarding = true;
+    this.#forwardAll(kind, lane, node)
       .catch((cause) => {
-        tell(`${node} does not take them into its store`, cause);
+        report(`${node} does not take them into its store`, cause);
         if (!this.#isStopped) this.#retry.setWithin(RETRY_MS);
       })
       .finally(() => {
-        lane.isCarrying = false;
+        lane.isForwarding = false;
       });
   }
 
-  async #carryAll(kind: string, lane: Lane, node: string): Promise<void> {
+  async #forwardAll(kind: string, lane: Lane, node: string): Promise<void> {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // Usually the node has begun to serve the kind from this very store, and this node has yet to
-    // read that.
+    // An equal id usually means that the node has just started to serve the kind from this same
+    // store, and this node has not read that yet.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }
@@ -184,7 +186,7 @@ export class Relay {
       lane.hasMore = true;
       lane.waitsSince = clock.now();
     }
-    lane.isCarrying = false;
+    lane.isForwarding = false;
     this.#lanes.delete(kind);
   }
 
@@ -196,7 +198,7 @@ export class Relay {
       epoch: 0,
       sequence: NO_SEQUENCE,
       request,
-      timeoutMs: ANSWER_MS,
+      timeoutMs: REPLY_TIMEOUT_MS,
       isRepeated: false,
     };
     return new Promise((resolve, reject) => {
@@ -204,7 +206,7 @@ export class Relay {
         clock.clearTimeout(timer);
         reject(error ?? new Error('no answer came'));
       };
-      const timer = clock.setTimeout(() => fail(null), ANSWER_MS);
+      const timer = clock.setTimeout(() => fail(null), REPLY_TIMEOUT_MS);
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
           if (answer?.type !== 'answer')

@@ -1,17 +1,16 @@
 /**
- * Keeps the posts that wait in a transaction out of the next one on the same connection. When a
- * `Promise.all` rejects, the program rolls back and releases its client while posts still wait.
- *
- * Waiting posts send their statements without a pause, so one of them meets the end of the
- * transaction, and fails. All posts that were called before its last statement fail with it. A post
- * of the next transaction is called later, since it follows a `begin`.
+ * Keeps posts that are queued in one transaction from running in the next one on that connection.
+ * This could happen when a `Promise.all` rejects, and the application rolls back and releases its
+ * client. Queued posts send their statements back to back, so one of them hits the end of the
+ * transaction and fails. All posts called before its last statement fail with it. A post of the
+ * next transaction is called later, since it follows a `begin`.
  */
 import type { Transaction } from '../store/transaction.ts';
 
 export interface Turn {
-  /** For the statements of the post. */
+  /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
-  /** The post has waited for something else than a statement. */
+  /** Must be called after the post has awaited anything other than a statement. */
   waited(): void;
 }
 
@@ -19,7 +18,7 @@ export class WaitingPosts {
   readonly #failures = new WeakMap<Transaction, { through: number; error: unknown }>();
   #called = 0;
 
-  /** The result runs the work. Call it when the earlier posts of `tx` have ended. */
+  /** Returns a function that runs `work`. Call it when the earlier posts of `tx` have settled. */
   add(tx: Transaction, work: (turn: Turn) => Promise<void>): () => Promise<void> {
     this.#called += 1;
     const number = this.#called;

@@ -1,4 +1,4 @@
-/** The queries that list dead letters, send them again and discard them. */
+/** The queries that list, resend and discard dead letters. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -12,19 +12,19 @@ import type { DeadLetterPosition } from '../store/letters.ts';
 
 /** A refused message or post that the store keeps. */
 export interface EntityDeadLetter {
-  /** For `after`, `resend` and `discard`. A letter that is refused again gets another one. */
+  /** The id for `after`, `resend` and `discard`. If a resend is refused, it gets a new id. */
   readonly id: string;
   readonly key: string;
-  /** When it was refused. */
+  /** When the message was refused. */
   readonly at: Date;
-  /** As that of an `EntityError`. */
+  /** Why the message was refused, with the values of `EntityError.reason`. */
   readonly reason: string;
   readonly error: string;
-  /** `kind/key` for an event from an entity; else the `by` of the post, or null. */
+  /** The sender: `kind/key` for an entity, otherwise the `by` of the post, or null. */
   readonly by: string | null;
   /**
-   * Short, and with secrets hidden. A creation is `{ type: 'xstate.init', input }`. Null for bytes
-   * that are no event.
+   * The event, truncated and with secrets redacted. A creation is `{ type: 'xstate.init', input }`.
+   * Null if the stored bytes are not an event.
    */
   readonly event: unknown;
 }
@@ -39,17 +39,17 @@ interface Served {
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
 }
 
-/** A part of a page, which fits into a message. Only an empty one is the last. */
+/** Returns as much of a page as fits into one message. Only an empty result marks the end. */
 export async function listDeadLetters(served: Served, args: unknown) {
   const { key, after, limit } = fieldsOf(args);
   const rows = await served.store.deadLetters(served.kind.name, checkLimit(limit), {
     key: key === undefined ? undefined : checkKey(key),
-    after: after === undefined ? undefined : placeOf(after),
+    after: after === undefined ? undefined : positionOf(after),
   });
   const letters: EntityDeadLetter[] = [];
   let bytes = 0;
   for (const row of rows) {
-    const letter = letterOf(row, served);
+    const letter = deadLetterOf(row, served);
     bytes += Buffer.byteLength(JSON.stringify(letter));
     if (letters.length > 0 && bytes > served.maxBytes / 2) break;
     letters.push(letter);
@@ -57,7 +57,7 @@ export async function listDeadLetters(served: Served, args: unknown) {
   return letters;
 }
 
-/** Takes the oldest of the letters. The caller goes on with `lastId` until none is left. */
+/** Resends or discards the oldest batch. The caller repeats with `lastId` until none is left. */
 export async function takeDeadLetters(
   { kind, store, posted }: Served,
   args: unknown,
@@ -67,7 +67,7 @@ export async function takeDeadLetters(
   const taken = await store.takeDead({
     kind: kind.name,
     key: key === undefined ? undefined : checkKey(key),
-    places: ids === undefined ? undefined : placesOf(ids),
+    places: ids === undefined ? undefined : positionsOf(ids),
     lastId: Number.isSafeInteger(lastId) ? Number(lastId) : null,
     isResent,
   });
@@ -83,20 +83,21 @@ export function checkLimit(limit: unknown): number {
   throw new InvalidEntityOptionError(`${rule}, got ${preview(limit)}`);
 }
 
-function placesOf(ids: unknown): readonly DeadLetterPosition[] {
-  if (Array.isArray(ids) && ids.length <= DURABLE.maxLetters) return [...new Set(ids)].map(placeOf);
+function positionsOf(ids: unknown): readonly DeadLetterPosition[] {
+  if (Array.isArray(ids) && ids.length <= DURABLE.maxLetters)
+    return [...new Set(ids)].map(positionOf);
   const rule = `ids must be a list of at most ${DURABLE.maxLetters} ids`;
   throw new InvalidEntityOptionError(`${rule}, got ${preview(ids)}`);
 }
 
-function placeOf(text: unknown): DeadLetterPosition {
+function positionOf(text: unknown): DeadLetterPosition {
   const parts = typeof text === 'string' ? /^(0|[1-9]\d*)-([1-9]\d*)$/.exec(text) : null;
-  const place = { at: Number(parts?.[1]), id: Number(parts?.[2]) };
-  if (Number.isSafeInteger(place.at) && Number.isSafeInteger(place.id)) return place;
+  const position = { at: Number(parts?.[1]), id: Number(parts?.[2]) };
+  if (Number.isSafeInteger(position.at) && Number.isSafeInteger(position.id)) return position;
   throw new InvalidEntityOptionError(`${preview(text)} is no id of a dead letter`);
 }
 
-function letterOf(row: DeadLetterRow, { form, isSecret }: Served): EntityDeadLetter {
+function deadLetterOf(row: DeadLetterRow, { form, isSecret }: Served): EntityDeadLetter {
   const { key, at, id, reason } = row;
   const { by, event } = contentOf(row, form);
   const error = redactedError(row.error, event, isSecret);
@@ -118,7 +119,7 @@ function contentOf({ body, event }: DeadLetterRow, form: RecordForm) {
     if (message.type === 'answer') return { by: null, event: null };
     return { by: message.from, event: form.readEvent(message.event) };
   } catch {
-    // The letter was refused because it cannot be read, and its error says so.
+    // An unreadable message is listed without its event. Its stored error explains why.
     return { by: null, event: null };
   }
 }

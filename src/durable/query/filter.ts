@@ -1,4 +1,4 @@
-/** Checks the form of what a program passes to `list` and `count`. */
+/** Validates the arguments of `list` and `count`. */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
@@ -15,19 +15,23 @@ export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
   readonly limit: number;
 }
 
-const OF_COUNT = ['in', 'where', 'status', 'olderThanMs'];
-const OPTIONS = { count: OF_COUNT, list: [...OF_COUNT, 'after', 'limit'] };
+const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs'];
+const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, 'after', 'limit'] };
 const STATUSES = ['active', 'done', 'halted'] as const;
 
-/** Only a node with the kind knows its states and fields. @throws InvalidEntityOptionError */
+/**
+ * Checks types and ranges only. State and field names are checked by a node that has the kind.
+ *
+ * @throws InvalidEntityOptionError
+ */
 export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFilter {
-  const wrong = (reason: string) => new InvalidEntityOptionError(`${call}(): ${reason}`);
+  const invalid = (reason: string) => new InvalidEntityOptionError(`${call}(): ${reason}`);
   const must = (name: string, rule: string, value: unknown) =>
-    wrong(`${name} must be ${rule}, got ${preview(value)}`);
+    invalid(`${name} must be ${rule}, got ${preview(value)}`);
   if (!isOrdinaryObject(filter)) throw must('the filter', 'a plain object', filter);
   const given = fieldsOf(filter);
   const unknown = unknownName(Object.keys(given), OPTIONS[call]);
-  if (unknown !== null) throw wrong(unknown);
+  if (unknown !== null) throw invalid(unknown);
   const { where = {}, olderThanMs, after = '', limit = LISTS.pageItems } = given;
 
   const paths: readonly unknown[] | null = given.in === undefined ? null : [given.in].flat();
@@ -38,7 +42,7 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
     throw must('where', 'a plain object with values of the index', where);
   const fields = Object.entries(fieldsOf(where)).map(([field, value]): FieldValue => {
     const fault = indexFault(value);
-    if (fault !== null) throw wrong(`${preview(field)} in where is ${fault}`);
+    if (fault !== null) throw invalid(`${preview(field)} in where is ${fault}`);
     return { field, value: JSON.stringify(value) };
   });
   const status = STATUSES.find((each) => each === given.status) ?? null;
@@ -49,7 +53,7 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
     throw must('olderThanMs', 'a number of milliseconds from 0', olderThanMs);
   }
   const fault = after === '' ? null : keyFault(after);
-  if (fault !== null) throw wrong(`after is a key, and ${fault}`);
+  if (fault !== null) throw invalid(`after is a key, and ${fault}`);
   if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > LISTS.maxPageItems) {
     throw must('limit', `a whole number from 1 to ${LISTS.maxPageItems}`, limit);
   }

@@ -32,7 +32,7 @@ function isWhole(value: unknown, min: number, max: number): value is number {
   return typeof value === 'number' && Number.isInteger(value) && value >= min && value <= max;
 }
 
-/** See `ServedKind`. */
+/** The part of a `ServedKind` that the query uses. */
 interface Served {
   readonly kind: EntityKind;
   readonly store: StoreSession;
@@ -40,7 +40,7 @@ interface Served {
   readonly maxBytes: number;
 }
 
-/** The query of `history()`. The entries travel as they are stored, and the caller reads them. */
+/** The query behind `history()`. It returns the stored bytes, which the caller decodes. */
 export async function historyRows(
   { kind, store, clock, maxBytes }: Served,
   args: unknown,
@@ -55,17 +55,17 @@ export async function historyRows(
     kind: kind.name,
     key: checkKey(key),
     ...checkHistoryPage(page),
-    // The store removes old rows only each minute.
+    // Filter out expired rows, because the store deletes them only once a minute.
     since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
-    // The other half is for what surrounds the rows.
+    // Leave half of the message size for the frame around the rows.
     maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),
   });
   return rows.map(({ body }) => body);
 }
 
 /**
- * One page from a bare store, for tools without a node. It has whatever the store still holds, also
- * for a kind whose history is off.
+ * Reads one page directly from a store, for tools without a node. It returns whatever the store
+ * still holds, even for a kind whose history is off.
  *
  * @throws InvalidEntityOptionError, StoreError, UnreadableRecordError
  */

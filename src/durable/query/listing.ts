@@ -1,4 +1,4 @@
-/** Answers `list` and `count` from the store. No entity wakes for them. */
+/** Runs `list` and `count` against the store, without waking any entity. */
 import { EntityError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
@@ -19,7 +19,7 @@ import { valueIn } from './stored-states.ts';
 
 export interface ListHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes' | 'clock'> {
   readonly kind: EntityKind;
-  /** Of a message. */
+  /** Maximum size of a message. */
   readonly maxBytes: number;
 }
 
@@ -32,7 +32,7 @@ export interface ListedItem {
 /** As much of a page as one message holds. */
 export interface PagePart {
   readonly items: readonly ListedItem[];
-  /** The key after which more may follow; null at the end of the list. */
+  /** The key after which to continue; null at the end of the list. */
   readonly next: string | null;
 }
 
@@ -57,11 +57,11 @@ export async function countEntities(host: ListHost, args: unknown): Promise<numb
   return Listing.run(host, selection, (listing) => listing.count());
 }
 
-/** What the calls for one kind on one node share. */
+/** The state shared by all lists and counts of one kind on this node. */
 interface Shared {
   readonly shapes: Signatures;
   open: number;
-  /** Pages are loaded in turn: many at once would take the places of the reads for asks. */
+  /** Serializes page loads, so that they do not crowd out the store reads that asks need. */
   loading: Promise<unknown>;
 }
 
@@ -119,8 +119,11 @@ class Listing {
 
   async count(): Promise<number> {
     const { totals } = await search(this.#host, this.#conditions, '', null);
-    if (!totals.some((sort) => this.#selection.doubts(sort))) {
-      return totals.reduce((sum, sort) => sum + (this.#selection.takes(sort) ? sort.count : 0), 0);
+    if (!totals.some((group) => this.#selection.doubts(group))) {
+      return totals.reduce(
+        (sum, group) => sum + (this.#selection.takes(group) ? group.count : 0),
+        0,
+      );
     }
     let count = 0;
     for (let after: string | null = ''; after !== null; ) {
@@ -131,7 +134,9 @@ class Listing {
     return count;
   }
 
-  /** Records may change between the search and their load, so each is judged again. */
+  /**
+   * Loads part of a page. Each record is filtered again, as it may have changed since the search.
+   */
   async part(after: string, limit: number) {
     const { keys } = await search(this.#host, this.#conditions, after, limit);
     const sized = keys.map(({ key, bytes }) => ({ key, bytes: bytes + key.length }));
@@ -154,9 +159,13 @@ class Listing {
 
   #takes({ body, columns }: Loaded): boolean {
     if (!meets(columns, this.#conditions)) return false;
-    const sort = { state: columns.state, version: columns.version, isOld: columns.status === null };
-    if (!this.#selection.doubts(sort)) return this.#selection.takes(sort);
-    return this.#selection.takes({ ...sort, state: this.#host.envelopes.read(body).state });
+    const group = {
+      state: columns.state,
+      version: columns.version,
+      isOld: columns.status === null,
+    };
+    if (!this.#selection.doubts(group)) return this.#selection.takes(group);
+    return this.#selection.takes({ ...group, state: this.#host.envelopes.read(body).state });
   }
 }
 
@@ -180,7 +189,9 @@ function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
   }
 }
 
-/** A record that cannot be read is listed with what its columns say, and fails no page. */
+/**
+ * The state to list. An unreadable record falls back to its columns, and does not fail the page.
+ */
 export function stateOf(
   { body, columns }: Omit<Loaded, 'key'>,
   host: Omit<ListHost, 'maxBytes'>,

@@ -1,4 +1,4 @@
-/** Lists entities by the time at which they entered their state, for commands and the page. */
+/** Lists entities by the time at which they entered their state, for the CLI and its web page. */
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
@@ -12,7 +12,7 @@ import { type Criteria, Selection } from './selection.ts';
 import { isCut, type StateSource, valueIn } from './stored-states.ts';
 
 export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
-  /** Only the name, for a reader that has no machine. */
+  /** The kind, or only its name if the reader has no machine. */
   readonly kind: ListHost['kind'] | string;
   /** Null without a machine, and for logic without states. */
   readonly chart: Chart | null;
@@ -52,7 +52,7 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
   return { rows: selected.flat(), last: found.length === limit ? (found.at(-1) ?? null) : null };
 }
 
-/** The row if it matches. Only a row whose columns cannot decide that has its record loaded. */
+/** Returns the row if it matches. Loads its record only if the columns cannot decide that. */
 async function select(
   host: OldestFirstHost,
   source: StateSource,
@@ -75,7 +75,7 @@ async function select(
   return takes(migrated, kind.version) ? [{ ...row, state }] : [];
 }
 
-/** Null for an unreadable record, which is listed with what its columns say. */
+/** The untruncated state from the record. Null if it is unreadable; the column is then used. */
 function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | null {
   try {
     return envelopes.read(body).state;
@@ -85,7 +85,7 @@ function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | 
 }
 
 /**
- * Resolves the name that an operator has typed. A state of the present machine is matched after
+ * Resolves the name that an operator has typed. A state of the current machine is matched after
  * migrations. Any other name is matched as stored, so the states of old versions stay selectable.
  */
 async function statesNamed(
@@ -111,12 +111,14 @@ async function statesNamed(
   };
 }
 
-/** The first name may be the id of the machine, which is not stored, unless a state has it. */
+/**
+ * The first path segment is taken for the machine id, which is not stored, unless it is a state.
+ */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // `stored` has only the beginning of a very long state.
+    // Check `value` too, because `stored` has only a prefix of a very long state.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

@@ -1,4 +1,4 @@
-/** The caller's side of `list`: one page from as many messages as it needs. */
+/** The caller's side of `list`: assembles one page from as many replies as it needs. */
 import { withMatches } from '../../actors/refs/matches.ts';
 import { EntityError } from '../../errors/durable.ts';
 import { checkFilter } from './filter.ts';
@@ -23,7 +23,7 @@ export async function wholePage(
       if (part.next === null) break;
       after = part.next;
     } catch (error) {
-      // A migration may enlarge a record, and this process may have a lower limit than the other.
+      // Retry with fewer items: a migration may enlarge records, or our size limit may be lower.
       if (!EntityError.is(error) || error.reason !== 'too_large' || wanted === 1) throw error;
       most = Math.ceil(wanted / 4);
     }

@@ -1,7 +1,7 @@
 /**
- * Chooses the indexes for a search. Statistics cannot tell whether a state or a value is rare, so
- * the indexes take turns, with more steps in each round, until one of them comes to its end. That
- * costs a small multiple of the best choice.
+ * Chooses the index for a search. Statistics cannot show whether a state or value is rare, so the
+ * indexes are tried round-robin, with a growing row budget, until one scan completes. This costs a
+ * small multiple of the best choice.
  */
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -10,8 +10,8 @@ import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
 /**
- * Each key is covered by one statement, so an entity that changes meanwhile comes at most once.
- * Without a `limit`, the result has totals in place of keys.
+ * Finds the matching keys, or their totals if `limit` is null. Each key is covered by only one
+ * statement, so an entity that changes during the search appears at most once.
  *
  * @throws StoreError
  */
@@ -24,10 +24,10 @@ export async function search(
   const keys: Found['keys'][number][] = [];
   const totals: Found['totals'][number][] = [];
   let after = first;
-  for (let most: number = LISTS.firstSteps; ; most *= LISTS.growth) {
+  for (let budget: number = LISTS.firstSteps; ; budget *= LISTS.growth) {
     for (const along of indexesFor(conditions)) {
-      if (isWhole(along) && most > LISTS.maxSorted) continue;
-      const steps = isWhole(along) ? most : Math.min(most, LISTS.maxSteps);
+      if (isWhole(along) && budget > LISTS.maxSorted) continue;
+      const steps = isWhole(along) ? budget : Math.min(budget, LISTS.maxSteps);
       const left = limit === null ? null : limit - keys.length;
       const found = await store.find({ ...conditions, along, after, steps, limit: left });
       keys.push(...found.keys);
@@ -35,7 +35,7 @@ export async function search(
       if (found.reached === null || keys.length === limit) return { keys, totals };
       after = found.reached;
     }
-    // SQLite answers at once, and the entities of this node want their turn.
+    // SQLite is synchronous. Yield, so that the entities of this node can run.
     await pause(clock, 0);
   }
 }
@@ -44,7 +44,7 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // A field leads to fewer rows in the same order.
+  // A field index has the same order as the key index and fewer rows, so it always wins.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

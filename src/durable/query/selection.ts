@@ -23,9 +23,10 @@ export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'old
   /** Tests the state of an entity, after its migrations. Null accepts every state. */
   readonly isWanted: ((position: Position) => boolean) | null;
   /**
-   * What happens when the stored name of a state does not determine its present name, as after a
-   * migration by function. `refuse` throws `outdated`, which keeps the cost of a program's query
-   * predictable. `load` migrates each such record, so that a command also works during a deploy.
+   * What happens when the stored name of a state does not determine its current name, as after a
+   * migration by function. `refuse` throws `outdated`, which keeps the cost of an application's
+   * query predictable. `load` migrates each such record, so that a command also works during a
+   * deploy.
    */
   readonly ifUntraceable: 'refuse' | 'load';
 }
@@ -70,16 +71,18 @@ export class Selection {
     for (const state of states) {
       const others = writers
         .map((writer) => ({ ...writer, state }))
-        .filter((sort) => !this.doubts(sort) && !this.takes(sort));
+        .filter((group) => !this.doubts(group) && !this.takes(group));
       if (others.length === writers.length) skippedStates.push(state);
       else skippedSorts.push(...others.map(stateGroupId));
     }
-    // A state that began `olderThanMs` ago is old enough. None began before 1970.
+    // A state entered exactly `olderThanMs` ago matches. No timestamp is negative.
     const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
     return { kind: name, skippedStates, skippedSorts, fields, status, before };
   }
 
-  /** Whether only the record can show if the entity belongs to the selection. */
+  /**
+   * Whether the columns are insufficient, so that the record must be loaded to decide the match.
+   */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
@@ -91,19 +94,19 @@ export class Selection {
   }
 
   /** Tests what the store cannot: the state, and the status of format 1. @throws EntityError */
-  takes(sort: StateGroup): boolean {
-    if (!this.#needsState(sort.isOld)) return true;
-    const text = stateGroupId(sort);
-    const verdict = this.#verdicts.get(text) ?? this.#judge(sort);
+  takes(group: StateGroup): boolean {
+    if (!this.#needsState(group.isOld)) return true;
+    const text = stateGroupId(group);
+    const verdict = this.#verdicts.get(text) ?? this.#judge(group);
     this.#verdicts.set(text, verdict);
     return verdict;
   }
 
-  /** Includes every writer whose records the conditions must treat differently. */
+  /** The versions and formats of stored records, at least those that need different conditions. */
   async #writers(shapes: Signatures): Promise<readonly Writer[]> {
     const { fields, ifUntraceable } = this.#criteria;
     if (fields.length === 0 && !this.#needsState(true)) return [];
-    const stored = () => shapes.all((shape) => this.#faultOf(shape));
+    const stored = () => shapes.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
     // A record of any other version cannot be migrated, so it keeps the name of its state.
     const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
@@ -119,7 +122,7 @@ export class Selection {
 
   #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
-    // A node of another version may have begun to write since the shapes were read.
+    // A node of another version may have started writing since the signatures were read.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
     const position = positionOf(this.#kind, state, version);

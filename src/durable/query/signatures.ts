@@ -1,10 +1,9 @@
 /**
- * Finds out which versions and indexes the records of a kind have, without reading them each time.
- *
- * The first record that a life of a node stores comes with a note of its shape. So the notes name
- * all shapes, and perhaps some that are gone. The records are scanned only when a noted shape
- * would spoil a query, and once for records from before the notes. A scan that meets no record of
- * a shape removes those notes of it whose writers had ended when the scan began.
+ * Tracks the schema signatures (version and index names) of a kind's records, to avoid scans. The
+ * first write under each lease also stores a note of its signature, so the notes cover all
+ * signatures, and perhaps obsolete ones. Records are scanned only when a noted signature would
+ * invalidate a query, and once for records that predate the notes. A scan that finds no record with
+ * a signature deletes those notes of it whose leases had ended when the scan started.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -17,24 +16,24 @@ import { pause } from '../support/timers.ts';
 
 export interface Signature {
   readonly version: number;
-  /** Of format 1. */
+  /** True for a record of stored format 1. */
   readonly isOld: boolean;
   readonly names: readonly string[];
 }
 
-/** Why a query could miss a record of this shape; null if it cannot. */
+/** Returns why a query could miss a record with this signature, or null if it cannot. */
 export type Judge = (shape: Signature) => string | null;
 
-/** Says that a scan has seen all records from before the notes. */
+/** Marks that a scan has covered all records that predate the notes. */
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
 export class Signatures {
   readonly #kind: string;
   readonly #store: StoreSession;
   readonly #clock: Clock;
-  /** By shape: the last record that has spoiled a query. One read refuses the next query, too. */
+  /** The key that last invalidated a query, by signature. Checking it first can avoid a scan. */
   readonly #witnesses = new Map<string, string>();
-  /** Scans take turns, and most find that the one before has done their work. */
+  /** Serializes scans. Most then find that the previous one has done their work. */
   #scan: Promise<unknown> = Promise.resolve();
 
   constructor(kind: string, store: StoreSession, clock: Clock) {
@@ -43,21 +42,25 @@ export class Signatures {
     this.#clock = clock;
   }
 
-  /** At least the shapes of all records. @throws EntityError `outdated`, StoreError */
+  /**
+   * Returns a superset of the signatures of all records.
+   *
+   * @throws EntityError `outdated`, StoreError
+   */
   async all(judge: Judge): Promise<readonly Signature[]> {
-    const noted = sureShapes(await this.#store.shapes(this.#kind), judge);
+    const noted = notedSignatures(await this.#store.shapes(this.#kind), judge);
     if (noted !== null) return noted;
-    const scanned = this.#scan.then(() => this.#look(judge));
+    const scanned = this.#scan.then(() => this.#scanIfNeeded(judge));
     this.#scan = scanned.catch(() => {});
     return scanned;
   }
 
-  async #look(judge: Judge): Promise<readonly Signature[]> {
+  async #scanIfNeeded(judge: Judge): Promise<readonly Signature[]> {
     const before = await this.#store.shapes(this.#kind);
-    const noted = sureShapes(before, judge);
+    const noted = notedSignatures(before, judge);
     if (noted !== null) return noted;
-    await this.#askWitnesses(judge);
-    const found = await this.#shapesAfter('', judge);
+    await this.#recheckWitnesses(judge);
+    const found = await this.#signaturesAfter('', judge);
     const notes = before.notes.filter(({ shape }) => shape !== SCANNED.shape);
     const added = [...found]
       .filter((shape) => notes.every((note) => note.shape !== shape))
@@ -65,21 +68,21 @@ export class Signatures {
     const removed = notes.filter(({ shape, isGone }) => isGone && !found.has(shape));
     if (!before.isOpen && notes.length === before.notes.length) added.push(SCANNED);
     if (added.length + removed.length > 0) await this.#store.noteShapes(this.#kind, added, removed);
-    return [...found].map(shapeIn);
+    return [...found].map(parseSignature);
   }
 
-  async #askWitnesses(judge: Judge): Promise<void> {
+  async #recheckWitnesses(judge: Judge): Promise<void> {
     for (const [shape, key] of [...this.#witnesses]) {
-      if (judge(shapeIn(shape)) === null) continue;
+      if (judge(parseSignature(shape)) === null) continue;
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(shape);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
-      // `migrateAll` goes by key, so the next such record is likely to follow soon.
-      await this.#shapesAfter(key, judge);
+      // `migrateAll` works in key order, so the next outdated record probably follows this one.
+      await this.#signaturesAfter(key, judge);
     }
   }
 
-  async #shapesAfter(first: string, judge: Judge): Promise<ReadonlySet<string>> {
+  async #signaturesAfter(first: string, judge: Judge): Promise<ReadonlySet<string>> {
     const found = new Set<string>();
     let steps: number = LISTS.firstSteps;
     for (let after = first; ; steps = Math.min(steps * LISTS.growth, LISTS.maxSteps)) {
@@ -95,7 +98,7 @@ export class Signatures {
   }
 
   #check(shape: string, key: string, judge: Judge): void {
-    const fault = judge(shapeIn(shape));
+    const fault = judge(parseSignature(shape));
     if (fault === null) return;
     this.#witnesses.set(shape, key);
     throw outdated(this.#kind, `the entity ${preview(key)} ${fault}`);
@@ -108,15 +111,17 @@ export function outdated(kind: string, why: string): EntityError {
   return new EntityError(kind, 'outdated', 'no', { cause });
 }
 
-/** Null when the notes leave a doubt. */
-function sureShapes({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
+/**
+ * The signatures from the notes. Null if they are incomplete, or one would invalidate the query.
+ */
+function notedSignatures({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
   const texts = new Set(notes.map(({ shape }) => shape));
   if (!texts.delete(SCANNED.shape)) return null;
-  const shapes = [...texts].map(shapeIn);
+  const shapes = [...texts].map(parseSignature);
   return shapes.every((shape) => judge(shape) === null) ? shapes : null;
 }
 
-function shapeIn(text: string): Signature {
+function parseSignature(text: string): Signature {
   const [, names = ''] = text.split(':');
   return {
     version: Number.parseInt(text, 10),

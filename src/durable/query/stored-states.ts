@@ -1,4 +1,4 @@
-/** What the stored text of a state, of any version, means in the present machine. */
+/** Maps the stored state string of any version to the states of the current machine. */
 import type { AnyActorLogic, StateValue } from 'xstate';
 import { pathsOf } from '../../inventory/state-values.ts';
 import { DURABLE } from '../../limits.ts';
@@ -16,7 +16,7 @@ export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migr
 export interface Position {
   /** The state as it is stored, before any migration. */
   readonly stored: StateValue;
-  /** Of each state that the entity is in, with the states around it. */
+  /** The paths of all active states, including their ancestors. */
   readonly paths: readonly string[];
   readonly isFinal: boolean;
 }
@@ -28,7 +28,7 @@ export function statePathsOf({ machine: { source } }: EntityKind): readonly stri
   return nodes.filter(({ parent, type }) => parent && type !== 'history').map(pathString);
 }
 
-/** Why the states of that version cannot be told from their names; null if they can. */
+/** Why state names of that version cannot be mapped without loading records; null if they can. */
 export function traceFault(kind: StateSource, version: number): string | null {
   if (kind.machine === null || !isMachine(kind.machine.source)) return null;
   try {
@@ -41,7 +41,7 @@ export function traceFault(kind: StateSource, version: number): string | null {
   }
 }
 
-/** The column of a store has only the beginning of a very long state. */
+/** Whether the state was truncated to fit its column. */
 export function isCut(state: string): boolean {
   return state.length === Math.floor(DURABLE.maxStateBytes / 3) && valueIn(state) === state;
 }
@@ -55,7 +55,7 @@ export function valueIn(state: string): StateValue {
   }
 }
 
-/** For a version without a `traceFault`. */
+/** Resolves a stored state in the current machine. `traceFault` must be null for the version. */
 export function positionOf(kind: StateSource, state: string, version: number): Position {
   const source = kind.machine?.source;
   const stored = valueIn(state);
@@ -69,7 +69,7 @@ export function positionOf(kind: StateSource, state: string, version: number): P
     return { stored, paths: nodes.map(pathString), isFinal: isDone(coreOf(source).root, nodes) };
   } catch (error) {
     if (!(error instanceof IncompatibilityError)) throw error;
-    // An entity in a state that is gone is still in the states around that one.
+    // An entity in a removed state still counts as being in that state's ancestors.
     const paths = leaves.flatMap(({ path }) =>
       path.map((_, at) => path.slice(0, at + 1).join('.')),
     );

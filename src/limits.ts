@@ -144,6 +144,11 @@ export const FIXED = {
   maxHandshakeExtBytes: 256,
   /** A node warns after this long without any peer. Nodes started together connect sooner. */
   aloneAfterMs: 60_000,
+  /**
+   * How long `stopOnSignals` waits for HTTP requests. With a hand-over of 5 s, that fits into the
+   * 10 s after which Docker and Cloud Run kill a process.
+   */
+  httpDrainMs: 4_000,
   maxSecrets: 4,
   maxSecretLength: 255,
   /** An active attacker could guess a shorter secret. The node warns about one but still starts. */

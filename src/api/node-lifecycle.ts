@@ -50,6 +50,9 @@ export class NodeLifecycle {
   /** Settles the promise of the last start. Only its first call has an effect. */
   #starting: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null =
     null;
+  /** The promise of the last start. */
+  #lastStart: Promise<void> = Promise.resolve();
+  #releaseSignals: (() => void) | undefined;
   readonly #waitingForStop: (() => void)[] = [];
 
   constructor(ports: ClusterPorts, reports: Reports, rejectCalls: () => void) {
@@ -115,7 +118,11 @@ export class NodeLifecycle {
   /** See `LocalCluster.start`. */
   async start(config: ClusterConfig | StoreClusterConfig): Promise<void> {
     // A callback may start the node a second time before the chart has moved for the first start.
-    if (this.status !== 'stopped' || this.#node) throw new ClusterAlreadyStartedError();
+    if (this.status !== 'stopped' || this.#node) {
+      const isStopping = this.isLeaving || this.status === 'stopping';
+      if (config?.ifRunning === 'keep' && !isStopping) return this.#lastStart;
+      throw new ClusterAlreadyStartedError();
+    }
     const broken = this.#brokenError();
     if (broken) throw broken;
     const { allowPortZero, defaultHost, isGuest } = this.#ports;
@@ -136,6 +143,9 @@ export class NodeLifecycle {
     const started = new Promise<void>((resolve, reject) => {
       this.#starting = { resolve, reject };
     });
+    this.#lastStart = started;
+    if (resolved.stopOnSignals)
+      this.#releaseSignals = this.#ports.stopOnSignals?.(() => this.stop());
     this.chart.send({ type: 'start', options: startOptions(resolved, this.#ports.random) });
     // A callback may stop the node during a warning, so the node must have begun by then.
     this.#reports.warn(warningsFor(resolved, this.#ports.collector !== undefined));
@@ -240,6 +250,8 @@ export class NodeLifecycle {
     this.#incarnation = this.#node?.running?.nodes.self.incarnation ?? this.#incarnation;
     this.#node = null;
     this.isLeaving = false;
+    this.#releaseSignals?.();
+    this.#releaseSignals = undefined;
   }
 
   #rejectStart(status: 'stopping' | 'stopped'): void {

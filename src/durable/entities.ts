@@ -33,12 +33,16 @@ import {
   type NoKind,
 } from './kind.ts';
 import { LiveKind, liveKinds } from './live.ts';
-import { checkEntityOptions, type EntityOptions, type ServeOptions, storeIn } from './options.ts';
+import {
+  checkEntityOptions,
+  type EntityOptions,
+  type ServeOptions,
+  serveOptionsIn,
+} from './options.ts';
 import { checkFilter } from './query/filter.ts';
 import { wholePage } from './query/pages.ts';
 import type { HistoryEntry } from './record/step-entry.ts';
 import { EntityService } from './service/entity-service.ts';
-import type { EntityStore } from './store/entity-store.ts';
 import type { Transaction } from './store/transaction.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
@@ -230,14 +234,16 @@ export function entities(
   given: AnyKind | EntityOptions,
   more?: unknown,
 ): object {
-  const store = storeIn(more, isKind(given));
+  const serving = serveOptionsIn(more, isKind(given));
   const isGuest = internalsOf(cluster).actors.openLife?.isGuest === true;
   if (!isKind(given)) checkEntityOptions(given, isGuest);
   const service = serviceOf(cluster);
-  const started = serve(service, given, store);
+  const started = serve(service, given, serving);
   // Without an `await`, the first event reports the failure.
   started.catch(() => {});
   const { name } = given;
+  // With `ifServed: 'keep'`, the node may serve an earlier definition.
+  const kind = isKind(given) ? (service.kindOf(name) ?? definitionOf(given)) : null;
   const get = (key: string) => service.refTo(name, checkKey(key));
   const create = async (key: string, input: unknown, options?: CreateOptions) => {
     await service.router.create(name, checkKey(key), input, options);
@@ -259,7 +265,7 @@ export function entities(
       return service.router.query(name, 'count', { ...filter }, options);
     },
     feed: (feed: string, handler: Handler, options?: FeedOptions) => {
-      if (isKind(given)) return service.feed(definitionOf(given), feed, handler, options);
+      if (kind) return service.feed(kind, feed, handler, options, serving.ifServed);
       throw new InvalidEntityOptionError('feed() needs entities(cluster, kind), with `feeds`');
     },
     dropFeed: (feed: string) =>
@@ -267,21 +273,21 @@ export function entities(
     ...adminCalls(service.router, name),
     stop: given.machine === undefined ? async () => service.stop(name) : service.stopOf(name),
   };
-  const { machine } = given;
-  const version = machine && (given.version ?? 1);
-  const beginsWithEvent = !isKind(given) || definitionOf(given).input !== null;
-  const schema = isKind(given) ? definitionOf(given).schema : null;
+  const machine = kind?.machine.source ?? given.machine;
+  const version = machine && (kind?.version ?? given.version ?? 1);
+  const beginsWithEvent = kind?.input !== null;
+  const schema = kind?.schema ?? null;
   const definition = { name, machine, version, beginsWithEvent, schema };
-  liveKinds.set(handle, new LiveKind(definition, service.router));
+  liveKinds.set(handle, new LiveKind(definition, service.router, () => service.kindOf(name)));
   return handle;
 }
 
 function serve(
   service: EntityService,
   given: AnyKind | EntityOptions,
-  ownStore: EntityStore | null,
+  { store: ownStore, ifServed }: ServeOptions,
 ): Promise<void> {
-  if (isKind(given)) return service.serve(definitionOf(given), ownStore);
+  if (isKind(given)) return service.serve(definitionOf(given), ownStore ?? null, ifServed);
   const { machine, store } = given;
   if (machine === undefined || store === undefined) return service.started();
   return service.serve(entityKindOf({ ...given, machine }), store);

@@ -6,6 +6,7 @@ import { fieldsOf } from '../fields.ts';
 import type { Clock, Random } from '../ports.ts';
 import { checkKey } from './entity/checked-strings.ts';
 import type { Expectation } from './entity/expectation.ts';
+import type { EntityKind } from './entity/kind.ts';
 import type { ShownDelay, ShownState } from './entity/shown-state.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 import type { Router } from './routing/router.ts';
@@ -59,8 +60,10 @@ export class LiveKind implements Definition {
   readonly clock: Clock;
   readonly random: Random;
   readonly #router: Router;
+  readonly #served: () => EntityKind | undefined;
 
-  constructor({ name, machine, version, beginsWithEvent, schema }: Definition, router: Router) {
+  constructor(definition: Definition, router: Router, served: () => EntityKind | undefined) {
+    const { name, machine, version, beginsWithEvent, schema } = definition;
     this.name = name;
     this.machine = machine;
     this.version = version;
@@ -69,6 +72,13 @@ export class LiveKind implements Definition {
     this.clock = router.clock;
     this.random = router.random;
     this.#router = router;
+    this.#served = served;
+  }
+
+  /** The machine that the node serves for this version now: a hot reload may have replaced it. */
+  get servedMachine(): AnyActorLogic | undefined {
+    const served = this.#served();
+    return served?.version === this.version ? served?.machine.source : undefined;
   }
 
   /** An event without data as the machine gets it, after the schema of the kind. */

@@ -55,6 +55,13 @@ export interface ServeOptions {
    * Default: the store of `Cluster.start`.
    */
   readonly store?: EntityStore | undefined;
+  /**
+   * What to do if this node already serves the name, as after a hot reload. 'keep' ignores the new
+   * kind and store. 'replace' loads the entities again with them, by the time `started` resolves.
+   * Earlier handles and references keep working, and `feed` of the new handle keeps or replaces a
+   * running handler. Default: another machine or store is an error.
+   */
+  readonly ifServed?: 'keep' | 'replace' | undefined;
 }
 
 /** `kind/key` names one entity, so a kind has no slash. */
@@ -115,24 +122,28 @@ const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Ru
 };
 
 /**
- * The store in the third argument of `entities`, or null for the store of the node.
+ * Checks the third argument of `entities`.
  *
  * @throws InvalidEntityOptionError
  */
-export function storeIn(options: unknown, isOfKind: boolean): EntityStore | null {
-  const { store } = fieldsOf(options);
+export function serveOptionsIn(options: unknown, isOfKind: boolean): ServeOptions {
+  const { store, ifServed } = fieldsOf(options);
   if (!isOfKind) {
-    if (store === undefined) return null;
-    throw wrong('entities(cluster, kind, { store }) needs a kind from defineKind()');
+    if (store === undefined && ifServed === undefined) return {};
+    const option = store === undefined ? 'ifServed' : 'store';
+    throw wrong(`entities(cluster, kind, { ${option} }) needs a kind from defineKind()`);
   }
   // An ignored mistake would put the entities into the store of the node.
   if (hasFunctions(options, 'open')) throw wrong('pass the store as { store }');
-  const problem = unknownName(Object.keys(fieldsOf(options)), ['store']);
+  const problem = unknownName(Object.keys(fieldsOf(options)), ['store', 'ifServed']);
   if (problem !== null) throw wrong(problem);
-  if (store === undefined) return null;
+  if (ifServed !== undefined && ifServed !== 'keep' && ifServed !== 'replace') {
+    throw wrong(`ifServed must be 'keep' or 'replace', got ${preview(ifServed)}`);
+  }
+  if (store === undefined) return { ifServed };
   const [isStore, rule] = RULES.store;
   if (!isStore(store)) throw wrong(`store must be ${rule}, got ${preview(store)}`);
-  return store as EntityStore;
+  return { store: store as EntityStore, ifServed };
 }
 
 /** @throws InvalidEntityOptionError */

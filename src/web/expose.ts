@@ -86,7 +86,10 @@ export function expose(handle: unknown, rules: unknown): object {
   const exposed = Object.freeze({});
   exposures.set(exposed, {
     live,
-    machine,
+    get machine() {
+      const served = live.servedMachine;
+      return served && isMachine(served) ? served : machine;
+    },
     events: schemas,
     answers: new Map(
       Object.entries(fieldsOf(answers)).map(([type, shown]) => {

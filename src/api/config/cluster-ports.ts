@@ -18,6 +18,7 @@ import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';
 import { systemResolver } from '../../system/resolver.ts';
 import { runtimeOf, tlsProblem } from '../../system/runtime.ts';
+import { stopOnSignals } from '../../system/signals.ts';
 import { printToStderr } from '../../system/stderr.ts';
 import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
@@ -36,6 +37,8 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly warn: (message: string, code: string) => void;
   /** Prints a line of the log of a node without a `logger`. Undefined: nothing is printed. */
   readonly print?: ((line: string) => void) | undefined;
+  /** Calls `stop` on SIGTERM or SIGINT, until the returned function is called. */
+  readonly stopOnSignals?: ((stop: () => Promise<void>) => () => void) | undefined;
   /** Whether `port: 0`, for any free port, is accepted. It is meant for tests. */
   readonly allowPortZero: boolean;
   /** Whether the object is a guest, which does not listen. Default false. */
@@ -113,6 +116,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     advertise: systemAdvertise,
     warn: (message, code) => process.emitWarning(message, { code }),
     print: printToStderr,
+    stopOnSignals,
     allowPortZero: false,
     defaultHost: () => defaultBindHost(systemSources.interfaces()),
   };

@@ -113,6 +113,18 @@ export interface ClusterConfig {
    */
   readonly secretNames?: readonly string[] | undefined;
   /**
+   * With 'keep', a `start` of a node that is starting or running resolves when that node has
+   * started, and ignores the other options. That suits code that a development server runs again
+   * after each save. Default: it rejects with `ClusterAlreadyStartedError`.
+   */
+  readonly ifRunning?: 'keep' | undefined;
+  /**
+   * Stops the node on SIGTERM and SIGINT. Default false. Unless the application has its own
+   * listener for the signal, running HTTP requests get up to 4 s to finish first, and the process
+   * exits after the stop. A second signal ends the process at once.
+   */
+  readonly stopOnSignals?: boolean | undefined;
+  /**
    * Gets each event of `events$` as a line of text. By default only the failures of entities and
    * their stores are printed, to stderr. `false` turns that off.
    */
@@ -148,6 +160,7 @@ export interface ResolvedConfig extends NodeConfig {
   /** Null: plain TCP. */
   readonly tls: TlsSettings | null;
   readonly secretNames: readonly string[];
+  readonly stopOnSignals: boolean;
   readonly logger: Logger | false | undefined;
   readonly inspect: Inspector | undefined;
 }

@@ -35,7 +35,13 @@ export class Feeds {
   readonly stores = new Set<StoreFeeds>();
 
   /** @throws InvalidEntityOptionError */
-  add(kind: EntityKind, name: string, handle: Handler, options: FeedOptions = {}): Feed {
+  add(
+    kind: EntityKind,
+    name: string,
+    handle: Handler,
+    options: FeedOptions = {},
+    ifServed?: 'keep' | 'replace',
+  ): Feed {
     if (!kind.feeds.includes(name)) {
       const declared = kind.feeds.map((each) => preview(each)).join(', ') || 'none';
       throw new InvalidEntityOptionError(
@@ -46,14 +52,18 @@ export class Feeds {
       throw new InvalidEntityOptionError(`feed() needs a function, got ${preview(handle)}`);
     }
     const queue = feedKindOf(kind.name, name);
-    if (this.wanted.has(queue)) {
+    const present = this.wanted.get(queue);
+    if (present !== undefined && ifServed === undefined) {
       throw new InvalidEntityOptionError(
         `this node consumes ${preview(queue)} already, and each step goes to one handler: ` +
           'stop that one first, or declare a second feed',
       );
     }
-    const wanted = { handle, timeoutMs: timeoutIn(options) };
-    this.wanted.set(queue, wanted);
+    const timeoutMs = timeoutIn(options);
+    if (present === undefined || ifServed === 'replace') {
+      this.wanted.set(queue, { handle, timeoutMs });
+      for (const store of this.stores) if (present) void store.end(queue);
+    }
     for (const store of this.stores) store.adjust();
     let stopped: Promise<unknown> | undefined;
     const stop = async () => {

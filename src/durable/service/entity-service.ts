@@ -79,19 +79,29 @@ export class EntityService {
    *
    * @throws InvalidEntityOptionError when the node serves another machine of this name
    */
-  serve(kind: EntityKind, store: EntityStore | null): Promise<void> {
+  serve(kind: EntityKind, store: EntityStore | null, ifServed?: 'keep' | 'replace'): Promise<void> {
     const { name, machine } = kind;
     const present = this.#served.get(name);
+    if (present !== undefined && ifServed === 'keep') return this.#start(name, present.store);
     const isSame = present?.store === store && present.kind.machine.source === machine.source;
-    if (present !== undefined && !isSame) {
-      const advice = `call its stop() first, or entities(cluster, { name: '${name}' }) to ask`;
+    if (present !== undefined && !isSame && ifServed !== 'replace') {
+      const advice = `call its stop() first, or entities(cluster, { name: '${name}' }) to ask. For hot reload, pass { ifServed: 'replace' }`;
       throw new InvalidEntityOptionError(
         `this node serves '${name}' with another machine or store: ${advice}`,
       );
     }
     if (this.#session) this.#storeOf({ kind, store });
+    if (ifServed === 'replace' && (present?.kind !== kind || present.store !== store)) {
+      // Loaded entities would keep the old machine. The next start of the kind awaits this stop.
+      this.#session?.stop(name).catch(() => {});
+    }
     this.#served.set(name, { kind, store });
     return this.#start(name, store);
+  }
+
+  /** The definition that this node serves under the name. */
+  kindOf(name: string): EntityKind | undefined {
+    return this.#served.get(name)?.kind;
   }
 
   async #start(name: string, store: EntityStore | null): Promise<void> {

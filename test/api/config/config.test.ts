@@ -44,6 +44,8 @@ it('fills in every default', () => {
     store: null,
     lastPort: 4369,
     secretNames: [],
+    ifRunning: undefined,
+    stopOnSignals: false,
     logger: undefined,
     inspect: undefined,
     limits: LIMITS,
@@ -348,7 +350,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, leaseMs, entityCacheBytes, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, logger, inspect, limits, tls',
+        'leaveTimeoutMs, leaseMs, entityCacheBytes, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
     );
   });
 });

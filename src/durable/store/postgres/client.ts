@@ -67,7 +67,8 @@ export class Dialer {
   /** @throws StoreSetupError */
   constructor(pool: PostgresPool, callsListeners = true) {
     if (!isPool(pool)) {
-      const hint = 'Give postgresStore() a Pool of the package `pg`, not of pg-native.';
+      const hint =
+        'Give postgresStore() a connection string, or a Pool of the package `pg`, not of pg-native.';
       throw new StoreSetupError('postgres', 'invalid', 'this is not a pool of `pg`', hint);
     }
     this.#pool = pool;

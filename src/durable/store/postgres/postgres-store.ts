@@ -10,11 +10,12 @@ import { Connections, quoted } from './connections.ts';
 import { PostgresSession } from './postgres-session.ts';
 import { clustersIn, recordsIn } from './records.ts';
 import { find, prepareTables, schemaOfFormat1, type Tables } from './tables.ts';
+import { poolOf, schemaInUrl } from './url.ts';
 
 export interface PostgresStoreOptions {
   /**
    * The schema of the tables, spelled exactly as in PostgreSQL. It is created if it is missing.
-   * Default: the `search_path` of the connections decides.
+   * Default: the parameter `schema` of a connection string, or else the `search_path`.
    */
   readonly schema?: string;
 }
@@ -24,7 +25,10 @@ const RECORD_CONNECTIONS = 3;
 /** PostgreSQL truncates longer identifiers, so two different names could mean the same schema. */
 const MAX_NAME_BYTES = 63;
 
-const stores = new WeakMap<PostgresPool, Map<string | null, EntityStore>>();
+type StoresBySchema = Map<string | null, EntityStore>;
+
+const storesByPool = new WeakMap<PostgresPool, StoresBySchema>();
+const storesByUrl = new Map<string, StoresBySchema>();
 
 /**
  * Stores entities in PostgreSQL. A node opens up to five connections with the pool's configuration,
@@ -33,14 +37,20 @@ const stores = new WeakMap<PostgresPool, Map<string | null, EntityStore>>();
  * node's discovery entry. Each feed that the node consumes adds one connection, and one more for
  * retries.
  *
- * Calls with the same pool and schema return the same store.
+ * `database` is a pool of `pg`, or a connection string, for which the store loads `pg` when it is
+ * opened. Calls with the same `database` and schema return the same store.
  *
  * @throws StoreSetupError
  */
-export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions = {}): EntityStore {
-  const dialer = new Dialer(pool);
-  const schema = schemaIn(options);
-  const storesBySchema = stores.get(pool) ?? new Map<string | null, EntityStore>();
+export function postgresStore(
+  database: PostgresPool | string,
+  options: PostgresStoreOptions = {},
+): EntityStore {
+  const isUrl = typeof database === 'string';
+  const dialer = dialerOf(database);
+  const schema = schemaIn(options) ?? (isUrl ? schemaIn({ schema: schemaInUrl(database) }) : null);
+  const known = isUrl ? storesByUrl.get(database) : storesByPool.get(database);
+  const storesBySchema: StoresBySchema = known ?? new Map();
   let address: StoreAddress | null = null;
   const found = ({ id, database, schema }: Tables) => {
     address = { store: 'postgres', id, database, schema };
@@ -48,14 +58,26 @@ export function postgresStore(pool: PostgresPool, options: PostgresStoreOptions 
   const store = storesBySchema.get(schema) ?? {
     name: 'postgres',
     spansMachines: true,
-    open: (cluster, clock, how) => open(dialer, schema, cluster, clock, found, how),
+    open: async (cluster, clock, how) => open(await dialer(), schema, cluster, clock, found, how),
     addressOf: () => address,
     records: (cluster, kind, clock) => records(dialer, schema, cluster, kind, clock),
     clustersWith: async (kind, clock) =>
-      clustersIn(await readingConnection(dialer, schema, clock), kind),
+      clustersIn(await readingConnection(await dialer(), schema, clock), kind),
   };
-  stores.set(pool, storesBySchema.set(schema, store));
+  storesBySchema.set(schema, store);
+  if (isUrl) storesByUrl.set(database, storesBySchema);
+  else storesByPool.set(database, storesBySchema);
   return store;
+}
+
+/** @throws StoreSetupError */
+function dialerOf(database: PostgresPool | string): () => Promise<Dialer> {
+  if (typeof database !== 'string') {
+    const dialer = new Dialer(database);
+    return async () => dialer;
+  }
+  schemaInUrl(database);
+  return async () => new Dialer(await poolOf(database));
 }
 
 async function open(
@@ -83,14 +105,14 @@ async function open(
 }
 
 async function* records(
-  dialer: Dialer,
+  dialer: () => Promise<Dialer>,
   given: string | null,
   cluster: string,
   kind: string,
   clock: Clock,
 ) {
   checkCluster(cluster);
-  yield* recordsIn(await readingConnection(dialer, given, clock), cluster, kind);
+  yield* recordsIn(await readingConnection(await dialer(), given, clock), cluster, kind);
 }
 
 async function readingConnection(dialer: Dialer, given: string | null, clock: Clock) {

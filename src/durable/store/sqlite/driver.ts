@@ -39,17 +39,32 @@ export async function loadDriver(): Promise<Driver> {
   // `node:sqlite` is missing before Node.js 22.5, and needs a flag before 22.13.
   const builtIn = classIn(process.getBuiltinModule?.('node:sqlite'), 'DatabaseSync');
   if (builtIn !== null) return { name: 'node:sqlite', Database: builtIn };
-  // @ts-expect-error: an optional package, whose types need not be installed either.
-  const better = classIn(await import('better-sqlite3').catch(() => null), 'default');
+  const better = classIn(await importBetterSqlite(), 'default');
   if (better !== null) return { name: 'better-sqlite3', Database: better };
-  // biome-ignore lint/suspicious/noTsIgnore: the types are there only with the optional package.
-  // @ts-ignore
-  const module: unknown = await import('libsql').catch((cause: unknown) => {
-    throw new MissingPackageError('libsql', { cause });
-  });
-  const libsql = classIn(module, 'default');
+  const libsql = classIn(await importLibsql(), 'default');
   if (libsql === null) throw new MissingPackageError('libsql');
   return { name: 'libsql', Database: libsql };
+}
+
+async function importBetterSqlite(): Promise<unknown> {
+  // Turbopack treats an import as optional only inside a `try` block.
+  try {
+    // @ts-expect-error: an optional package, whose types need not be installed either.
+    return await import('better-sqlite3');
+  } catch {
+    return null;
+  }
+}
+
+/** @throws MissingPackageError */
+async function importLibsql(): Promise<unknown> {
+  try {
+    // biome-ignore lint/suspicious/noTsIgnore: the types are there only with the optional package.
+    // @ts-ignore
+    return await import('libsql');
+  } catch (cause) {
+    throw new MissingPackageError('libsql', { cause });
+  }
 }
 
 /** @throws MissingPackageError */

@@ -1,0 +1,67 @@
+/** The option `stopOnSignals`. All nodes of a process share one listener for each signal. */
+import { constants } from 'node:os';
+import { FIXED } from '../limits.ts';
+import { systemClock } from './clock.ts';
+import { HttpRequests } from './http-requests.ts';
+
+const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
+/** Global, because two copies of the package would each leave the exit to the other's listener. */
+const SHARED = Symbol.for('chartmesh.signals');
+
+type Signal = (typeof SIGNALS)[number];
+type Stop = () => Promise<void>;
+
+/** Calls `stop` on SIGTERM or SIGINT. Returns a function that cancels this. */
+export function stopOnSignals(stop: Stop): () => void {
+  const shutdown: Shutdown = Reflect.get(globalThis, SHARED) ?? new Shutdown();
+  return shutdown.add(stop);
+}
+
+class Shutdown {
+  readonly #stops = new Set<Stop>();
+  readonly #requests = new HttpRequests();
+  readonly #listener = (signal: Signal): void => void this.#run(signal);
+  #hasBegun = false;
+
+  constructor() {
+    Reflect.set(globalThis, SHARED, this);
+    // The listener must run first, to count those that the application has added with `once`.
+    for (const signal of SIGNALS) process.prependListener(signal, this.#listener);
+  }
+
+  add(stop: Stop): () => void {
+    this.#stops.add(stop);
+    return () => {
+      this.#stops.delete(stop);
+      if (this.#stops.size === 0 && !this.#hasBegun) this.#close();
+    };
+  }
+
+  async #run(signal: Signal): Promise<void> {
+    // Process 1 of a container would ignore a signal that it sends to itself.
+    if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
+    this.#hasBegun = true;
+    const endsProcess = process.listenerCount(signal) === 1;
+    if (endsProcess) await this.#drainRequests();
+    await Promise.allSettled([...this.#stops].map((stop) => stop()));
+    if (endsProcess) process.exit();
+    this.#close();
+  }
+
+  async #drainRequests(): Promise<void> {
+    const count = await this.#requests.drain(systemClock);
+    if (count === 0) return;
+    const message =
+      `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and will be cut off. ` +
+      'To wait longer, handle the signal yourself in place of `stopOnSignals`.';
+    process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
+    // Node.js prints a warning in a later turn.
+    await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
+  }
+
+  #close(): void {
+    Reflect.deleteProperty(globalThis, SHARED);
+    for (const signal of SIGNALS) process.off(signal, this.#listener);
+    this.#requests.close();
+  }
+}

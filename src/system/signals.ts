@@ -8,7 +8,7 @@ const SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 /** Global, because two copies of the package would each leave the exit to the other's listener. */
 const SHARED = Symbol.for('chartmesh.signals');
 
-type Signal = (typeof SIGNALS)[number];
+type Signal = NodeJS.Signals;
 type Stop = () => Promise<void>;
 
 /** Calls `stop` on SIGTERM or SIGINT. Returns a function that cancels this. */

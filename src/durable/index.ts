@@ -68,6 +68,12 @@ export { RepairError, type RepairErrorReason } from './repair-error.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
 export { type PostgresStoreOptions, postgresStore } from './store/postgres/postgres-store.ts';
+export {
+  fromDrizzle,
+  fromKysely,
+  fromPostgresJs,
+  fromPrisma,
+} from './store/postgres/transaction-adapters.ts';
 export { sqliteStore } from './store/sqlite/sqlite-store.ts';
 export type { Transaction } from './store/transaction.ts';
 export type { Finding, Progress, Report, Warning } from './versions/report.ts';

@@ -16,22 +16,32 @@ beforeAll(() => {
 });
 afterAll(() => consumer?.remove());
 
-function compile(moduleResolution: string, names: readonly string[]): readonly string[] {
-  const module = moduleResolution === 'bundler' ? 'preserve' : moduleResolution;
+const MODULES: Record<string, string> = { bundler: 'preserve', node10: 'commonjs' };
+
+function compile(moduleResolution: string, names: readonly string[], compiler?: string) {
+  const module = MODULES[moduleResolution] ?? moduleResolution;
   const compilerOptions = {
     ...{ target: 'es2022', module, moduleResolution, types: ['node'] },
-    ...{ strict: true, skipLibCheck: false, noEmit: true },
+    ...{ strict: true, skipLibCheck: moduleResolution === 'node10', noEmit: true },
   };
   consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
   const lines = names.map((name, n) => `export * as entry${n} from 'chartmesh${name.slice(1)}';\n`);
   consumer.write('main.ts', lines.join(''));
-  return consumer.tsc();
+  return consumer.tsc(compiler);
 }
 
 test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry', (resolution) => {
   expect(entries).toContain('./sharding/testing');
   // The compiler did look: it finds the one mistake, and only that.
   expect(compile(resolution, [...entries, './missing'])).toEqual([
+    expect.stringMatching(/^main\.ts\(10,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
+  ]);
+});
+
+// TypeScript 5 ignores `exports` with `"module": "commonjs"`. TypeScript 7 has no such mode.
+test('a CommonJS project with TypeScript 5 finds the types of each entry', () => {
+  const compiler = join(unpacked('typescript', '5.9.3'), 'bin/tsc');
+  expect(compile('node10', [...entries, './missing'], compiler)).toEqual([
     expect.stringMatching(/^main\.ts\(10,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
   ]);
 });

@@ -233,7 +233,7 @@ export class Poster {
     const { kind, key } = call;
     const own = this.#ownAddress(kind);
     // While a node is asked, a client of a pool may go on to the transaction of another caller.
-    const isMarked = own === null && isOfPg(tx);
+    const isMarked = own === null && isOfPostgres(tx);
     if (isMarked) await markTransaction(turn.tx);
     const address =
       own?.address ??
@@ -241,7 +241,7 @@ export class Poster {
       refuse('no_store');
     const row = this.#rowOf(call, own?.isSure ?? true);
     if (address.store === 'postgres') await insertWithPostgres(turn.tx, address, row, isMarked);
-    else if (isOfPg(tx)) refuse('other_database');
+    else if (isOfPostgres(tx)) refuse('other_database');
     else if (address.store === 'sqlite') await insertWithQuery(turn.tx, address, row);
     else await insertInMemory(tx, address.id, row);
     if (own && this.#isGuess(own.isSure)) this.#guess(kind, address.id);
@@ -379,7 +379,8 @@ function isTransaction(tx: unknown): tx is Transaction {
   return typeof query === 'function' && totalCount === undefined;
 }
 
-/** SQL of another store would spoil its transaction. */
-function isOfPg(tx: Transaction): boolean {
-  return typeof fieldsOf(tx).escapeIdentifier === 'function';
+/** True for a client of `pg` and for an adapter. SQL of another store would abort their transaction. */
+function isOfPostgres(tx: Transaction): boolean {
+  const { escapeIdentifier, dialect } = fieldsOf(tx);
+  return typeof escapeIdentifier === 'function' || dialect === 'postgres';
 }

@@ -1,10 +1,17 @@
 /** Posts in a transaction of the application, on PostgreSQL. */
+import { sql } from 'drizzle-orm';
 import { drizzle } from 'drizzle-orm/node-postgres';
 import { pgTable, text } from 'drizzle-orm/pg-core';
 import { CompiledQuery, Kysely, PostgresDialect } from 'kysely';
 import type pg from 'pg';
 import { describe, expect, test } from 'vitest';
-import { entities, postgresStore, type Transaction } from '../../../../src/durable/index.ts';
+import {
+  entities,
+  fromDrizzle,
+  fromKysely,
+  postgresStore,
+  type Transaction,
+} from '../../../../src/durable/index.ts';
 import { createGuest } from '../../../../src/index.ts';
 import { blockOf } from '../../../readme/blocks.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
@@ -212,6 +219,26 @@ describePostgres('a post in a transaction', () => {
     await expect.poll(() => next.items('a')).toEqual([1, 2]);
   });
 
+  test('keeps the order of calls that each adapt the transaction, in a schema with `$1`', async () => {
+    const { database, tabs, items } = await start({ schema: 'shop$1' });
+    const db = drizzle(await lab.client(database));
+    await db.transaction((trx) =>
+      Promise.all([
+        tabs.create('b', ANN, { tx: fromDrizzle(trx, sql) }),
+        ...[1, 2].map((n) => tabs.get('b').post(add(n), { tx: fromDrizzle(trx, sql) })),
+      ]),
+    );
+    await expect.poll(() => items('b')).toEqual([1, 2]);
+    expect(fromDrizzle(db, sql)).toBe(fromDrizzle(db, sql));
+  });
+
+  test('refuses an adapter of a client in place of its transaction, or of something else', async () => {
+    const { database, tab } = await start();
+    const tx = fromDrizzle(drizzle(await lab.client(database)), sql);
+    await expect(tab.post(add(1), { tx })).rejects.toMatchObject({ reason: 'not_open' });
+    expect(() => fromKysely({} as never, CompiledQuery)).toThrow('The `tx` is refused');
+  });
+
   test('of a feed counts only when its handler returns', async () => {
     await expectPostsOfFeed(await start({ schema: 'shop' }));
   });
@@ -223,7 +250,7 @@ describePostgres('a post in a transaction', () => {
       ['pg', blockOf('docs/posting.md', 'tx.release()')],
       ['Drizzle', blockOf('docs/posting.md', 'drizzle-orm')],
       ['Kysely', blockOf('docs/posting.md', 'kysely')],
-    ])('with %s is stored if and when its transaction commits', async (_, block) => {
+    ])('with %s is stored if and when its transaction commits', async (library, block) => {
       const database = await lab.database();
       const pool = lab.pool(database);
       lab.atEnd(() => pool.end());
@@ -231,8 +258,11 @@ describePostgres('a post in a transaction', () => {
       await pool.query('create table payments (id text unique initially deferred, "order" text)');
       const { orders, run, expectSettled } = await serveOrders(postgresStore(pool));
       await orders.create('o-17');
-      const db = new Kysely({ dialect: new PostgresDialect({ pool }) });
-      const names = { pool, db, drizzle, payments, CompiledQuery };
+      const db =
+        library === 'Kysely'
+          ? new Kysely({ dialect: new PostgresDialect({ pool }) })
+          : drizzle(pool);
+      const names = { pool, db, payments, sql, CompiledQuery, fromDrizzle, fromKysely };
       await run(block, names);
       await expect(run(block, names)).rejects.toThrow();
       await expectSettled(1);

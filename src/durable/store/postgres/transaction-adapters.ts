@@ -1,0 +1,99 @@
+/**
+ * Turns the PostgreSQL transactions of query libraries into a `tx`. The parameter types name only
+ * the public methods that are called, so that chartmesh depends on none of these libraries.
+ */
+import { TransactionError } from '../../../errors/stores.ts';
+import { fieldsOf } from '../../../fields.ts';
+import type { Transaction } from '../transaction.ts';
+
+/** One adapter per transaction, because posts keep their order only within one `tx` object. */
+const adapters = new WeakMap<object, Transaction>();
+
+/** Matches a parameter. Quoted names and strings match as a whole, since they may contain `$1`. */
+const PARAMETER = /"[^"]*"|'[^']*'|\$(\d+)/g;
+
+/**
+ * Adapts the client that Prisma passes to the callback of `$transaction`, on PostgreSQL.
+ *
+ * @throws TransactionError when the argument is not a Prisma client
+ */
+export function fromPrisma(tx: {
+  $queryRawUnsafe(text: string, ...values: unknown[]): PromiseLike<unknown>;
+}): Transaction {
+  return adapt(tx, '$queryRawUnsafe', (text, values) => tx.$queryRawUnsafe(text, ...values));
+}
+
+/**
+ * Adapts the transaction that Drizzle passes to the callback of `transaction`, on PostgreSQL.
+ * `sql` is the export of `drizzle-orm`.
+ *
+ * @throws TransactionError when the first argument is not a Drizzle transaction
+ */
+export function fromDrizzle<TSql>(
+  tx: { execute(query: NoInfer<TSql>): PromiseLike<unknown> },
+  sql: {
+    raw(text: string): TSql;
+    param(value: unknown): unknown;
+    join(chunks: never[]): unknown;
+  },
+): Transaction {
+  return adapt(tx, 'execute', (text, values) => {
+    const chunks: unknown[] = [];
+    let end = 0;
+    for (const { 0: match, 1: position, index } of text.matchAll(PARAMETER)) {
+      if (position === undefined) continue;
+      chunks.push(sql.raw(text.slice(end, index)), sql.param(values[Number(position) - 1]));
+      end = index + match.length;
+    }
+    chunks.push(sql.raw(text.slice(end)));
+    return tx.execute(sql.join(chunks as never[]) as TSql);
+  });
+}
+
+/**
+ * Adapts a Kysely transaction on PostgreSQL. `compiledQuery` is Kysely's export `CompiledQuery`.
+ *
+ * @throws TransactionError when the first argument is not a Kysely transaction
+ */
+export function fromKysely<TQuery>(
+  tx: { executeQuery(query: NoInfer<TQuery>): PromiseLike<unknown> },
+  compiledQuery: { raw(text: string, values: unknown[]): TQuery },
+): Transaction {
+  return adapt(tx, 'executeQuery', (text, values) =>
+    tx.executeQuery(compiledQuery.raw(text, values)),
+  );
+}
+
+/**
+ * Adapts the `sql` that postgres.js passes to the callback of `begin`.
+ *
+ * @throws TransactionError when the argument is not an `sql` of postgres.js
+ */
+export function fromPostgresJs(tx: {
+  unsafe(text: string, values: never[]): PromiseLike<unknown>;
+}): Transaction {
+  return adapt(tx, 'unsafe', (text, values) => tx.unsafe(text, values as never[]));
+}
+
+/** `run` resolves to the rows, or to an object with `rows`, depending on the driver. */
+function adapt(
+  tx: object,
+  method: string,
+  run: (text: string, values: unknown[]) => PromiseLike<unknown>,
+): Transaction {
+  if (typeof Reflect.get(Object(tx), method) !== 'function') {
+    throw new TransactionError('no_transaction');
+  }
+  const present = adapters.get(tx);
+  if (present) return present;
+  const adapter = {
+    dialect: 'postgres',
+    async query(text: string, values: unknown[] = []) {
+      const result = await run(text, values);
+      const rows = Array.isArray(result) ? result : fieldsOf(result).rows;
+      return { rows: Array.isArray(rows) ? rows : [] };
+    },
+  };
+  adapters.set(tx, adapter);
+  return adapter;
+}

@@ -4,7 +4,7 @@ import { StoreSetupError } from '../../../errors/stores.ts';
 import type { PostgresPool } from './client.ts';
 
 /** Returns null for a string that is no PostgreSQL URL. */
-export function parseUrl(text: string): URL | null {
+function parseUrl(text: string): URL | null {
   // `postgres://ann@/shop?host=/run/postgresql` names a socket, and is no URL without a host.
   const standard = text.replace(/^([^/]*\/\/[^/]*@)\//, '$1localhost/');
   const isUrl = /^postgres(ql)?:\/\//i.test(text) && !text.includes('#') && URL.canParse(standard);

@@ -17,6 +17,8 @@ export async function failureOf({ file, title }, edits) {
   check(edits);
   const options = {
     config: false,
+    // The tags are declared in the configuration file, which is not read here.
+    strictTags: false,
     watch: false,
     include: [file],
     testNamePattern: title,

@@ -50,6 +50,12 @@ export interface DeadLetter {
   readonly error?: unknown;
 }
 
+/**
+ * The events of entities' dead letters, so that the default log can hide their secrets in an error.
+ * They are kept apart from the letters, which must not show the content of a message.
+ */
+export const LETTER_EVENTS = new WeakMap<DeadLetter, unknown>();
+
 /** Enough to find the place in the code. Logs must not show the content of messages. */
 const MAX_TYPE_LENGTH = 100;
 

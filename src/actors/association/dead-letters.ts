@@ -1,5 +1,10 @@
 /** Counts and reports messages that were not delivered. */
-import { type DeadLetter, type DeadLetterReason, kindOf } from '../../inspect/dead-letter.ts';
+import {
+  type DeadLetter,
+  type DeadLetterReason,
+  kindOf,
+  LETTER_EVENTS,
+} from '../../inspect/dead-letter.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Counters } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
@@ -78,8 +83,10 @@ export class DeadLetters {
 
   #dead(head: LetterHead, message: unknown, error?: unknown): void {
     this.#counters.add('letters.dead');
-    const letter = { ...head, message: kindOf(message), count: 1 };
-    this.#report(error === undefined ? letter : { ...letter, error });
+    const fields = { ...head, message: kindOf(message), count: 1 };
+    const letter = error === undefined ? fields : { ...fields, error };
+    if (head.reason === 'entity') LETTER_EVENTS.set(letter, message);
+    this.#report(letter);
   }
 
   /**

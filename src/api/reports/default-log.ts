@@ -1,17 +1,19 @@
 /** What a node without a `logger` prints: the failures of entities that no caller hears of. */
+import { EntityError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
-import type { DeadLetter } from '../../inspect/dead-letter.ts';
+import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
+import { type IsSecret, redactedError } from '../../inventory/redaction.ts';
 import type { Clock, Timer } from '../../ports.ts';
-import { describe, type Redact, singleLine } from './log.ts';
+import { describe, singleLine } from './log.ts';
 
 export interface DefaultLogHost {
   readonly clock: Clock;
   /** `limits.reportIntervalMs`. */
   readonly intervalMs: number;
-  readonly redact: Redact;
+  readonly isSecret: IsSecret;
   print(line: string): void;
 }
 
@@ -43,7 +45,9 @@ export class DefaultLog {
   deadLetter(letter: DeadLetter): void {
     if (letter.reason !== 'entity') return;
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
-    this.#report(topic, { type: 'letter.dead', suppressed: 0, ...letter });
+    // With any other error the event could not be encoded, so it is not safe to traverse.
+    const refused = EntityError.is(letter.error) ? LETTER_EVENTS.get(letter) : undefined;
+    this.#report(topic, { type: 'letter.dead', suppressed: 0, ...letter }, refused);
   }
 
   /** Prints the pending counts. Later reports set no timer, which would keep the process alive. */
@@ -52,8 +56,9 @@ export class DefaultLog {
     this.#summarize();
   }
 
-  #report({ code, scope, subject }: Topic, event: ClusterEvent): void {
-    const { clock, intervalMs, print, redact } = this.#host;
+  /** `refused` is the event of a dead letter, whose secrets the error may quote. */
+  #report({ code, scope, subject }: Topic, event: ClusterEvent, refused?: unknown): void {
+    const { clock, intervalMs, print, isSecret } = this.#host;
     const key = `${code} ${scope}`;
     const suppressed = this.#limiter.admit(key, subject);
     if (suppressed === null) {
@@ -62,6 +67,7 @@ export class DefaultLog {
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
+    const redact = (text: string) => redactedError(text, refused, isSecret);
     print(`chartmesh [${code}] ${describe(event, redact)}`);
   }
 

@@ -11,7 +11,6 @@ import type { AnyActorRef } from 'xstate';
 import { oncePerTurn } from '../../actors/association/planned.ts';
 import type { DeadLetter } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
-import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStatus, NodeDownReason, NodeInfo } from '../../membership/node-info.ts';
@@ -68,11 +67,10 @@ export class Reports implements CoreOwner {
   begin(chart: AnyActorRef, { logger, inspect, limits, secretNames }: ReportConfig): void {
     const { clock, print } = this.#ports;
     const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
-    const redact = (text: string) => redactedText(text, isSecret);
     this.#logger = logger || undefined;
     this.#defaultLog =
       logger === undefined && print
-        ? new DefaultLog({ clock, print, redact, intervalMs: limits.reportIntervalMs })
+        ? new DefaultLog({ clock, print, isSecret, intervalMs: limits.reportIntervalMs })
         : null;
     this.inspector.attach(chart, inspect);
     this.#alarms = new Alarms(this.#ports.warn);

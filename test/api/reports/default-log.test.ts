@@ -10,6 +10,10 @@ const reject = ({ input }: { input: unknown }) => Promise.reject(input);
 const error = ({ event }: { event: Record<string, unknown> }) =>
   new Error(String(event.message ?? 'bank down'), { cause: event.cause });
 
+function refuse(message: string): never {
+  throw new Error(message);
+}
+
 const order: AnyStateMachine = setup({
   actors: {
     charge: fromPromise(reject),
@@ -28,6 +32,7 @@ const order: AnyStateMachine = setup({
         mail: { actions: 'mail' },
         text: { actions: 'text' },
         bad: { actions: assign(() => JSON.parse('')) },
+        sign: { actions: assign(({ event }) => refuse(`${event.user.password} is too short`)) },
       },
     },
     charging: { invoke: { src: 'charge', input: error } },
@@ -154,6 +159,23 @@ test('secrets are hidden, and control characters are escaped', async () => {
   expect(lines).toEqual([
     `chartmesh [ENTITY_HALTED] entity orders/o\\n\\u001b[31m is halted: Error: token=[hidden] voucher=[hidden] postgres://app:[hidden]@db\\u000d\\nforged. ${RETRY}`,
   ]);
+});
+
+test('the secrets of an event are hidden in the error of its dead letter', async () => {
+  const { lines, send } = await shop();
+  await send(['orders/o-1'], { type: 'sign', user: { password: 'hunter2' } });
+  expect(lines).toEqual([expect.stringContaining('took the event: [hidden] is too short')]);
+});
+
+test('an event with a getter that throws is printed as a dead letter', async () => {
+  const { lines, send } = await shop();
+  await send(['orders/o-1'], {
+    type: 'sign',
+    get user() {
+      return refuse('no user');
+    },
+  });
+  expect(lines).toEqual([expect.stringContaining('entity orders/o-1: dead letter "sign"')]);
 });
 
 describe('a flood', () => {

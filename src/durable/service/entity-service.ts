@@ -5,6 +5,7 @@ import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import type { Clock, ClusterStore, Counters, Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { Feeds } from '../feed/feeds.ts';
+import { EarlyPosts } from '../inbox/early-posts.ts';
 import { type Home, Poster } from '../inbox/poster.ts';
 import type { EventMessage } from '../record/message.ts';
 import { Router } from '../routing/router.ts';
@@ -42,6 +43,7 @@ export class EntityService {
   readonly #stops = new Map<string, Promise<void>>();
   #session: EntitySession | null = null;
   #poster: Poster | null = null;
+  readonly #earlyPosts: EarlyPosts;
   /** The present life of the node, or the last one. */
   #life: Life | null = null;
   readonly #waiting: ((session: EntitySession) => void)[] = [];
@@ -51,6 +53,7 @@ export class EntityService {
   constructor(host: ServiceHost) {
     const { actors, clock, counters, random } = host;
     this.#host = host;
+    this.#earlyPosts = new EarlyPosts(clock);
     this.router = new Router({
       clock,
       counters,
@@ -59,6 +62,7 @@ export class EntityService {
       post: (...call) => this.post('event', ...call),
     });
     actors.entities = this.router;
+    actors.servesKinds = () => this.#served.size > 0;
     actors.lives.add((life) => this.#begin(life));
     actors.membershipChanges.add(() => this.#standingChanged());
     actors.beforeLeaving.add(() => this.#leave());
@@ -196,8 +200,12 @@ export class EntityService {
     options?: EntityPostOptions,
   ): Promise<void> {
     try {
-      if (this.#poster === null) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
-      return this.#poster.post(type, kind, key, event, options ?? {});
+      if (this.#poster) return this.#poster.post(type, kind, key, event, options ?? {});
+      // A transaction does not wait for the start: it holds locks, and may end in the meantime.
+      if (options?.tx !== undefined) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
+      return this.#earlyPosts.hold(`${kind}/${key}`, options ?? {}, (remaining) =>
+        this.post(type, kind, key, event, remaining),
+      );
     } catch (error) {
       if (isDatabase(options?.tx)) throw error;
       return Promise.reject(error);
@@ -263,10 +271,13 @@ export class EntityService {
       storeOf: (kind) => this.#homeOf(kind),
     });
     router.mesh = session.mesh;
-    session.mesh.routes.whyApart = () =>
-      (this.#isHeldBack && this.#host.actors.listed?.problem) || undefined;
+    session.mesh.routes.whyApart = () => {
+      const { listed } = this.#host.actors;
+      return ((this.#isHeldBack || listed?.isVacant) && listed?.problem) || undefined;
+    };
     for (const served of this.#served.values()) this.#serveIn(session, served).catch(() => {});
     for (const resolve of this.#waiting.splice(0)) resolve(session);
+    this.#earlyPosts.release();
   }
 
   #running(): Promise<EntitySession> {

@@ -62,6 +62,8 @@ export interface StoreMembership {
   readonly status: MembershipStatus;
   /** Why a node is apart, or why a guest has no link, with the remedy. */
   readonly problem: Error | null;
+  /** True for a guest that has no link because the store lists no running node. */
+  readonly isVacant: boolean;
 }
 
 /** One life of this node, with its actors. */
@@ -85,6 +87,8 @@ export class Actors implements ActorNodeOwner {
   store: ClusterStore | null = null;
   /** Set by the cluster object. Null without a store. */
   listed: StoreMembership | null = null;
+  /** Whether the application has given this node a kind of entities to serve. */
+  servesKinds: () => boolean = () => false;
   /** Called after each change of `listed.standing`. */
   readonly membershipChanges = new Listeners<void>();
   /** Called with each new life of this node. */

@@ -40,7 +40,8 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  * Joins a cluster as a guest (a client). A guest reaches actors, names, groups, keys and entities
  * like a node, but no node dials, reports or awaits a guest. A guest keeps a link to one node, and
  * opens more links for messages to further nodes. Resolves once the guest knows all nodes and
- * names. The returned object has the members of `Cluster`.
+ * names. With a `store` that lists no running node it resolves, too, and the guest can post. The
+ * returned object has the members of `Cluster`.
  *
  * @throws ConnectError when no seed leads to a node that accepts the guest: `version` for an older
  * release, `busy` at `limits.maxGuests`
@@ -50,10 +51,14 @@ export function createGuest(config: AnyGuestConfig): Promise<LocalCluster> {
   return joinAsGuest(new LocalCluster({ ...systemPorts(), isGuest: true }), config);
 }
 
-/** `cluster`: a new object with the port `isGuest`. */
+/**
+ * `cluster` is a new object with the port `isGuest`. Without `mayBeAlone`, the call rejects when
+ * the store lists no running node.
+ */
 export async function joinAsGuest(
   cluster: LocalCluster,
   config: AnyGuestConfig,
+  { mayBeAlone = true } = {},
 ): Promise<LocalCluster> {
   const needless = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
   if (needless)
@@ -81,6 +86,9 @@ export async function joinAsGuest(
     // Many guests may start at once. A busy node is dialled again.
     if (!isMet() && refusal().reason === 'busy')
       await until(isMet, cluster, inside.clock, joinTimeoutMs);
+    // A guest of a store can post without a node, and links to the first node that starts.
+    if (!isMet() && mayBeAlone && failures.size === 0 && inside.actors.listed?.isVacant)
+      return cluster;
     if (!isMet()) {
       const error = refusal();
       await cluster.stop();

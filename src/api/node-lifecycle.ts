@@ -6,6 +6,7 @@ import {
   ClusterNotStartedError,
   ClusterStartError,
 } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import { RELEASE } from '../inspect/diagnosis.ts';
 import { Inventory } from '../inventory/inventory.ts';
 import { OWN } from '../inventory/machine-id.ts';
@@ -126,7 +127,8 @@ export class NodeLifecycle {
     const broken = this.#brokenError();
     if (broken) throw broken;
     const { allowPortZero, defaultHost, isGuest } = this.#ports;
-    const resolved = parseConfig(config, { allowPortZero, defaultHost: defaultHost?.(), isGuest });
+    const host = defaultHost?.(fieldsOf(config).store !== undefined);
+    const resolved = parseConfig(config, { allowPortZero, defaultHost: host, isGuest });
     this.#inventory.secretNames = resolved.secretNames;
     this.#encryption = new Encryption(this.#ports, resolved);
     this.#reports.begin(this.chart, resolved);
@@ -172,6 +174,8 @@ export class NodeLifecycle {
       settled: () => this.chart.send({ type: 'seed.settled', seed: STORE_SEED }),
       changed: () => actors.membershipChanges.notify(),
       refused,
+      servesKinds: () => actors.servesKinds(),
+      ipv6Host: () => this.#ports.ipv6Host?.(),
       warn: (warnings) => this.#reports.warn(warnings),
     });
     this.#listing = listing;

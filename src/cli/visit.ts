@@ -14,7 +14,7 @@ export async function visit({ secretAsSaved, ...config }: VisitConfig): Promise<
   const silent = { warn: () => {}, print: undefined };
   const guest = new LocalCluster({ ...systemPorts(), ...silent, isGuest: true });
   try {
-    return await joinAsGuest(guest, config);
+    return await joinAsGuest(guest, config, { mayBeAlone: false });
   } catch (error) {
     const isRefused = error instanceof ConnectError && error.reason === 'auth';
     if (!isRefused || secretAsSaved === undefined) throw error;

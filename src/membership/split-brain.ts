@@ -22,6 +22,23 @@ function outranks(a: Rank, b: Rank): boolean {
   return order === 0 ? a.uid < b.uid : order < 0;
 }
 
+/**
+ * A node that serves no kind adds this to its `founded`, and so ranks below all nodes that serve
+ * one. Earlier releases compare the same number, and come to the same result. It exceeds any date
+ * in milliseconds, and the sum is still a safe integer.
+ */
+const WITHOUT_KINDS = 2 ** 50;
+
+/** The `founded` that a node publishes and is ranked by. */
+export function rankedFounding(founded: number, servesKinds: boolean): number {
+  return servesKinds ? founded : founded + WITHOUT_KINDS;
+}
+
+/** The inverse of `rankedFounding`. */
+export function foundingOf({ founded }: Pick<Rank, 'founded'>): number {
+  return founded % WITHOUT_KINDS;
+}
+
 export interface Situation {
   readonly self: Rank;
   /** The store's entries, as last read, of the other nodes to which this node has no link. */

@@ -31,6 +31,9 @@ export interface AdvertiseSources {
 const ANYWHERE_IPV4 = '192.0.2.1';
 const ANYWHERE_IPV6 = '2001:db8::1';
 
+/** Unique local addresses (RFC 4193). */
+const PRIVATE_IPV6 = /^f[cd][0-9a-f]{2}:/i;
+
 /** Interfaces that other machines can hardly ever reach: bridges, containers, tunnels. */
 const VIRTUAL =
   /^(br|docker|podman|veth|virbr|vmnet|vbox|lxc|lxd|cni|cali|flannel|tun|tap|wg|utun|zt|tailscale|vethernet)/i;
@@ -73,9 +76,7 @@ function first([to, ...others]: readonly string[], search: Search, found: Parame
 }
 
 function ownAddress(interfaces: readonly Interface[], acceptsIpv6: boolean): string | undefined {
-  const outside = interfaces.filter(
-    ({ name, address, internal }) => !internal && !VIRTUAL.test(name) && isReachable(address),
-  );
+  const outside = outsideOf(interfaces);
   const ipv4 = outside.find(({ family }) => family === 'IPv4');
   return (ipv4 ?? (acceptsIpv6 ? outside[0] : undefined))?.address;
 }
@@ -92,13 +93,30 @@ export function lastResortFor(seeds: readonly SocketAddress[], random: Random): 
 
 /**
  * The address to listen on by default: every IPv4 interface. A machine without an IPv4 address for
- * others may get its first address later, of either kind, so its node listens on IPv6, too.
+ * others may get its first address later, of either kind, so its node listens on IPv6, too. So
+ * does a node with a store on a private IPv6 network, which may be the only one that nodes share.
+ * Such a node leaves loopback only if its peers must authenticate.
  */
-export function defaultBindHost(interfaces: readonly Interface[]): string {
+export function defaultBindHost(interfaces: readonly Interface[], hasStore = false): string {
+  if (hasStore && PRIVATE_IPV6.test(ipv6Host(interfaces) ?? '')) return '::';
   const hasIpv4 = interfaces.some(
     ({ address, family, internal }) => family === 'IPv4' && !internal && isReachable(address),
   );
   return !hasIpv4 && interfaces.some(({ family }) => family === 'IPv6') ? '::' : '0.0.0.0';
+}
+
+/** The IPv6 address of this machine for other nodes. A private address is preferred. */
+export function ipv6Host(interfaces: readonly Interface[]): string | undefined {
+  const addresses = outsideOf(interfaces)
+    .filter(({ family }) => family === 'IPv6')
+    .map(({ address }) => address);
+  return addresses.find((address) => PRIVATE_IPV6.test(address)) ?? addresses[0];
+}
+
+function outsideOf(interfaces: readonly Interface[]): readonly Interface[] {
+  return interfaces.filter(
+    ({ name, address, internal }) => !internal && !VIRTUAL.test(name) && isReachable(address),
+  );
 }
 
 /** Whether other machines can reach the address. A link-local address needs an interface name. */

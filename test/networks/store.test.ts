@@ -7,6 +7,8 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { StoreNode } from '../support/store-node.ts';
 import { describeNetworks } from './networks.ts';
 
+const IPV6_SWITCH = '/proc/sys/net/ipv6/conf/eth0/disable_ipv6';
+
 async function containers(count: number): Promise<readonly string[]> {
   return (await Lab.open(count)).hosts.map(({ namespace }) => namespace);
 }
@@ -61,6 +63,24 @@ describeNetworks('nodes with a store and default addresses', () => {
       first.child.kill('SIGTERM');
       expect(await first.exit()).toBe(0);
       await expect.poll(() => second.add()).toBe('3 null');
+    });
+
+    test('with a secret the containers form one cluster if they share only IPv6', async () => {
+      const [store, machines] = await Promise.all([database(), containers(2)]);
+      for (const [at, machine] of machines.entries()) {
+        // The IPv4 address of the other container leads to a device that never answers.
+        const ipv4 = ['link add nat type veth peer name sink', 'link set nat arp off up'];
+        ipv4.push('link set sink up', `addr add 198.51.100.${at + 1}/24 dev nat`);
+        ip(['addr flush dev eth0', ...ipv4, 'route add default dev nat'], machine);
+        run('ip', ['netns', 'exec', machine, 'sh', '-c', `echo 0 > ${IPV6_SWITCH}`]);
+        ip([`addr add fd00::${at + 1}/64 dev eth0 nodad`], machine);
+      }
+      const clusterSecret = 'the secret of the whole shop';
+      const nodes = machines.map((machine) => new StoreNode({ store, clusterSecret }, machine));
+      await Promise.all(nodes.map((node) => node.until(/peers 1/)));
+      expect(await nodes[1]?.started()).toMatch(/^node@198.51.100.2:4369 /);
+      for (const [at, node] of nodes.entries()) expect(await node.add()).toBe(`${at + 1} null`);
+      expect(nodes.map(({ stderr }) => stderr)).toEqual(['', '']);
     });
 
     test('with a secret the containers form one cluster', async () => {

@@ -147,6 +147,15 @@ describe('the default address to listen on', () => {
     expect(defaultBindHost(interfaces)).toBe(expected);
   });
 
+  it.each([
+    ['fdaa:0:1::2', true, '::'],
+    ['fdaa:0:1::2', false, '0.0.0.0'],
+    ['2001:db8::1', true, '0.0.0.0'],
+  ])('with IPv4 and %s, for a node with a store: %s', (address, hasStore, expected) => {
+    const interfaces = [own('10.0.0.1', 'IPv4', false), own(address, 'IPv6', false)];
+    expect(defaultBindHost(interfaces, hasStore)).toBe(expected);
+  });
+
   it('makes a node advertise the IPv6 address of an interface without any route', () => {
     const interfaces = [lo4, lo6, own('2001:db8::1', 'IPv6', false)];
     expect(advertised({ bindHost: '::' }, {}, interfaces).host).toBe('2001:db8::1');

@@ -6,6 +6,7 @@ import type { Clock, ClusterStore, Network, Ports } from '../../ports.ts';
 import {
   advertisedHost,
   defaultBindHost,
+  ipv6Host,
   lastResortFor,
   systemSources,
 } from '../../system/advertise.ts';
@@ -46,7 +47,9 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   /**
    * Returns the bind address to use if `host` is not set. If undefined, the usual default applies.
    */
-  readonly defaultHost?: (() => string) | undefined;
+  readonly defaultHost?: ((hasStore: boolean) => string) | undefined;
+  /** Returns an IPv6 address of this machine that other machines may reach. */
+  readonly ipv6Host?: (() => string | undefined) | undefined;
   /** The store for entities if the option `store` is not set. It is not used for node discovery. */
   readonly storeOfKinds?: ClusterStore | undefined;
 }
@@ -118,6 +121,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     print: printToStderr,
     stopOnSignals,
     allowPortZero: false,
-    defaultHost: () => defaultBindHost(systemSources.interfaces()),
+    defaultHost: (hasStore) => defaultBindHost(systemSources.interfaces(), hasStore),
+    ipv6Host: () => ipv6Host(systemSources.interfaces()),
   };
 }

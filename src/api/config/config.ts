@@ -22,7 +22,8 @@ export interface ClusterConfig {
   readonly nodeName: string;
   /**
    * The address to bind to. Default '0.0.0.0' (every IPv4 interface), or '::' (every interface) on
-   * a host that has no external IPv4 address.
+   * a host that has no external IPv4 address, and for a node with a `store` on a private IPv6
+   * network.
    */
   readonly host?: string | undefined;
   /** The port to bind to. Default 4369. */

@@ -20,6 +20,8 @@ const NO_ANSWER: DialFailure = { reason: 'timeout', detail: 'no answer so far' }
 
 export interface MissingLink {
   readonly store: ClusterStore;
+  /** Whether this node has a secret or certificates. */
+  readonly isProven: boolean;
   readonly self: NodeId;
   readonly other: NodeId;
   /** The number of further nodes without a link. */
@@ -31,26 +33,40 @@ export function apartText(link: MissingLink): string {
   const { store, self, other, more } = link;
   const { reason, detail } = link.failure ?? NO_ANSWER;
   const nodes = more > 0 ? `${other} and ${more} more, which live` : `${other}, which lives`;
-  const cause =
-    other === self ? 'another process has the id of this node' : (detail ?? 'no node answers');
+  const cause = reason === 'self' ? causeOfSelf(link) : (detail ?? 'no node answers');
   return (
     `this node (${self}) is not ready, and serves no entities: it has no link to ${nodes} on the ` +
     `same ${store.name} store (${reason}: ${cause}). ${remedyOf(link, reason)}`
   );
 }
 
-function remedyOf({ store, self, other }: MissingLink, reason: ConnectReason): string {
+function causeOfSelf({ self, other }: MissingLink): string {
+  return other === self
+    ? 'another process has the id of this node'
+    : 'its address leads back to this node';
+}
+
+function remedyOf(link: MissingLink, reason: ConnectReason): string {
   if (reason === 'already_connected') return 'disconnect() has ended the link: call connect().';
-  if (!ASTRAY.has(reason)) return new ConnectError(other, reason).hint;
-  if (![self, other].some((id) => isLoopback(NodeId.components(id).host))) {
-    return (
-      'Let firewalls pass the ports of the nodes. Behind NAT, as in containers on several ' +
-      'machines, give each node the advertiseHost and advertisePort at which the others reach it.'
-    );
+  if (!ASTRAY.has(reason)) return new ConnectError(link.other, reason).hint;
+  const remedy = networkRemedyOf(link, reason);
+  if (!link.store.spansMachines) return remedy;
+  return `${remedy} If the instances share only the database, give all nodes links: 'auto'.`;
+}
+
+function networkRemedyOf({ store, isProven, self, other }: MissingLink, reason: ConnectReason) {
+  const hasLoopback = (id: NodeId) => isLoopback(NodeId.components(id).host);
+  if (!hasLoopback(self) && !hasLoopback(other)) {
+    const nat = 'give each node the advertiseHost and advertisePort at which the others reach it.';
+    return reason === 'self'
+      ? `Both have the same address, so they are on separate networks: ${nat}`
+      : `Let firewalls pass the ports of the nodes. Behind NAT, as in containers on several machines, ${nat}`;
+  }
+  const problem = 'A loopback address cannot be reached from another container or machine';
+  const sharing = 'Applications that only share the store need different values of clusterName.';
+  if (isProven && store.spansMachines && hasLoopback(self)) {
+    return `${problem}: the option host of this node is loopback, or its machine has no other address. ${sharing}`;
   }
   const options = store.spansMachines ? 'clusterSecret' : "clusterSecret, and host: '0.0.0.0'";
-  return (
-    'A loopback address cannot be reached from another container or machine: give all nodes the ' +
-    `same ${options}. Applications that only share the store need different values of clusterName.`
-  );
+  return `${problem}: give all nodes the same ${options}. ${sharing}`;
 }

@@ -1,14 +1,17 @@
 /** Dials the nodes that a store lists, and remembers why each dial has failed. */
 import { type ConnectReason, mostInformative } from '../../errors.ts';
+import { LISTING } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { longestDelayMs } from '../../node/charts/lifecycle.ts';
-import { reachFirst } from '../../node/dialling/reach.ts';
+import { type Reached, reachFirst } from '../../node/dialling/reach.ts';
 import type { RunningNode } from '../../node/node.ts';
-import type { ListedNode, SocketAddress } from '../../ports.ts';
+import type { Clock, ListedNode, SocketAddress } from '../../ports.ts';
 
 /** An entry of the store with a valid id. */
 export interface Listed extends ListedNode {
   readonly id: NodeId;
+  /** A second address of the node. */
+  readonly ipv6: SocketAddress | null;
 }
 
 export interface DialFailure {
@@ -23,6 +26,9 @@ interface Attempts {
   /** Null while no dial is under way. */
   abort: (() => void) | null;
 }
+
+/** Calls `done` later, unless the returned function aborts the dial. */
+type Dial = (done: (reached: Reached) => void) => () => void;
 
 export class ListedDials {
   readonly #node: RunningNode;
@@ -61,7 +67,7 @@ export class ListedDials {
     }
   }
 
-  #dial({ id, uid }: Listed, attempts: Attempts): void {
+  #dial({ id, uid, ipv6 }: Listed, attempts: Attempts): void {
     const { clock, config, dialAddresses, dialling, nodes } = this.#node;
     const end = (failure: DialFailure | null) => {
       attempts.abort = null;
@@ -83,9 +89,35 @@ export class ListedDials {
       slots: dialling.slots.again,
       isOwn: (address: SocketAddress) => dialling.isOwn(address),
     } as const;
-    attempts.abort = reachFirst(dialling.reachPorts, dialAddresses.of(id), request, (reached) => {
+    const byId: Dial = (done) =>
+      reachFirst(dialling.reachPorts, dialAddresses.of(id), request, done);
+    const dial = ipv6
+      ? withFallback(clock, byId, (done) => reachFirst(dialling.reachPorts, [ipv6], request, done))
+      : byId;
+    attempts.abort = dial((reached) => {
       const reason = mostInformative(reached.failures) ?? 'unreachable';
       end(reached.met.length > 0 ? null : { reason, detail: reached.details[0] });
     });
   }
+}
+
+/** Starts `second` shortly after `first`, because an unanswered dial takes seconds to fail. */
+function withFallback(clock: Clock, first: Dial, second: Dial): Dial {
+  return (done) => {
+    const results: Reached[] = [];
+    const abort = () => {
+      clock.clearTimeout(timer);
+      for (const each of aborts) each();
+    };
+    const ended = (reached: Reached) => {
+      results.push(reached);
+      if (reached.met.length === 0 && results.length < 2) return;
+      abort();
+      const failures = results.flatMap((each) => each.failures);
+      done({ met: reached.met, failures, details: results.flatMap((each) => each.details) });
+    };
+    const aborts = [first(ended)];
+    const timer = clock.setTimeout(() => aborts.push(second(ended)), LISTING.joiningMs);
+    return abort;
+  };
 }

@@ -10,16 +10,24 @@ import { textOf } from '../../errors/short-text.ts';
 import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import { type MembershipStatus, SplitBrainResolver } from '../../membership/split-brain.ts';
+import {
+  foundingOf,
+  type MembershipStatus,
+  rankedFounding,
+  SplitBrainResolver,
+} from '../../membership/split-brain.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
-import type { ResolvedConfig } from '../config/config.ts';
+import { isProven, type ResolvedConfig } from '../config/config.ts';
 import { apartText } from './apart-text.ts';
+import { Ipv6Entry, ipv6AddressesIn } from './ipv6-entry.ts';
 import { type Listed, ListedDials } from './listed-dials.ts';
 
 /** Failures of a dial that may be over in a moment. */
 const PASSING: ReadonlySet<ConnectReason> = new Set(['busy', 'leaving', 'stale', 'timeout']);
+
+type Seniority = Pick<ListedNode, 'founded' | 'since'>;
 
 export interface ListingOwner {
   /** All listed nodes were tried, so `start` need not wait any longer. */
@@ -29,6 +37,9 @@ export interface ListingOwner {
   /** The store will never take the entry of this node. */
   refused(error: unknown): void;
   warn(warnings: readonly Warning[]): void;
+  servesKinds(): boolean;
+  /** An IPv6 address of this machine that other machines may reach. */
+  ipv6Host(): string | undefined;
 }
 
 export class Listing implements StoreMembership {
@@ -42,7 +53,10 @@ export class Listing implements StoreMembership {
   /** The other entries at the last reading, the latest first. Null before the first reading. */
   #others: readonly Listed[] | null = null;
   /** Kept here, too, since the store may lose the entry. */
-  #seniority: Pick<ListedNode, 'founded' | 'since'> | null = null;
+  #seniority: Seniority | null = null;
+  #ipv6Entry: Ipv6Entry | null = null;
+  /** The `seen` of each entry at the first reading. */
+  #firstSeen: ReadonlyMap<string, number> | null = null;
   #hasSettled = false;
   #whyApart: Error | null = null;
   /** Null while the store answers. */
@@ -77,7 +91,31 @@ export class Listing implements StoreMembership {
   begin(node: RunningNode): void {
     if (this.#running || this.#closing || !this.#list) return;
     this.#running = { node, dials: new ListedDials(node, () => this.#consider()) };
+    this.#ipv6Entry = this.#ipv6EntryOf(node);
     this.#work = this.#round(node, this.#list);
+  }
+
+  /** Null unless the node listens on an IPv6 address that its id does not show. */
+  #ipv6EntryOf({ nodes }: RunningNode): Ipv6Entry | null {
+    const { host, advertiseHost, advertisePort, isGuest } = this.#config;
+    if (isGuest || host !== '::' || (advertiseHost ?? advertisePort) !== undefined) return null;
+    const { id, uid } = nodes.self;
+    const [own, ipv6] = [NodeId.components(id), this.#owner.ipv6Host()];
+    if (ipv6 === undefined || ipv6 === own.host) return null;
+    return new Ipv6Entry(uid, { host: ipv6, port: own.port });
+  }
+
+  get isVacant(): boolean {
+    const isAlone = this.#config.isGuest && this.#running?.node.sessions.ofNodes.length === 0;
+    return isAlone && this.#others?.every((other) => this.#seemsDead(other)) === true;
+  }
+
+  #hasRenewed({ uid, seen }: Listed): boolean {
+    return seen !== this.#firstSeen?.get(uid);
+  }
+
+  #seemsDead(other: Listed): boolean {
+    return other.ageMs >= (this.#hasRenewed(other) ? LISTING.deadMs : LISTING.freshMs);
   }
 
   get status(): MembershipStatus {
@@ -107,6 +145,7 @@ export class Listing implements StoreMembership {
     const uid = this.#config.isGuest ? undefined : this.#running?.node.nodes.self.uid;
     // An entry that stays behind counts for a few seconds, like that of a killed node.
     if (uid !== undefined) await this.#list?.delist(uid).catch(() => {});
+    if (this.#list) await this.#ipv6Entry?.remove(this.#list).catch(() => {});
     await this.#list?.close().catch(() => {});
   }
 
@@ -114,6 +153,7 @@ export class Listing implements StoreMembership {
     const { isGuest } = this.#config;
     const beganAtMs = this.#clock.now();
     try {
+      if (this.#ipv6Entry) await this.#ipv6Entry.renew(list);
       if (!isGuest) await list.enlist(this.#entryOf(node));
       if (!isGuest || node.sessions.ofNodes.length === 0) this.#take(node, await list.nodes());
       this.#outage = null;
@@ -134,17 +174,24 @@ export class Listing implements StoreMembership {
 
   #entryOf({ nodes, sessions }: RunningNode) {
     const { id, uid } = nodes.self;
-    const { since = null, founded = null } = this.#seniority ?? {};
+    const { since = null, founded = null } = this.#seniority ? this.#ranked(this.#seniority) : {};
     const { yields } = this.#judge;
     return { id, uid, since, founded, links: sessions.ofNodes.length, yields };
+  }
+
+  #ranked({ since, founded }: Seniority): Seniority {
+    return { since, founded: rankedFounding(founded, this.#owner.servesKinds()) };
   }
 
   #take({ nodes }: RunningNode, listed: readonly ListedNode[]): void {
     const { uid } = nodes.self;
     this.#seniority ??= listed.find((each) => each.uid === uid) ?? null;
+    this.#firstSeen ??= new Map(listed.map((each) => [each.uid, each.seen]));
+    this.#ipv6Entry?.read(listed);
+    const ipv6Of = ipv6AddressesIn(listed);
     this.#others = listed.flatMap((each) => {
       const id = NodeId.tryParse(each.id);
-      return id && each.uid !== uid ? [{ ...each, id }] : [];
+      return id && each.uid !== uid ? [{ ...each, id, ipv6: ipv6Of(each.uid) }] : [];
     });
     this.#judge.read(this.#clock.now());
   }
@@ -181,7 +228,9 @@ export class Listing implements StoreMembership {
     }
     const targets = this.#guestTargets();
     dials.want(targets, LISTING.guestDials);
-    return targets.every((target) => dials.failureOf(target) !== null);
+    // The entry of a killed node is fresh for a few seconds. Only a renewal shows that a node runs.
+    const isKnown = (other: Listed) => this.#hasRenewed(other) || this.#seemsDead(other);
+    return targets.every((target) => dials.failureOf(target) !== null && isKnown(target));
   }
 
   /** A guest should not land on a node that is apart. A frozen node has only an old entry. */
@@ -192,7 +241,7 @@ export class Listing implements StoreMembership {
   }
 
   #whyAlone(): ConnectError {
-    const targets = this.#guestTargets();
+    const targets = this.isVacant ? [] : this.#guestTargets();
     const failures = targets.map((target) => this.#running?.dials.failureOf(target));
     const reason =
       mostInformative(failures.flatMap((failure) => failure?.reason ?? [])) ?? 'timeout';
@@ -216,9 +265,13 @@ export class Listing implements StoreMembership {
     const unlinked = others.filter((other) => !hasLink(other));
     dials.want(unlinked.filter(({ ageMs }) => ageMs < LISTING.deadMs));
     // A cluster keeps its age while its nodes are replaced one by one.
-    const ages = [this.#seniority, ...others.filter(hasLink)].map(({ founded }) => founded);
+    const ages = [this.#seniority, ...others.filter(hasLink)].map(foundingOf);
     this.#seniority = { since: this.#seniority.since, founded: Math.min(...ages) };
-    const self = { ...this.#seniority, uid: nodes.self.uid, links: sessions.ofNodes.length };
+    const self = {
+      ...this.#ranked(this.#seniority),
+      uid: nodes.self.uid,
+      links: sessions.ofNodes.length,
+    };
     const refuses = (other: ListedNode) => !PASSING.has(dials.failureOf(other)?.reason ?? 'busy');
     const before = this.#judge.status;
     this.#judge.judge({ self, unlinked, refuses }, this.#clock.now());
@@ -226,7 +279,12 @@ export class Listing implements StoreMembership {
     const rival = unlinked.find((other) => rivals.includes(other));
     this.#whyApart = null;
     if (standing === 'apart' && rival) {
-      const link = { store: this.#store, self: nodes.self.id, other: rival.id };
+      const link = {
+        store: this.#store,
+        isProven: isProven(this.#config),
+        self: nodes.self.id,
+        other: rival.id,
+      };
       const failure = dials.failureOf(rival);
       this.#whyApart = new Error(apartText({ ...link, more: rivals.length - 1, failure }));
     }

@@ -1,3 +1,4 @@
+import { filter, firstValueFrom } from 'rxjs';
 import { describe, expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import type { StoreClusterConfig } from '../../../src/api/config/config.ts';
@@ -143,11 +144,49 @@ describe('nodes with one store', () => {
     expect(await ask(guest)).toBe(4);
   });
 
-  test('tell a guest that none of them runs, or why they refuse it', async () => {
+  test('take the posts that were called before their start', async () => {
+    const { store, create, settle } = lab();
+    const { cluster } = create(A);
+    const counter = entities(cluster, counters).get('k');
+    const stop = new AbortController();
+    const posts = [{}, { timeoutMs: 40 }, { signal: stop.signal }, {}].map((options) =>
+      counter.post({ type: 'add' }, options).catch(({ reason }) => reason),
+    );
+    stop.abort();
+    expect(await settle(Promise.all(posts.slice(1, 3)))).toEqual(['stopped', 'cancelled']);
+    await settle(cluster.start({ store, host: A, clusterSecret: SECRET }));
+    await settle(Promise.all(posts));
+    await settle(
+      firstValueFrom(counter.snapshots$.pipe(filter(({ context }) => context.count === 2))),
+    );
+  });
+
+  test.each(['stopped', 'killed'])('let a guest post after the last was %s', async (end) => {
+    const { store, create, start, settle, pass, addAll } = lab();
+    const first = await start(A);
+    await addAll(first);
+    if (end === 'killed') first.kill();
+    else await settle(first.cluster.stop());
+    const guest = create(D, { isGuest: true });
+    await settle(joinAsGuest(guest.cluster, { store, clusterSecret: SECRET, ...PACE }));
+    const counter = entities(guest.cluster, { name: 'counters' }).get('k-0');
+    await settle(counter.post({ type: 'add' }));
+    await expect(settle(counter.ask({ type: 'add' }, { timeoutMs: 100 }))).rejects.toMatchObject({
+      reason: 'not_served',
+      cause: { message: expect.stringContaining('it lists no running node') },
+    });
+    entities((await start(B)).cluster, counters);
+    await pass(6_000);
+    expect(await settle(counter.ask({ type: 'add' }))).toBe(3);
+  });
+
+  test('tell a command that none of them runs, and a guest why they refuse it', async () => {
     const { store, create, start, settle } = lab();
-    const join = (clusterSecret: string) =>
-      settle(joinAsGuest(create(D, { isGuest: true }).cluster, { store, clusterSecret }));
-    await expect(join(SECRET)).rejects.toThrow(
+    const join = (clusterSecret: string, mayBeAlone = true) =>
+      settle(
+        joinAsGuest(create(D, { isGuest: true }).cluster, { store, clusterSecret }, { mayBeAlone }),
+      );
+    await expect(join(SECRET, false)).rejects.toThrow(
       'Could not connect to the nodes of the memory store (refused): it lists no running node of the cluster "default"',
     );
     await start(A);
@@ -183,6 +222,8 @@ describe('a node without a link to the living nodes of its store', () => {
   test('says why, is alone in being not ready, and takes no shard', async () => {
     const { start, pass, addAll } = lab();
     const a = await start(A);
+    entities(a.cluster, counters);
+    await pass(1_000);
     const wrong = await start(B, { clusterSecret: OTHER_SECRET });
     expect(reasons(a, wrong)).toEqual([null, 'alone']);
     await expect(addAll(wrong)).rejects.toMatchObject({
@@ -202,6 +243,18 @@ describe('a node without a link to the living nodes of its store', () => {
     await pass(20_000);
     expect(reasons(a, wrong)).toEqual([null, null]);
     expect(await addAll(wrong)).toEqual(all(2));
+  });
+
+  test('is the one that serves no kind, also if it is older and in the majority', async () => {
+    const { world, store, create, start, settle, pass, addAll } = lab();
+    const askers = [await start(A), await start(B)];
+    for (const other of [A, B]) world.network.cut(C, other);
+    const server = create(C);
+    entities(server.cluster, counters);
+    await settle(server.cluster.start({ store, host: C, clusterSecret: SECRET, ...PACE }));
+    await pass(8_000);
+    expect(reasons(server, ...askers)).toEqual([null, 'alone', 'alone']);
+    expect([await addAll(server), server.said]).toEqual([all(1), []]);
   });
 
   test('displaces no cluster: not in a majority, and not as the oldest node', async () => {

@@ -37,7 +37,7 @@ export class NotStorableError extends ClusterError {
   readonly reason: string;
 
   constructor(path: string, reason: string) {
-    super(`The state cannot be stored: ${path} ${reason}`);
+    super(`The state cannot be stored: ${path || 'the value'} ${reason}`);
     this.path = path;
     this.reason = reason;
   }

@@ -1,5 +1,4 @@
 /** What a node without a `logger` prints: the failures of entities that no caller hears of. */
-import { EntityError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
@@ -45,8 +44,7 @@ export class DefaultLog {
   deadLetter(letter: DeadLetter): void {
     if (letter.reason !== 'entity') return;
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
-    // With any other error the event could not be encoded, so it is not safe to traverse.
-    const refused = EntityError.is(letter.error) ? LETTER_EVENTS.get(letter) : undefined;
+    const refused = LETTER_EVENTS.get(letter);
     this.#report(topic, { type: 'letter.dead', suppressed: 0, ...letter }, refused);
   }
 
@@ -67,7 +65,14 @@ export class DefaultLog {
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
-    const redact = (text: string) => redactedError(text, refused, isSecret);
+    const redact = (text: string): string => {
+      try {
+        return redactedError(text, refused, isSecret);
+      } catch {
+        // The event is the caller's own object, whose getters may throw.
+        return redactedError(text, undefined, isSecret);
+      }
+    };
     print(`chartmesh [${code}] ${describe(event, redact)}`);
   }
 

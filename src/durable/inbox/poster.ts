@@ -379,7 +379,7 @@ function isTransaction(tx: unknown): tx is Transaction {
   return typeof query === 'function' && totalCount === undefined;
 }
 
-/** True for a client of `pg` and for an adapter. SQL of another store would abort their transaction. */
+/** True for a `pg` client or an adapter, whose transaction SQL for another store would abort. */
 function isOfPostgres(tx: Transaction): boolean {
   const { escapeIdentifier, dialect } = fieldsOf(tx);
   return typeof escapeIdentifier === 'function' || dialect === 'postgres';

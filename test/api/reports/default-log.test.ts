@@ -168,13 +168,14 @@ test('the secrets of an event are hidden in the error of its dead letter', async
 });
 
 test('an event with a getter that throws is printed as a dead letter', async () => {
-  const { lines, send } = await shop();
+  const { sim, lines, send } = await shop();
   await send(['orders/o-1'], {
     type: 'sign',
     get user() {
       return refuse('no user');
     },
   });
+  await sim.advance(60_000);
   expect(lines).toEqual([expect.stringContaining('entity orders/o-1: dead letter "sign"')]);
 });
 

@@ -7,7 +7,7 @@ import { type Fence, fences } from './markdown.ts';
 
 const root = new URL('../../', import.meta.url);
 
-export const PAGES = ['', 'docs/', 'docs/recipes/'].flatMap((folder) =>
+export const PAGES = ['', 'docs/', 'docs/guides/', 'docs/recipes/'].flatMap((folder) =>
   readdirSync(new URL(`./${folder}`, root))
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}${name}`),

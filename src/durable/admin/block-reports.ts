@@ -4,9 +4,15 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { AttemptName, RunningAttempts } from '../machine/running-attempts.ts';
 import type { Stall } from '../ownership/stall-watch.ts';
 
-/** Report blocks from this share of the lease on. At three quarters the lease can be lost. */
+/**
+ * A block is reported once it lasts this fraction of the lease. A block of three quarters can
+ * already make the node lose its lease.
+ */
 const REPORTED_SHARE = 0.5;
-/** Maximum of other steps named in a report, so that it fits on one log line. */
+/**
+ * A report also lists the other steps that were running during the block. It names at most this
+ * many, so that it fits on one log line.
+ */
 const MAX_OTHER_STEPS = 4;
 
 export interface BlockReporter {
@@ -14,7 +20,10 @@ export interface BlockReporter {
   warn(warning: Warning): void;
 }
 
-/** Shared by all stores of a node, so that a stall that each of them detects is reported once. */
+/**
+ * Reports blocks of the event loop. All stores of a node share one instance, so a block that each
+ * of them detects is reported only once.
+ */
 export class BlockReports {
   readonly #attempts: RunningAttempts;
   readonly #reporter: BlockReporter;
@@ -43,7 +52,8 @@ export class BlockReports {
       return;
     }
     const { entity, step } = attempt;
-    // A shorter call is the likeliest cause, but does not explain the stall by itself.
+    // The step that blocked longest is the likeliest cause. It is named as certain only if its own
+    // block was long enough to be reported.
     const isCertain = longest !== null && longest.blockedMs >= leaseMs * REPORTED_SHARE;
     const others = new Set(running.map((each) => each.step).filter((name) => name !== step));
     const otherSteps = [...others].slice(0, MAX_OTHER_STEPS);

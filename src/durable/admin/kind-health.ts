@@ -15,20 +15,33 @@ import { atMost, pause } from '../support/timers.ts';
 /** A timer counts as overdue after this long, which allows for the takeover from a lost node. */
 export const LATE_MS = 10_000;
 /**
- * A message is late after this long. Idle nodes poll every 15 s, and a takeover may add to that.
+ * An inbox message counts as late after waiting this long. That allows for an idle node, which
+ * polls the inbox every 15 s, and for a takeover on top of that.
  */
 const LATE_MESSAGE_MS = 60_000;
-/** Maximum of distinct error messages to group by cause. So many block the event loop for 30 ms. */
+/**
+ * Maximum number of distinct error messages to group by cause. Grouping this many blocks the event
+ * loop for about 30 ms.
+ */
 const MAX_ERROR_MESSAGES = 2_000;
-/** Maximum of causes in the summary. */
+/** Maximum number of causes of halted entities that the health summary lists. */
 const MAX_CAUSES = 20;
-/** Rows per page of the version count. One page blocks SQLite for about 10 ms. */
+/**
+ * Entities with an old machine version are counted in pages of this many rows. One page blocks
+ * SQLite for about 10 ms.
+ */
 const VERSION_PAGE = 2_000;
-/** After each page, the count sleeps this many times as long as the page took. */
+/** After each page, the count of old versions pauses for this multiple of the page's duration. */
 const VERSION_PAUSE = 4;
-/** How long a reply waits for the version count. A longer count continues for later replies. */
+/**
+ * How long `get` waits for the count of old versions. A slower count continues in the background,
+ * and a later call returns its result.
+ */
 const VERSION_WAIT_MS = 500;
-/** How long a large kind's count of zero old versions is cached. Only a rollback can raise it. */
+/**
+ * If a kind of several pages has no entities of old versions, it is not counted again for this
+ * long. Only a rollback of the application could create such entities.
+ */
 const NONE_OLD_MS = 3_600_000;
 
 export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
@@ -49,7 +62,8 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // No limit on the cache time: this count scans the whole kind, and its alert waits for a day.
+    // The cache time has no upper limit, because this count scans the whole kind. A stale value is
+    // harmless: the alert on old versions fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });

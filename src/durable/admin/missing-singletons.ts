@@ -1,6 +1,6 @@
 /**
- * Finds the `keepAwake` entities that have no record. An entity that cannot start is halted, but
- * the store has no row to mark, so row counts miss it.
+ * Finds the `keepAwake` entities that have no record. An entity that fails on its first start is
+ * halted, but has no row in the store, so a count of halted rows would miss it.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
@@ -14,11 +14,13 @@ export class MissingSingletons {
   readonly #kind: EntityKind;
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: CachedResult<readonly string[]>;
-  /** The tags of the records that were found, so that only a changed record is loaded again. */
+  /**
+   * The tag (write id) of each record found, by key. With it, the store skips unchanged records.
+   */
   readonly #tags = new Map<string, Tag>();
 
   constructor(kind: EntityKind, store: Pick<StoreSession, 'read'>, clock: Clock) {
-    // A kind that has just started may not have its shards yet.
+    // Report nothing at first: a kind that has just started may not have its shards yet.
     const dueAt = clock.now() + LATE_MS;
     this.#kind = kind;
     this.#store = store;

@@ -12,13 +12,13 @@ import { Alarm } from '../support/timers.ts';
 /** An operation that fails for this long is reported. Shorter failures only cause delays. */
 const PERSISTENT_MS = 3_000;
 /**
- * A failure expires after this long without a retry. A node that is not ready may get no more asks,
- * and would otherwise never learn that its writes work again.
+ * A failure is forgotten if the operation is not tried again for this long. A node that reports
+ * "not ready" may get no more requests, so no successful write would ever clear the failure.
  */
 const REMEMBERED_MS = 30_000;
 /** An entity is reported when its statements fail for this long while others succeed. */
 const STUCK_MS = 10_000;
-/** Maximum of failing entities tracked at once. More reports would only flood the log. */
+/** Maximum number of failing entities tracked at once. More reports would only flood the log. */
 const MAX_STUCK = 100;
 
 interface Reporter {
@@ -40,10 +40,16 @@ export class StoreHealth implements CallWatch {
   readonly #reporter: Reporter;
   /** Current failures, by store operation. */
   readonly #failing = new Map<string, Failing>();
-  /** Failures by operation and entity. `since` is infinite after the report. */
+  /**
+   * Current failures, by operation and entity. `since` becomes infinite once a failure has been
+   * reported, so that it is reported only once.
+   */
   readonly #stuck = new Map<string, Failing>();
   readonly #expiry: Alarm;
-  /** The error of lease renewals, once they have failed long enough for a takeover; else null. */
+  /**
+   * The error with which lease renewals fail, once they have failed for so long that other nodes
+   * may take over. Otherwise null.
+   */
   #unavailable: unknown = null;
   #rewoundAt = Number.NEGATIVE_INFINITY;
   #isReported = false;
@@ -90,7 +96,8 @@ export class StoreHealth implements CallWatch {
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || this.#isStopped) return;
-    // A refused statement concerns one entity, which reports it.
+    // Neither reason means that the store is unhealthy. If the store refuses a statement, the
+    // entity that sent it reports the error itself.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();
     const since = this.#failing.get(operation)?.since ?? at;
@@ -106,7 +113,10 @@ export class StoreHealth implements CallWatch {
     this.#expiry.stop();
   }
 
-  /** Tracks failures per entity, since any other entity's success clears that of the operation. */
+  /**
+   * Tracks the failures of one entity, and reports it if they persist. `#failing` cannot detect
+   * this, because a success of any other entity clears the entry for the operation.
+   */
   #watch(operation: string, entity: string, error: StoreError, at: number): void {
     const name = `${operation} ${entity}`;
     if (this.#stuck.size >= MAX_STUCK && !this.#stuck.has(name)) return;

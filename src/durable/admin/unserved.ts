@@ -8,7 +8,8 @@ export async function unservedIn(
   isServed: (kind: string) => boolean,
 ): Promise<readonly Unserved[]> {
   const found: Unserved[] = [];
-  // A misspelled kind has messages but no shards. A feed's queue counts for the feed's kind.
+  // Include kinds that have inbox messages but no shards, such as a misspelled kind. Messages in a
+  // feed's queue count for the kind that the feed belongs to.
   const waiting = await store.waitingKinds();
   const addressed = new Set(waiting.map(({ kind }) => feedOfQueue(kind)?.kind ?? kind));
   for (const kind of new Set([...(await store.shards()).map(({ kind }) => kind), ...addressed])) {

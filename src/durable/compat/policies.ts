@@ -1,28 +1,35 @@
 /**
  * The behaviours in which a kind from `defineKind` differs from the deprecated form
- * `entities(cluster, { name, machine, store })`. A kind gets one set when it is defined.
+ * `entities(cluster, { name, machine, store
+ * })`. Each kind gets either `KIND_POLICIES` or `LEGACY_POLICIES` when it is defined.
  */
 export interface Policies {
   /**
-   * The first event for a key. `needs_transition`: it creates the entity only if the machine takes
-   * it. `always_creates`: a `send` or a message creates the entity even without a transition, and
-   * any event does if the machine finishes as it starts.
+   * What happens when an event arrives for a key that has no entity yet.
+   * - `needs_transition`: the entity is created only if the machine has a transition for the event.
+   * - `always_creates`: a `send` or a message creates the entity even without a transition. Any
+   *   event creates it if the machine finishes as it starts.
    */
   readonly firstEvent: 'needs_transition' | 'always_creates';
   /** An ask to a finished entity fails as `finished`, or resolves to the entity's output. */
   readonly finishedEntity: 'refuses_asks' | 'answers_with_output';
   /**
-   * The `replyTo` of an event that a machine keeps whole, in a context, an input or another event.
-   * If it is retained, the ask stays open. See `executor/logic/whole-events.ts`.
+   * What happens to an event's `replyTo` when the machine stores the whole event in a context, an
+   * input or another event. If it is `retained`, the ask stays open. See
+   * `executor/logic/whole-events.ts`.
    */
   readonly keptReplyTo: 'dropped' | 'retained';
   /**
-   * A stored delay or invocation that a changed machine has removed, replaced or moved. `halts`:
-   * the entity is unreadable until a migration decides. `continues`: the delay is dropped with a
-   * warning, and the invocation finishes.
+   * What happens to a stored delay or invocation that a new version of the machine has removed,
+   * replaced or moved.
+   * - `halts`: the entity is unreadable until a migration handles the change.
+   * - `continues`: the delay is dropped with a warning, and the invocation runs to its end.
    */
   readonly removedWork: 'halts' | 'continues';
-  /** Whether snapshots have `revision`. Released programs may compare whole snapshots. */
+  /**
+   * Whether snapshots have the field `revision`. The deprecated form omits it, because existing
+   * programs may compare whole snapshots.
+   */
   readonly snapshotRevision: 'included' | 'omitted';
 }
 

@@ -8,7 +8,10 @@ import { shardOf } from '../entity/shard-of.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** Delays between notifications after the latest post. The owner then polls after a second. */
+/**
+ * Delays between the notifications that follow the latest post. After the last one, the owner polls
+ * the inbox by itself a second later.
+ */
 const DELAYS_MS = [10, 40, 160, 640];
 
 export class CommitNotifier {

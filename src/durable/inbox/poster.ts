@@ -1,6 +1,7 @@
 /**
- * Puts the posts of this node's program into the inbox, during one life of the node: through a
- * transaction of the program, through a node that serves the kind, or straight into the store.
+ * Inserts the application's posts into the inbox, during one run of the node. A post takes one of
+ * three paths: the application's transaction, a node that serves the kind, or a direct write to the
+ * store.
  */
 import type { EventObject } from 'xstate';
 import type { Life } from '../../actors/actors.ts';
@@ -43,11 +44,16 @@ export interface PosterHost {
   readonly mesh: EntityMesh;
   readonly router: Pick<Router, 'query'>;
   refTo(kind: string, key: string): EntityRef;
-  /** The store of a kind that the program has given to `entities`, or else that of the node. */
+  /**
+   * The store that the application passed to `entities` for this kind, or else the node's store.
+   */
   storeOf(kind: string): Home | null;
 }
 
-/** `isSure`: the program has the kind itself, or nodes serve the kind from this store. */
+/**
+ * The store to which posts for a kind go. `isSure` is true if the application has registered the
+ * kind on this node, or if other nodes are known to serve the kind from this store.
+ */
 export interface Home {
   readonly store: EntityStore;
   readonly isSure: boolean;
@@ -58,11 +64,11 @@ interface Call {
   readonly key: string;
   readonly once: string | null;
   readonly body: Uint8Array;
-  /** By `clock.now`. */
+  /** The deadline of the post, in `clock.now()` time. */
   readonly until: number;
   readonly signal: AbortSignal | undefined;
   delivered: Delivered;
-  /** The last failure of the store. */
+  /** The last store error of this post, which becomes the `cause` if the post times out. */
   cause: unknown;
 }
 
@@ -70,14 +76,20 @@ export class Poster {
   readonly #life: Life;
   readonly #host: PosterHost;
   readonly #hints: CommitNotifier;
-  /** Of the calls that keep their order: by `kind/key`, and by transaction. */
+  /**
+   * The last pending post for each entity (`kind/key`) and for each transaction. The next post
+   * waits for it, which keeps posts in call order.
+   */
   readonly #lastCalls = new Map<unknown, Promise<unknown>>();
   readonly #waiting = new WaitingPosts();
-  /** For stores from which this node serves nothing. */
+  /** The store sessions that were opened only for posting. */
   readonly #sessions = new Map<EntityStore, Promise<StoreSession>>();
-  /** Kinds whose shards the store of the node has. */
+  /** The kinds that have shards in the node's store, which shows that they are stored there. */
   readonly #found = new Set<string>();
-  /** By kind: the id of the store that has got posts while no node said where the kind lives. */
+  /**
+   * By kind: the id of the store that received posts while no node had announced the kind's store.
+   * `announced` checks these guesses later.
+   */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
   #open = 0;
@@ -90,8 +102,8 @@ export class Poster {
   }
 
   /**
-   * With `create`, the event has the `input` of a new entity. With a database of SQLite as `tx`,
-   * the row is inserted before the call returns, or the call throws.
+   * Posts an event. For the type `create`, the event holds the `input` of a new entity. If `tx` is
+   * a SQLite database, the call is synchronous: it inserts the row before it returns, or throws.
    */
   post(
     type: 'event' | 'create',
@@ -130,12 +142,18 @@ export class Poster {
     return withinStep(tx, this.#inTurn(tx, call, insert));
   }
 
-  /** Opens a store that this node does not serve from: a post with `tx` needs its address. */
+  /**
+   * Opens a store from which this node serves no kind. A post with `tx` needs the store's address,
+   * which is known only once the store is open.
+   */
   async open(store: EntityStore): Promise<void> {
     await this.#sessionOf(store);
   }
 
-  /** Nodes may have begun to serve a kind. Tells of posts that have gone to another store. */
+  /**
+   * Called when a node has announced its kinds. Reports an error for each kind whose posts went to
+   * a guessed store that turns out to be the wrong one.
+   */
   announced(): void {
     const { routes } = this.#host.mesh;
     for (const [kind, storeId] of this.#guessed) {
@@ -148,7 +166,10 @@ export class Poster {
     }
   }
 
-  /** A guest serves nothing, so its store need not be that of a kind which it has been given. */
+  /**
+   * Whether the chosen store may be the wrong one for the kind. On a guest it always may: a guest
+   * serves nothing, so it can be configured with another store than the nodes that serve the kind.
+   */
   #isGuess(isSure: boolean): boolean {
     return !isSure || this.#life.isGuest === true;
   }
@@ -158,7 +179,10 @@ export class Poster {
     this.announced();
   }
 
-  /** Resolves when the stores that only posts have opened are closed. Null without any. */
+  /**
+   * Stops posting, and closes the stores that were opened only for posts. Returns a promise for the
+   * closing, or null if there are no such stores.
+   */
   stop(): Promise<unknown> | null {
     this.#isStopped = true;
     this.#hints.stop();
@@ -173,7 +197,8 @@ export class Poster {
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));
     try {
       if (type === 'event') checkEvent(event);
-      // The receiver needs these bytes to compare two events with the same `once`, or two inputs.
+      // Check that the event can be encoded as a message. The receiver encodes it that way to
+      // compare two events with the same idempotency key, or the inputs of two creations.
       this.#form.outside.writeAsMessage(event);
       const bytes = this.#form.writeEvent(event as EventObject, (question) => question);
       const trace = ports.counters.probe?.trace() ?? null;
@@ -185,7 +210,10 @@ export class Poster {
     }
   }
 
-  /** Runs the work when the earlier calls of the lane have ended, however they have. */
+  /**
+   * Runs `work` after the earlier posts of the same lane have succeeded or failed. A lane is an
+   * entity (`kind/key`) or a transaction.
+   */
   async #inTurn(lane: unknown, call: Call, work: () => Promise<void>): Promise<void> {
     const limit = DURABLE.maxOpenRequests;
     if (this.#open >= limit)
@@ -201,13 +229,17 @@ export class Poster {
     return done;
   }
 
-  /** Null when the nodes that serve the kind have another store, or may have one. */
+  /**
+   * The store to which this node can write posts for the kind directly. Null if it has none, or if
+   * the nodes that serve the kind use, or may use, another store.
+   */
   #homeOf(kind: string): Home | null {
     const { mesh, storeOf } = this.#host;
     const home = storeOf(kind);
     if (home === null || !this.#isGuess(home.isSure)) return home;
     const id = this.#addressOf(home)?.id;
-    // A store keeps the shards of a kind that has left it.
+    // Check where the kind was last served. Its shards prove nothing, because a store keeps them
+    // after the kind has moved to another store.
     if (home.isSure || !mesh.routes.isServed(kind)) {
       return id && mesh.routes.isElsewhere(kind, id) ? null : home;
     }
@@ -228,11 +260,15 @@ export class Poster {
 
   // ---- in a transaction -------------------------------------------------------------------------
 
-  /** Nothing is repeated or given up in the transaction: it belongs to the program. */
+  /**
+   * Inserts a post in the application's transaction. Its statements are never retried or abandoned
+   * here, because the application controls the transaction.
+   */
   async #insert(call: Call, tx: Transaction, turn: Turn): Promise<void> {
     const { kind, key } = call;
     const own = this.#ownAddress(kind);
-    // While a node is asked, a client of a pool may go on to the transaction of another caller.
+    // Without an address, this node must first ask another node for it. During that wait a pooled
+    // client may move on to another caller's transaction. The mark lets the insert detect that.
     const isMarked = own === null && isOfPostgres(tx);
     if (isMarked) await markTransaction(turn.tx);
     const address =
@@ -252,7 +288,7 @@ export class Poster {
     return { cluster: this.#life.clusterName, kind, key, shard: shardOf(key), once, body, isSure };
   }
 
-  // ---- without one ------------------------------------------------------------------------------
+  // ---- without a transaction --------------------------------------------------------------------
 
   async #store(call: Call): Promise<void> {
     const { clock, random } = this.#life.ports;
@@ -260,8 +296,9 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
-    // A node that has the store needs no other node, and one that serves has a session already.
-    // The role of a guest may only read.
+    // Write directly if this node has the kind's store, with two exceptions that use a query. A
+    // node that serves the kind asks itself, which reuses its open session. A guest asks another
+    // node, because its database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#life.isGuest);
     const home = asks ? null : this.#homeOf(kind);
@@ -280,13 +317,17 @@ export class Poster {
     await this.#ask(call, 'post', args);
   }
 
-  /** False when nothing shows that the kind lives in this store. */
+  /**
+   * Writes the post directly to the store. Returns false, without writing, if the kind does not
+   * appear to be stored there.
+   */
   async #storeIn({ store: home, isSure }: Home, call: Call, args: PostArguments): Promise<boolean> {
     const { kind, key, delivered } = call;
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
-    // A guest learns the id of its store only now. After a lost reply, the post may be here.
+    // A guest learns its store's id only when the session opens, so check the store again. Do not
+    // switch stores if an earlier attempt lost its reply, since it may have inserted the post.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -320,7 +361,10 @@ export class Poster {
 
   // ---- waiting ----------------------------------------------------------------------------------
 
-  /** The failure of a query becomes that of the post, which is only safe to repeat with `once`. */
+  /**
+   * Runs a query on a node that serves the kind. A failure is rethrown as an error of the post,
+   * which says that a retry is safe only if the post has an idempotency key (`once`).
+   */
   async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);
     const timeoutMs = Math.max(1, call.until - this.#life.ports.clock.now());
@@ -336,7 +380,7 @@ export class Poster {
     }
   }
 
-  /** Rejects when the time of the call is over, or its signal is aborted. */
+  /** Waits for `awaited`, but rejects when the post times out or its signal is aborted. */
   #inTime<T>(call: Call, awaited: Promise<T>): Promise<T> {
     const { clock } = this.#life.ports;
     const { signal, until } = call;
@@ -373,13 +417,19 @@ function refuse(reason: TransactionError['reason']): never {
   throw new TransactionError(reason);
 }
 
-/** A pool of `pg` has a `totalCount`. Other pools are found out, as they have no transaction. */
+/**
+ * Whether `tx` can be a transaction. A `pg` pool is rejected here, by its `totalCount`. Other pools
+ * are rejected later, when the insert finds that no transaction is open.
+ */
 function isTransaction(tx: unknown): tx is Transaction {
   const { query, totalCount } = fieldsOf(tx);
   return typeof query === 'function' && totalCount === undefined;
 }
 
-/** True for a `pg` client or an adapter, whose transaction SQL for another store would abort. */
+/**
+ * True for a `pg` client or a PostgreSQL adapter. SQL meant for another kind of store must not be
+ * sent to it, because the error would abort the application's transaction.
+ */
 function isOfPostgres(tx: Transaction): boolean {
   const { escapeIdentifier, dialect } = fieldsOf(tx);
   return typeof escapeIdentifier === 'function' || dialect === 'postgres';

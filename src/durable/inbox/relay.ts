@@ -15,12 +15,15 @@ import type { RelayRequest } from '../routing/frames.ts';
 import type { RelayBatch, StoreSession } from '../store/entity-store.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** Messages waiting longer than this are reported. A deploy may leave a kind unserved briefly. */
+/**
+ * Messages that wait longer than this are reported. Shorter waits are normal, because a deploy may
+ * leave a kind unserved for a moment.
+ */
 const REPORT_AFTER_MS = 10_000;
 /** Timeout for the reply to one chunk of a batch. */
 const REPLY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
-/** Maximum of partly received batches. Nearly all batches have a single chunk. */
+/** Maximum number of partly received batches to keep. Nearly all batches have a single chunk. */
 const MAX_UNFINISHED = 16;
 
 const NO_SEQUENCE = { channel: 0, turn: 0, place: 0 };
@@ -51,7 +54,10 @@ export class Relay {
   readonly #lanes = new Map<string, Lane>();
   /** The chunks received so far, by sending node, source and kind. */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
-  /** When each kind's batch was first seen abandoned (see `packed`). Infinity once reported. */
+  /**
+   * By kind: when `packed` first found a batch that can no longer be forwarded. Infinity once that
+   * has been reported.
+   */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
   #isStopped = false;
@@ -61,7 +67,10 @@ export class Relay {
     this.#retry = new Alarm(host.clock, () => this.waiting([...this.#lanes.keys()]));
   }
 
-  /** Notifies the owners of rows that were, or may have been, inserted, or forwards the rows. */
+  /**
+   * Called after inbox rows were, or may have been, inserted. Notifies the nodes that own the
+   * receivers, or forwards the rows if no node serves their kind from this store.
+   */
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void {
     const ownership = this.#host.ownership();
     const byKind = new Map<string, Set<string>>();
@@ -79,7 +88,10 @@ export class Relay {
     }
   }
 
-  /** Takes all kinds that have messages in the store, and forwards those served elsewhere. */
+  /**
+   * Called with all kinds that have messages in this store's inbox. Starts forwarding the messages
+   * of the kinds that are not served from this store.
+   */
   waiting(kinds: readonly string[]): void {
     const ownership = this.#host.ownership();
     const stranded = kinds.filter((kind) => !isFeedKind(kind) && ownership.formatOf(kind) !== 2);
@@ -90,8 +102,9 @@ export class Relay {
   }
 
   /**
-   * Takes all kinds with a batch in flight, and reports those now served from this store. Their
-   * batch stays: it may have arrived in the other store, and later messages have overtaken it here.
+   * Called with all kinds that have a batch on its way to another store. Reports the kinds that are
+   * now served from this store again. Their batch is not delivered here: it may already have
+   * arrived in the other store, and later messages have overtaken it in this one.
    */
   packed(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -167,8 +180,8 @@ export class Relay {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // An equal id usually means that the node has just started to serve the kind from this same
-    // store, and this node has not read that yet.
+    // Never forward to a store with this store's id. That usually means that the other node has
+    // just started to serve the kind from this same store, and this node has not noticed yet.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

@@ -1,16 +1,21 @@
 /**
- * Keeps posts that are queued in one transaction from running in the next one on that connection.
- * This could happen when a `Promise.all` rejects, and the application rolls back and releases its
- * client. Queued posts send their statements back to back, so one of them hits the end of the
- * transaction and fails. All posts called before its last statement fail with it. A post of the
- * next transaction is called later, since it follows a `begin`.
+ * Keeps posts that were queued in one transaction from running in the next transaction on the same
+ * connection. That could happen when a `Promise.all` rejects, and the application rolls back and
+ * releases its client.
+ *
+ * Queued posts send their statements back to back, so one of them finds that the transaction has
+ * ended, and fails. All posts that were called before its last statement fail with it. Posts of the
+ * next transaction are not affected, because they are called later, after a `begin`.
  */
 import type { Transaction } from '../store/transaction.ts';
 
 export interface Turn {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
-  /** Must be called after the post has awaited anything other than a statement. */
+  /**
+   * The post must call this after it has awaited anything other than a statement. If it then fails,
+   * the posts that were called during the wait fail with it.
+   */
   waited(): void;
 }
 

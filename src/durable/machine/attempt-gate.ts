@@ -3,8 +3,8 @@
  * another node without aborting any.
  *
  * - `open`: every attempt starts.
- * - `draining`: the shard is to move. An attempt starts only if that cannot keep the shard here for
- *   longer than twice the longest `timeoutMs`. The others start on the next owner.
+ * - `draining`: the shard is about to move. An attempt starts only if it cannot delay the move by
+ *   more than twice the longest `timeoutMs`. The other attempts start on the next owner.
  * - `closed`: the shard is moving, or the node is stopping. No attempt starts.
  */
 import type { Clock } from '../../ports.ts';
@@ -18,7 +18,10 @@ interface Admitted {
 export class AttemptGate {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #admitted = new Set<Admitted>();
-  /** In arrival order. Each belongs to a step in memory, so the loaded entities bound the set. */
+  /**
+   * The callbacks of the steps that wait for the gate to open, in arrival order. The set needs no
+   * limit of its own, because each step belongs to a loaded entity.
+   */
   readonly #waiting = new Set<() => void>();
   #state: 'open' | 'draining' | 'closed' = 'open';
 
@@ -36,8 +39,9 @@ export class AttemptGate {
   }
 
   /**
-   * While the shard drains, it has to wait for its admitted attempts anyway. So one slow attempt
-   * does not hold back quick ones.
+   * Whether an attempt with this timeout may start now. A draining shard has to wait for its
+   * running attempts anyway. So it admits a new one while an attempt from before the drain is still
+   * running, or if the new one times out sooner than a running one.
    */
   admits(timeoutMs: number): boolean {
     if (this.#state !== 'draining') return this.#state === 'open';
@@ -48,7 +52,7 @@ export class AttemptGate {
     return false;
   }
 
-  /** Counts an attempt until the returned function is called. */
+  /** Registers an attempt as running. Returns a function to call when the attempt has ended. */
   enter(timeoutMs: number): () => void {
     const timesOutAt = this.#clock.now() + timeoutMs;
     const attempt = { timesOutAt, predatesDrain: this.#state === 'open' };
@@ -56,7 +60,7 @@ export class AttemptGate {
     return () => void this.#admitted.delete(attempt);
   }
 
-  /** Calls `resume` if the gate opens again, because the shard stays after all. */
+  /** Calls `resume` if the gate opens again, which happens when the shard's move is cancelled. */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
   }

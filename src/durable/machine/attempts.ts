@@ -17,10 +17,11 @@ export interface StepArgs<TInput, TProgress = unknown> {
    * `hand_over` or `interrupted`. Only after `cancelled` is it certain that no attempt follows.
    */
   readonly signal: AbortSignal;
-  /** The last stored report of an earlier attempt. */
+  /** The last value that an earlier attempt passed to `report`, as far as it was stored. */
   readonly progress: TProgress | undefined;
   /**
-   * Replaces the last report, which is a checkpoint for later attempts and is shown in snapshots.
+   * Saves a checkpoint, which replaces the previous one. Later attempts get it as `progress`, and
+   * snapshots show it.
    *
    * @throws for a value that cannot be stored
    */
@@ -49,7 +50,10 @@ export interface AttemptOwner {
   /** At most one of `succeeded` and `failed` is called, and neither after an abort. */
   succeeded(output: unknown): void;
   failed(error: unknown): void;
-  /** Never called once the attempt is over, so a late report cannot replace a newer one. */
+  /**
+   * Called when the attempt reports progress. It is never called once the attempt is over, so a
+   * late report cannot replace that of a newer attempt.
+   */
   reported(progress: unknown): void;
   /** Called when `run` has settled, which may be long after its timeout or abort. */
   settled(): void;
@@ -95,7 +99,10 @@ export function runAttempt<TTimer>(
   return (cause) => end(() => controller.abort(abortError(cause)));
 }
 
-/** Whether the step ends with this error. `counted`: the attempts that count against `retries`. */
+/**
+ * Whether the step fails for good with this error, instead of being retried. `counted` is the
+ * number of attempts so far that count against `retries`.
+ */
 export function isLastError({ retries }: StepRules, counted: number, error: unknown): boolean {
   return counted > retries || fieldsOf(error).retryable === false;
 }

@@ -27,7 +27,8 @@ export function cron(
   matchAfter(0);
   return ({ self }) => {
     const date = now(self);
-    // An entity measures delays from its node's wall clock, which may be behind its `now`.
+    // Subtract the node's wall-clock time, from which an entity measures its delays. That time may
+    // be earlier than `now(self)`.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
 }
@@ -38,7 +39,8 @@ function scheduleOf(pattern: string, timezone: string): Cron {
     throw wrongPattern(pattern, "must have five fields, as in '0 3 * * *'");
   }
   try {
-    // By croner's default, `30 2,14 * * *` would be skipped in spring, and run twice in autumn.
+    // With croner's default `fixedTimeRule`, a pattern such as `30 2,14 * * *` would skip a run
+    // when daylight saving time starts, and run twice when it ends.
     return new Cron(pattern, { timezone, mode: '5-part', fixedTimeRule: 'no-wildcard' });
   } catch (error) {
     throw wrongPattern(pattern, `is not understood (${error})`);

@@ -17,7 +17,8 @@ import { fieldsOf } from '../../fields.ts';
 import { isInternalEvent } from '../../xstate/logic.ts';
 
 /**
- * The events of each kind that machines name. While it is empty, all names and events compile.
+ * Maps each kind's name to its event type, for `entity` and `askEntity`. Applications extend it as
+ * shown below. While it is empty, all names and events compile.
  *
  *     declare module 'chartmesh/machine' {
  *       interface Kinds { shows: ShowEvent }
@@ -75,7 +76,10 @@ export interface Asked extends AskEntityOptions {
   readonly type: string;
 }
 
-/** A registered symbol, since a machine may come with a second copy of this package. */
+/**
+ * The property under which `askEntity` attaches its arguments to the logic. It is a registered
+ * symbol, because a machine may import a second copy of this package.
+ */
 const ASKED = Symbol.for('chartmesh.askEntity');
 
 /**
@@ -107,7 +111,7 @@ export function askEntity(kind: string, type: string, options?: AskEntityOptions
   return Object.assign({}, logic, { [ASKED]: { kind, type, timeoutMs } });
 }
 
-/** Returns undefined for logic that `askEntity` did not create. */
+/** The arguments of the `askEntity` call that created this logic; undefined for other logic. */
 export function askedBy(logic: AnyActorLogic): Asked | undefined {
   return Reflect.get(logic, ASKED);
 }

@@ -8,7 +8,10 @@ export interface Permit {
 export class Permits {
   readonly #limit: number;
   readonly #running = new Set<Permit>();
-  /** In arrival order. Each request belongs to a running actor, so the actors bound the queue. */
+  /**
+   * The queued requests, in arrival order. The queue needs no limit of its own, because each
+   * request belongs to a running actor.
+   */
   readonly #waiting = new Set<Permit>();
   #isAdmitting = false;
 
@@ -30,7 +33,8 @@ export class Permits {
   /** Releases the permit, or cancels the wait for it. A second call has no effect. */
   leave(request: Permit): void {
     this.#waiting.delete(request);
-    // `granted` may release at once. The flag keeps a long queue from overflowing the stack.
+    // `begin` may call `leave` again at once. `#isAdmitting` prevents that recursion, which would
+    // overflow the stack on a long queue.
     if (!this.#running.delete(request) || this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

@@ -9,7 +9,10 @@ export interface AttemptName {
   readonly step: string;
 }
 
-/** Enough for the attempts that settle between the end of a block and the next timer. */
+/**
+ * How many ended attempts are remembered. A block of the event loop is detected only by the next
+ * timer, and the attempt that caused it may have ended by then.
+ */
 const MAX_ENDED = 64;
 
 export class RunningAttempts {
@@ -22,7 +25,10 @@ export class RunningAttempts {
     this.#clock = clock;
   }
 
-  /** `start` calls the step's function, and returns at its first `await`. */
+  /**
+   * Registers an attempt, and measures how long `start` blocks the event loop. `start` calls the
+   * step's function, and so returns at that function's first `await`.
+   */
   begin<T>(attempt: AttemptName, start: () => T): T {
     this.#running.add(attempt);
     const startedAt = this.#clock.now();
@@ -33,7 +39,7 @@ export class RunningAttempts {
     return result;
   }
 
-  /** The step's function has settled. */
+  /** Records that the attempt's function has resolved or rejected. */
   end(attempt: AttemptName): void {
     this.#running.delete(attempt);
     if (this.#ended.push({ attempt, at: this.#clock.now() }) > MAX_ENDED) this.#ended.shift();

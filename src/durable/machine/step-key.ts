@@ -1,4 +1,4 @@
-/** The option `key` of a step. */
+/** Evaluates the option `key` of a step, which computes an idempotency key from the input. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { STEPS } from '../../limits.ts';

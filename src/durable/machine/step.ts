@@ -35,13 +35,16 @@ export interface StepOptions<TInput = unknown> {
   readonly maxDelayMs?: number | undefined;
   /** The timeout of one attempt, not counting its wait for `concurrency`. Default: a minute. */
   readonly timeoutMs?: number | undefined;
-  /** `report` causes at most one write in this time. Default: a second. */
+  /** Progress passed to `report` is written at most once in this interval. Default: a second. */
   readonly reportMs?: number | undefined;
   /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
 }
 
-/** A registered symbol, since a machine may come with a second copy of this package. */
+/**
+ * The property under which `step` attaches its rules to the logic. It is a registered symbol,
+ * because a machine may import a second copy of this package.
+ */
 const RULES = Symbol.for('chartmesh.step');
 
 /**
@@ -63,13 +66,13 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
     return (await runWithRetries(rules, permits, clockOf(self), { input, key, signal })) as TOutput;
   });
-  // With the key in its snapshot, an actor that XState persists and restores keeps it.
+  // Put the idempotency key into the snapshot, so that it survives XState's persist and restore.
   const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
     Object.assign(logic.getInitialSnapshot(scope, input), { key: plainKey() });
   return Object.assign({}, logic, { getInitialSnapshot, [RULES]: rules });
 }
 
-/** Returns undefined for logic that `step()` did not create. */
+/** The function and options of a step; undefined for logic that `step()` did not create. */
 export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
   return Reflect.get(logic, RULES);
 }

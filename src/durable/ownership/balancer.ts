@@ -17,7 +17,10 @@ export interface BalancerNeeds {
   readonly leases: LeaseTable;
   readonly peers: Peers;
   readonly handOver: HandOver;
-  /** Called for a kind that has a marked shard: one that a node of format 2 has owned. */
+  /**
+   * Called for a kind that may have records of storage format 2, because a node of that format has
+   * owned one of its shards. The store marks such shards.
+   */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
   readonly mapRefreshed: () => void;
@@ -166,15 +169,19 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // Owning a shard marks it. Report that now, since the next read of the map may be far off.
+    // This node owns shards of the kind, so the store has marked them as format 2. Report that now,
+    // since the next read of the shard map may be a long time away.
     this.#needs.marked(kind);
-    // Wait until all free shards have an owner, because the shares are unknown until then.
+    // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
+    // node will have.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
-    // Count a moving shard for its successor, which would otherwise get more than its share.
+    // Count a shard that is being handed over as its successor's already. Otherwise the successor
+    // would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
-    // When this process stops, its other leases are about to end too, so only peers qualify.
+    // A leaving node hands shards only to other processes. The other leases of its own process are
+    // about to end, too.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

@@ -8,15 +8,15 @@ import type { Peers } from './peers.ts';
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * Caps the wait counted between two renewals: in a longer gap, the store may have been unavailable
- * to both nodes.
+ * At most this much of the time between two renewals counts towards `GRACE_PERIOD_MS`. During a
+ * longer gap, the store may have been unavailable to both nodes.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids, many times the leases of the largest cluster. */
 const MAX_SEEN = 10_000;
 
 interface Claim {
-  /** The time waited since the node announced a lease. */
+  /** How long this node has waited for the peer's announced lease to appear in the store. */
   waitedMs: number;
   readonly report: () => void;
 }
@@ -33,7 +33,8 @@ export class ClonedStoreDetector {
    */
   readonly #seen = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   /**
-   * Leases whose holders cannot reach their store. These may have ended before this node started.
+   * Leases whose holders cannot reach their store. Their absence here proves no clone, since they
+   * may have ended before this node started.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   readonly #claims = new Map<string, Claim>();
@@ -53,7 +54,10 @@ export class ClonedStoreDetector {
     else this.#cutOff.delete(leaseId);
   }
 
-  /** Processes the leases that a renewal returned. */
+  /**
+   * Called with the leases that a renewal returned. Reports each watched node whose lease has been
+   * missing from them for the whole grace period.
+   */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const elapsedMs = Math.min(MAX_COUNTED_GAP_MS, nowMs - this.#readAtMs);
     this.#readAtMs = nowMs;

@@ -6,27 +6,33 @@ import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
 
 /**
- * The minimum number of shards in a batch. Batching makes a request wait for its own batch only,
- * not for all shards.
+ * The minimum number of shards in a hand-over batch. Shards move in batches so that a request waits
+ * only for the batch of its own shard, not for all shards.
  */
 const MIN_BATCH_SIZE = 4;
 
 /** The longest interval between batches. A batch starts sooner if the previous one has finished. */
 export const BATCH_INTERVAL_MS = 50;
 
-/** The last batch starts no later than this multiple of the grace period. */
+/** The last batch of shards starts within this multiple of the hand-over's grace period. */
 const LAST_BATCH_FACTOR = 1.1;
 
 export interface Departure {
   readonly kind: string;
   readonly shard: number;
-  /** The epoch under which this node owns the shard. A newer epoch cancels the departure. */
+  /**
+   * The epoch (fencing token) under which this node owns the shard. A newer epoch means that the
+   * owner has changed, which cancels the departure.
+   */
   readonly epoch: number;
   /** The successor's lease. If null, the shard becomes free when this node's lease ends. */
   to: LeaseId | null;
-  /** In the stage `waiting`, the shard still serves requests. */
+  /**
+   * `waiting`: the shard still serves requests. `moving`: its batch has started. `released`: it has
+   * no successor, and becomes free when this node's lease ends.
+   */
   stage: 'waiting' | 'moving' | 'released';
-  /** The start of the grace period (`gracePeriodMs`) for running promises. */
+  /** When the grace period began. Promises that run in the shard get `gracePeriodMs` to finish. */
   sinceMs: number;
   gracePeriodMs: number;
 }
@@ -85,8 +91,9 @@ export class Departures {
   }
 
   /**
-   * False if this node has lost the shard or its lease in the meantime. The store does not check
-   * who hands a shard over, so this node must never hand over a shard of another owner.
+   * Whether the departure is still valid. It is not if this node has lost the shard or its lease in
+   * the meantime. The store does not check who hands a shard over, so this node must never hand
+   * over a shard of another owner.
    */
   isUnderWay(departure: Departure): boolean {
     if (this.get(departure) !== departure) return false;
@@ -166,7 +173,10 @@ export class Departures {
     return clock.now() >= sinceMs + gracePeriodMs || host.isQuiet(kind, shard);
   }
 
-  /** The batch size that lets the last batch start in time, however long each batch takes. */
+  /**
+   * How many of the `count` waiting shards the next batch must take, so that the last batch starts
+   * in time even if each batch uses its full interval.
+   */
   #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();
     const isInGracePeriod = now < sinceMs + gracePeriodMs;

@@ -10,7 +10,8 @@ import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
 
 /**
- * Attempts for a `give` that gets no reply. Retrying is safe, because the store checks the epochs.
+ * How often `store.give` is tried when it gets no reply. Retrying is safe, because the store
+ * transfers a shard only from the expected epoch.
  */
 const ATTEMPTS = 3;
 
@@ -36,8 +37,8 @@ export interface HandOverNeeds {
 
 /**
  * Hands shards to their successors in small batches. A shard moves when no attempt of a step runs
- * in it, and its promises have ended or used up their grace period. A batch holds requests back,
- * waits for running writes, and writes the new owner to the store.
+ * in it, and its promises have ended or used up their grace period. For each batch, this class
+ * holds requests back, waits for running writes, and then writes the new owner to the store.
  */
 export class HandOver {
   readonly #needs: HandOverNeeds;
@@ -158,8 +159,8 @@ export class HandOver {
     }
     if (given.length === claims.length) return true;
     events.failed();
-    // An earlier attempt may have succeeded without a reply, so the successor was never notified. A
-    // greeting makes it read the shard map.
+    // An earlier attempt may have transferred shards although its reply was lost, and then the
+    // successor has not been notified. A `hello` makes it read the shard map.
     const { leases } = this.#needs;
     peers.send({ type: 'hello', life: leases.own, isReply: false }, peers.nodeOf(to));
     return false;

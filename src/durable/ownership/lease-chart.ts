@@ -28,7 +28,7 @@ export interface LeaseContext {
   readonly limitMs: number;
 }
 
-/** The fraction of that timeout that hand-overs may use. The rest is for ending the lease. */
+/** The fraction of `limitMs` that hand-overs may use. The rest is for ending the lease. */
 const HANDING_SHARE = 0.8;
 
 const unprovided = (name: string) => () => {
@@ -42,11 +42,11 @@ export const leaseMachine = setup({
     endingLimit: ({ context }) => context.limitMs * (1 - HANDING_SHARE),
   },
   actions: {
-    // `Ownership` provides all actions that throw here.
+    // The `unprovided` actions are placeholders that throw. `Ownership` provides the real ones.
     takeLife: unprovided('takeLife'),
     serve: unprovided('serve'),
     handOver: unprovided('handOver'),
-    // Drops every shard, because this node owns none any more.
+    // Drops this node's local state for all shards, because it no longer owns any.
     drop: unprovided('drop'),
     endLife: unprovided('endLife'),
     rest: unprovided('rest'),

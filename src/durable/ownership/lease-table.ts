@@ -116,8 +116,9 @@ export class LeaseTable {
   }
 
   /**
-   * The longest gap between this node's renewals that keeps its observation of a lease valid. It
-   * scales with the lease, or an observer that is often slow would never see a long lease expire.
+   * The longest gap between this node's own renewals after which it still trusts what it has
+   * observed of another lease. The limit grows with that lease's duration. Otherwise a node that is
+   * often slow would keep restarting its count, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

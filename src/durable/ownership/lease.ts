@@ -2,7 +2,10 @@
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { LeaseRow } from '../store/entity-store.ts';
 
-/** Releases before the option `leaseMs` store no duration, and apply this one to every node. */
+/**
+ * The lease duration of releases that predate the option `leaseMs`. They store no duration, and
+ * apply this one to every node.
+ */
 export const FIXED_LEASE_MS = 4_000;
 
 /** The holder gives up this part of its lease early, to allow for late timers and clock drift. */

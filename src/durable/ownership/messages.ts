@@ -6,9 +6,9 @@ const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const MESSAGE = v.variant('type', [
   /**
-   * Announces the sender's lease id (`life`), which is null while the sender is joining. A reply is
-   * not answered. `isAway` means that the sender cannot reach the store, so its lease may have
-   * ended long ago.
+   * Announces the sender's lease id (`life`), which is null while the sender is joining. The
+   * receiver answers with its own `hello`, unless `isReply` is set. `isAway` means that the sender
+   * cannot reach the store, so its lease may have ended long ago.
    */
   v.object({
     type: v.literal('hello'),
@@ -17,8 +17,8 @@ const MESSAGE = v.variant('type', [
     isAway: v.optional(v.boolean()),
   }),
   /**
-   * The lease owns these shards. Each tuple is kind, shard, and the epoch at which it got the
-   * shard.
+   * Announces that the lease `life` owns these shards. Each tuple is a kind, a shard number, and
+   * the epoch at which the lease got the shard.
    */
   v.object({
     type: v.literal('owner'),

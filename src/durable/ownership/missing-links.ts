@@ -33,7 +33,10 @@ export class MissingLinks {
     );
   }
 
-  /** Processes the leases that a renewal returned. */
+  /**
+   * Called with the leases that a renewal returned. Reports each live holder to which this node has
+   * had no link for `missingLinkMs`.
+   */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;
     const watched = new Map<LeaseId, Watched>();

@@ -51,8 +51,8 @@ export class OwnershipProtocol {
   }
 
   /**
-   * Repeats lost greetings: it greets each connected peer that has a lease in the store, but has
-   * not announced an active lease to this node.
+   * Sends a `hello` to each connected peer that has a lease in the store, but has not announced it
+   * to this node. An earlier `hello` may have been lost.
    */
   greetUnknown(): void {
     const { leases, peers } = this.#needs;
@@ -72,10 +72,11 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // A guest never checks other nodes' renewals, and neither does a node without a lease, as after
-    // a graceful shutdown.
+    // No rapid renewal is needed if the peer cannot end this node's lease. A guest never does, and
+    // neither does a node without a lease of its own, as after a graceful shutdown.
     if (isGuest || known.length === 0) return;
-    // The peer may be alive and suspect this node, so show it renewals in the store.
+    // The peer may still be running, and suspect that this node has died. Rapid renewals in the
+    // store prove otherwise.
     renewals.renewRapidly();
     void this.#probe(node, known);
   }

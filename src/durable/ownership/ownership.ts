@@ -46,7 +46,10 @@ export interface OwnershipOptions {
    * for each store and connection pool.
    */
   readonly siblings?: Set<LeaseId>;
-  /** Called once for each live node of the store that this node has never been connected to. */
+  /**
+   * Called once for each node that holds a lease in the store, but has never had a link to this
+   * one.
+   */
   readonly unmet?: (node: string) => void;
   /** Called when a node of an earlier release starts to override this node's lease duration. */
   readonly overridden?: (node: string) => void;
@@ -81,7 +84,9 @@ export class Ownership {
   readonly #leaseChart: Actor<typeof leaseMachine>;
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
-  /** By shard: the last epoch from a caller that triggered a read of the shard map. */
+  /**
+   * By kind and shard: the last epoch for which `outdated` has triggered a read of the shard map.
+   */
   readonly #refreshedFor = new ByKind<number, number>();
   #isFirstLease = true;
   #isOverridden = false;
@@ -132,7 +137,7 @@ export class Ownership {
       events: {
         failed: () => this.#balancer.retry(),
         settled: () => this.#checkEmpty(),
-        // Other nodes may have moved shards in the meantime, which changes the even distribution.
+        // Rebalance again, since other nodes may have moved shards during this hand-over.
         finished: () => this.#balancer.scheduleRebalance(),
       },
     });
@@ -250,7 +255,8 @@ export class Ownership {
   }
 
   /**
-   * Reports an epoch that a caller knows. If it is new to this node, the shard map is read again.
+   * Called with the shard's epoch from a caller's request. If it is newer than the one that this
+   * node knows, the shard map is read again.
    */
   outdated(kind: string, shard: number, epoch: number): void {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
@@ -337,7 +343,8 @@ export class Ownership {
   }
 
   /**
-   * Sets the effective lease duration: the shortest time that any observer waits before a takeover.
+   * Sets the lease duration that this node can rely on. A node of an earlier release takes over
+   * after `FIXED_LEASE_MS`, so a longer `leaseMs` is capped while such a node holds a lease.
    */
   #applyLease(): void {
     const { leaseMs } = this.#timing;

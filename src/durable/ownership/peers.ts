@@ -17,7 +17,7 @@ const MAX_LEASES_PER_NODE = 1_000;
 
 /**
  * The nodes that this node has a session with, and their lease ids. A process has one lease per
- * store and announces all of them, so only the store can show which of them belong to it.
+ * store and announces all of them, so some of these ids may belong to other stores.
  */
 export class Peers {
   readonly #mesh: OwnershipMesh;

@@ -1,8 +1,8 @@
 /**
  * Decides which nodes get the shards of a kind in a cluster of mixed releases. A node of storage
- * format 1 simply gives them to the leases with the highest `version` in the store. So a format 2
- * node stores its version as a rank that is either below or above all format 1 versions. Scaling by
- * a power of two keeps the version exact.
+ * format 1 simply gives the shards to the leases with the highest `version` in the store. So a
+ * format 2 node stores a rank in that field: its version divided by this factor to rank below all
+ * format 1 nodes, or multiplied by it to rank above them. A power of two keeps the version exact.
  */
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 
@@ -44,7 +44,8 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // The other nodes of format 2 are about to raise their ranks, too.
+    // The kind is upgraded, so format 1 nodes no longer qualify. A format 2 node with a low rank is
+    // about to raise it, so use the raised rank already.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

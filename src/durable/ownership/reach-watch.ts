@@ -4,18 +4,21 @@ import { marginOf } from './lease.ts';
 import type { StoreReach } from './shard-host.ts';
 import { type Stall, StallWatch } from './stall-watch.ts';
 
-/** The longest wait for a renewal after a stall. It equals the timeout of one statement. */
+/**
+ * After a stall (a blocked event loop or a paused process), the node waits at most this long for a
+ * renewal before it gives up its work. This equals the timeout of one statement.
+ */
 const MAX_WAKE_MS = 1_000;
 
 /**
- * The holder's view of its lease: whether this node reaches the store, and whether another node may
- * be about to take its shards. An observer counts the lease from the moment at which it reads a
- * renewal, and the holder from the earlier moment at which it sent that renewal.
+ * Tracks whether this node reaches the store, and whether another node may be about to take its
+ * shards. This node counts its lease from the moment at which it sent a renewal. Other nodes count
+ * from the later moment at which they read that renewal, so this node gives up first.
  */
 export class ReachWatch {
   /**
-   * The shortest time that any observer waits before a takeover. A change takes effect with the
-   * next `confirm`.
+   * The shortest time without a renewal after which another node may take over. A change takes
+   * effect with the next `confirm`.
    */
   leaseMs: number;
   readonly #clock: Clock;
@@ -45,7 +48,10 @@ export class ReachWatch {
     this.#confirmedAtWallMs = clock.wallNow();
   }
 
-  /** The status is computed on each read, because timers fire late in a process that was frozen. */
+  /**
+   * Whether this node reaches the store. It is computed on each read, and not by a timer, because
+   * timers fire late in a process that was frozen.
+   */
   get reach(): StoreReach {
     this.#stalls.check();
     const nowMs = this.#clock.now();
@@ -91,9 +97,10 @@ export class ReachWatch {
   }
 
   /**
-   * A stalled process could not renew, but its lease may not have been ended yet. So it keeps its
-   * work running for one more renewal. The wait fits within the safety margin: if the stall ends
-   * before the deadline, the node still gives up before its lease expires.
+   * Gives the node time for one more renewal after a stall, before it aborts its work. It could not
+   * renew while stalled, but no other node may have ended its lease yet. The extra time fits within
+   * the safety margin: if the stall ended before the deadline, the node still gives up before its
+   * lease expires.
    */
   #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
@@ -118,7 +125,7 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // Include whether a cause is known: after a stall of this process, the first failure must be
-  // reported too, since it shows that the store is also unavailable.
+  // A change of this string triggers a report. It includes whether a cause is known, so that the
+  // first store failure after a stall of this process is reported, too.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

@@ -44,8 +44,8 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row. A rank is raised only while a format 1 node serves the
-   * kind, which saves a write in all other clusters.
+   * The kinds to store in the lease row, each with its rank (see `ranks.ts`). The high rank is used
+   * only while a format 1 node serves the kind, so other clusters never rewrite the row for it.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;
@@ -83,8 +83,8 @@ export class Registration {
   }
 
   /**
-   * Rewrites the lease row if its kinds are outdated, and returns true if it did. The caller calls
-   * this after each renewal.
+   * Rewrites the lease row if its list of kinds is outdated, and returns true if it did. Called
+   * after each renewal.
    */
   async update(): Promise<boolean> {
     const { leases } = this.#needs;

@@ -11,7 +11,10 @@ export interface RenewalEvents {
    * The store returned a lower renewal count than it had confirmed before, so it has lost commits.
    */
   rewound(): void;
-  /** True while a renewal can still save the work of this node. */
+  /**
+   * True while renewals are failing but the lease is still valid, so that a quick retry can prevent
+   * a takeover.
+   */
   isUrgent(): boolean;
 }
 
@@ -63,7 +66,8 @@ export class RenewalLoop {
     const leaseId = this.#leaseId;
     if (leaseId === null) return false;
     const sentAtMs = this.#clock.now();
-    // Replies may arrive out of order, so compare only with those received before this is sent.
+    // Replies may arrive out of order. So compare this renewal's count only with counts that were
+    // received before it was sent.
     const knownCount = this.#highestCount;
     try {
       const renewal = await this.#store.renew(leaseId);

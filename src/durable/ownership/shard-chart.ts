@@ -27,7 +27,7 @@ export type ShardEvent =
   | 'surplus'
   /** The hand-over is cancelled, and the shard stays on this node. */
   | 'keep'
-  /** No promise is running in the shard any more, or the grace period has expired. */
+  /** The shard can move now: no promise is running in it, or their grace period has expired. */
   | 'ready';
 
 export type ShardState = 'remote' | 'claiming' | 'owned' | 'preparing' | 'handing';
@@ -89,7 +89,7 @@ export interface ShardMove {
 
 const moves = new Map<string, ShardMove>();
 
-/** Returns the effect of the event on a shard in this state. */
+/** Returns the next state and the effects for a shard that gets `event` in `state`. */
 export function moveShard(state: ShardState, event: ShardEvent): ShardMove {
   const pair = `${state} ${event}`;
   const known = moves.get(pair);

@@ -5,7 +5,7 @@ export interface ShardHost {
   gained(kind: string, shard: number, epoch: number): void;
   /** This node no longer owns the shard. The host drops its entities and replies "moved". */
   lost(kind: string, shard: number): void;
-  /** The shard is about to move, so the host holds back new work until `kept` is called. */
+  /** The shard is about to move, so the host holds back new work in it. `kept` undoes this. */
   drain?(kind: string, shard: number): void;
   /**
    * True if moving the shard now would repeat an attempt of a step. Rebalancing waits for that
@@ -40,8 +40,9 @@ export type StoreReach =
       /** The error of the first failed statement; null when this process itself was frozen. */
       readonly cause: unknown;
       /**
-       * True if other nodes may soon take over the shards and run their invoked logic, so the host
-       * must stop its own. Loaded state can stay, because compare-and-swap tags guard it.
+       * True if other nodes may soon take over the shards and start the entities' invoked actors,
+       * so the host must stop those that run here. Entities can stay in memory, because each write
+       * is a compare-and-swap that fails on an outdated state.
        */
       readonly isReplaceable: boolean;
     };

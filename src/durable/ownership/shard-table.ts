@@ -93,8 +93,8 @@ export class ShardTable {
   }
 
   /**
-   * Applies the shard map from the store. Returns this node's shards for which the store has
-   * regressed to an older epoch; the caller must give them a new one.
+   * Applies the shard map from the store. Returns the shards of this node for which the store now
+   * has an older epoch than before, as after a failover. The caller must get a new epoch for them.
    */
   read(rows: readonly ShardRow[], requestedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];
@@ -118,7 +118,8 @@ export class ShardTable {
   }
 
   /**
-   * Applies an owner from a message or a claim's reply. Returns false unless its epoch is newer.
+   * Records a shard's owner, learned from a peer's message or from the store's reply to a claim.
+   * Returns false, and changes nothing, unless the epoch is newer than the known one.
    */
   learn({ kind, shard, epoch, life }: Tenure): boolean {
     const entry = this.#entry(kind, shard);

@@ -37,7 +37,10 @@ export class StallWatch {
     this.#alarm.stop();
   }
 
-  /** Reports a stall that has just ended. Other callbacks may run before the overdue timer. */
+  /**
+   * Reports a stall that has just ended, without waiting for the overdue timer. Other callbacks may
+   * run before that timer, and call this to learn of the stall first.
+   */
   check(): void {
     if (this.#clock.now() - this.#dueAtMs >= TICK_MS) this.#tick();
   }

@@ -6,7 +6,10 @@ import type { Peers } from './peers.ts';
 import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
 
-/** Two attempts, because the last renewal of a dead process may be in flight during the first. */
+/**
+ * How often to try ending a suspected lease. The first try can fail because the dead process's last
+ * renewal was still in flight.
+ */
 const ATTEMPTS = 2;
 
 /** A live node may need this many round trips to the store before its renewal is visible. */
@@ -71,7 +74,8 @@ export class Suspicion {
     if (!(await renewals.renew())) return false;
     const row = leases.get(leaseId);
     if (row === undefined) return true;
-    // Too late: a live node is back to one renewal per second, so a short silence proves nothing.
+    // Give up if the session was lost too long ago. A live node stops renewing rapidly by then, so
+    // a short time without a renewal would not prove that it is dead.
     if (clock.now() - sinceMs > timing.rapidRenewForMs - timing.suspicionMs) return true;
     const tookMs = clock.now() - sentAtMs;
     await pause(clock, Math.max(timing.suspicionMs, ROUND_TRIPS * tookMs));

@@ -41,7 +41,9 @@ export interface OwnershipTiming {
    * The grace period for running promises in a hand-over, unless the kind or the node sets another.
    */
   readonly gracePeriodMs: number;
-  /** The warm-up time of a new node, during which it gets only its first shards. */
+  /**
+   * For this long after it joins, a node gets only its first shards, while V8 compiles its code.
+   */
   readonly warmMs: number;
   /**
    * How long a hand-over waits for writes in flight. It allows for two statements: one for the last
@@ -68,7 +70,10 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
 
 const RENEWALS_PER_LEASE = 4;
 
-/** A long lease is renewed as often as the default one: renewals also read the other leases. */
+/**
+ * The timing for a lease duration. A long lease is renewed as often as the default one, because
+ * each renewal also reads the leases of the other nodes.
+ */
 export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
   const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);
   return { ...OWNERSHIP_TIMING, leaseMs, renewMs };

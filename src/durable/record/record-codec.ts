@@ -16,7 +16,7 @@ export const RECORD_LIMITS: SizeLimits = {
 const NO_LIMITS: SizeLimits = { maxValues: NO_LIMIT, maxBytes: NO_LIMIT };
 
 export interface RecordPart {
-  /** Returns the value to encode. It is called after the previous part has been written. */
+  /** Returns the value to encode. It is called only after the previous part has been written. */
   value(): unknown;
   readonly limits?: SizeLimits | undefined;
 }

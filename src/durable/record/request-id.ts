@@ -17,7 +17,10 @@ export function isOnce(id: string): boolean {
   return sortOfId(id) === 'once';
 }
 
-/** Whether the receipt belongs in the table of answers, because it must outlast its call. */
+/**
+ * Whether the stored reply for this request id must outlast its call. Such replies are kept in the
+ * table of answers.
+ */
 export function isPersistent(id: string): boolean {
   return sortOfId(id) !== 'call';
 }

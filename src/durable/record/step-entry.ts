@@ -13,7 +13,8 @@ import { RecordCodec } from './record-codec.ts';
 const ENTRY_FORMAT = 1;
 
 /**
- * The event type of an entity's last feed entry. `isExpired` is set if `forgetAfterMs` removed it.
+ * The event type of the last feed entry of a deleted entity. The event has `isExpired` set if
+ * `forgetAfterMs` caused the deletion.
  */
 export const FORGET_EVENT = 'chartmesh.forget';
 

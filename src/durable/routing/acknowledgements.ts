@@ -1,15 +1,16 @@
 /**
- * Maximum of unsent acknowledgements on this node. If one is dropped, its receipt simply expires.
+ * Maximum number of unsent acknowledgements on this node. If one is dropped, the entity keeps its
+ * receipt (the stored reply) until that expires.
  */
 const MAX_IDS = 100_000;
-/** Maximum of acknowledgements attached to one event, so that the frame stays small. */
+/** Maximum number of acknowledgements attached to one event, so that the frame stays small. */
 const MAX_PER_EVENT = 1_000;
 
 const NONE: readonly string[] = [];
 
 /**
  * Ids of completed calls that this node will not retry. They are attached to the next event for the
- * same entity, which can then delete their receipts.
+ * same entity, which can then delete the replies that it has stored for their retries (receipts).
  */
 export class Acknowledgements {
   /** Call ids by entity. The entity with the oldest ids comes first. */

@@ -1,7 +1,10 @@
 import { LRUCache } from 'lru-cache';
 import type { Sequence } from './frames.ts';
 
-/** Idle channels to remember. An evicted one starts a new turn, which costs one round trip. */
+/**
+ * Maximum number of idle channels to remember. A channel is one caller's stream of requests to one
+ * entity. If it is evicted, its next request is returned and sent again, which costs a round trip.
+ */
 const MAX_CHANNELS = 10_000;
 
 export interface Turn {
@@ -14,8 +17,10 @@ export interface Turn {
 }
 
 /**
- * Enforces the order of each channel on the receiving side. A reconnect may lose one request while
- * later ones arrive. After such a gap, or a bounced request, the rest of the turn is rejected.
+ * Makes the receiving node accept a caller's requests to an entity in the order of sending. The
+ * caller numbers its requests from 0, and each such series is a turn. A reconnect may lose one
+ * request while later ones arrive. After such a gap, or after a request was returned to the caller
+ * unprocessed, the rest of the turn is rejected. The caller then resends them in a new turn.
  */
 export class Arrivals {
   /** The current turn of each channel, with the index of the request that is expected next. */
@@ -32,7 +37,8 @@ export class Arrivals {
   readonly #busy = new Map<string, Turn>();
 
   /**
-   * Returns the turn to pass to `ended`, or null if the request is out of order and must bounce.
+   * Accepts a request if it is the next one in its channel, and returns the turn to pass to
+   * `ended`. Returns null if it is out of order; the caller must then send it again.
    */
   accept(node: string, { channel, turn, place }: Sequence): Turn | null {
     const id = `${node} ${channel}`;
@@ -46,17 +52,26 @@ export class Arrivals {
     return isNext ? known : null;
   }
 
-  /** Rejects the rest of the turn, because an accepted request has bounced. */
+  /**
+   * Records that an accepted request was returned to its caller unprocessed. The later requests of
+   * its turn are then rejected, so that they cannot overtake it.
+   */
   returned(known: Turn, { turn }: Sequence): void {
     if (known.turn === turn) known.next = Number.POSITIVE_INFINITY;
   }
 
-  /** False when another request of the turn went back while this one has waited. */
+  /**
+   * Whether an accepted request may still run after it has waited. False if another request of its
+   * turn was returned to the caller meanwhile, or if the caller has started a new turn.
+   */
   isPresent(known: Turn, { turn }: Sequence): boolean {
     return known.turn === turn && known.next !== Number.POSITIVE_INFINITY;
   }
 
-  /** Records that an accepted request has got its reply, or has bounced. */
+  /**
+   * Records that an accepted request is no longer pending: it was answered, or returned
+   * unprocessed.
+   */
   ended(known: Turn): void {
     known.open -= 1;
     if (known.open === 0 && this.#busy.delete(known.id)) this.#turns.set(known.id, known);

@@ -17,7 +17,10 @@ const MAX_RETRY_MS = 80;
  * suspect events one at a time, and fails one that meets a further crash.
  */
 const DEATHS_OF_SUSPECT = 2;
-/** Failures that can occur before the owner has checked whether the event is already stored. */
+/**
+ * The failure reasons that the owner can give before it has checked whether the event is already
+ * stored. Such a failure does not prove that an earlier attempt was not delivered.
+ */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
 /** A process to which a request was sent. */
@@ -34,9 +37,15 @@ export interface Exchange {
   readonly request: EntityRequest;
   /** The deadline of the request, in `clock.now()` time. */
   readonly until: number;
-  /** `hasCopy` is true if a duplicate of the request may still reach an earlier target. */
+  /**
+   * Called with the reply. `hasCopy` is true if an earlier send of the same request may still reach
+   * its node.
+   */
   answered(answer: EntityAnswer, hasCopy: boolean): void;
-  /** `cause` is what the owner last reported the request to be waiting for. */
+  /**
+   * Called at the deadline. `cause` is what the request was waiting for, as last reported by the
+   * entity's owner.
+   */
   timedOut(delivered: Delivered, cause: unknown): void;
   /** Receives the owner's progress notices. Only requests without an event use it. */
   readonly noticed?: ((value: unknown) => void) | undefined;
@@ -65,7 +74,10 @@ interface Pending {
 export interface ChannelHost {
   readonly clock: Clock;
   readonly random: Random;
-  /** The one event in flight from this node that is suspected of crashing its owner, or null. */
+  /**
+   * The event in flight from this node that is suspected of crashing the nodes that process it, or
+   * null. Only one such event is sent at a time, so that a further crash identifies it.
+   */
   suspect: object | null;
   /** Null while the node does not run. */
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
@@ -87,12 +99,15 @@ export class Channel {
   readonly #end: ChannelEnd;
   /** All pending requests, in call order. */
   readonly #open = new ExpiringMap<Pending, Pending>();
-  /** Requests not yet sent in the current turn (see `Sequence`). Some may have been cancelled. */
+  /** The requests that still have to be sent, in order. Some of them may have been cancelled. */
   readonly #unsent = new Fifo<Pending>();
   #underWay = 0;
   /** The node to which requests are in flight. */
   #node: string | null = null;
-  /** True after a request has bounced. Nothing is sent until the others have returned, too. */
+  /**
+   * True after a request has come back unprocessed, for example because the entity has moved.
+   * Nothing is sent until the other requests in flight have come back, too.
+   */
   #isMoving = false;
   #turn = 0;
   #index = 0;
@@ -184,13 +199,14 @@ export class Channel {
     const present = this.#underWay > 0 ? this.#node : null;
     const node = this.#owner() ?? present ?? this.#guess();
     if (node === undefined) return this.#isUnserved() ? undefined : this.#pumpLater();
-    // The entity has moved, and its former node still has requests.
+    // The entity has moved. Wait until the requests in flight to its former node have come back.
     if (this.#underWay > 0 && this.#node !== node) return;
     if (this.#isMoving) {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Start a new turn whenever nothing is in flight, since the node may have restarted.
+    // Restart the numbering of requests (a new turn) whenever nothing is in flight. The receiving
+    // node may have restarted, and would then not know the old numbers.
     if (this.#underWay === 0) {
       this.#turn += 1;
       this.#index = 0;
@@ -235,7 +251,8 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A process that replies has not crashed. It only handed the entity over, or reconnected.
+          // A process that replies has not crashed, so remove it from the request's `losses`. It
+          // had only handed the entity over, or reconnected.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -270,7 +287,8 @@ export class Channel {
       if (answer.mayHaveRun && pending.delivered === 'no') pending.delivered = 'maybe';
     }
     if (!pending.isUnderWay) return;
-    // Accept only a success from a former owner, which cannot know what the new owner does.
+    // This is the reply to an earlier send, and the request has been sent again since. Accept only
+    // a success, because the former owner cannot know what the new owner does with it.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
       // Without a reply, the node may still be running and process the request later.
@@ -287,10 +305,13 @@ export class Channel {
     this.#pump();
   }
 
-  /** Counts a lost target, so that an event that crashes its owner cannot crash every node. */
+  /**
+   * Records that the process to which the request was sent is lost. An event that meets too many
+   * crashes fails, so that an event that crashes its owner cannot crash every node in turn.
+   */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
-    // The attempts of a stored event are counted in the store.
+    // An event that is already stored needs no count here, because the store counts its attempts.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
@@ -342,9 +363,9 @@ export class Channel {
 }
 
 /**
- * Counts the losses that were probably crashes. A partitioned node also loses all its peers, so a
- * further loss counts only if the cluster moved on: the shard had a newer owner, or the node a new
- * process.
+ * Counts the lost processes that probably crashed. If this node is cut off by a partition, it loses
+ * all its peers although none has crashed. So a loss after the first counts only if the cluster had
+ * recovered in between: the shard had a newer owner, or the same node had a new process.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -359,7 +380,10 @@ function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {
   return delivered === 'no' && (isUnderWay || hasCopy) ? 'maybe' : delivered;
 }
 
-/** Corrects `delivered` in a failure: the replying node cannot know what earlier targets did. */
+/**
+ * Corrects `delivered` in a failure. The replying node cannot know whether an earlier send of the
+ * request reached another node.
+ */
 function withDeliveryStatus(
   answer: EntityAnswer,
   delivered: Delivered,
@@ -371,7 +395,10 @@ function withDeliveryStatus(
   return isKnown ? { ...answer, error } : { ...answer, delivered, error };
 }
 
-/** Wraps a string cause. Notices carry strings, as most go unused and stack traces are slow. */
+/**
+ * Converts a cause that is a string to an `Error`. Owners send causes as strings, because most are
+ * never used, and creating a stack trace is slow.
+ */
 function errorIn(cause: unknown): unknown {
   return typeof cause === 'string' ? new Error(cause) : cause;
 }

@@ -21,7 +21,10 @@ import {
 import { Routes, type StoreIds } from './routes.ts';
 
 const KIND = 'chartmesh.entities';
-/** Keys per inbox notification: at most 50 kB. A frame too large for the link would be lost. */
+/**
+ * Maximum number of keys per inbox notification, which keeps its frame within 50 kB. A frame that
+ * is too large for the link would be lost.
+ */
 const KEYS_PER_NOTIFICATION = 50;
 
 export interface MeshHost {
@@ -77,7 +80,8 @@ export class Response {
       association.send(this.#endpoint, wire, false);
     } catch (error) {
       const isFinal = error instanceof NotSerializableError;
-      // Omit the state. The caller then reads it separately, and gets the error from that read.
+      // The attached state may be what cannot be sent, so try again without it. The caller then
+      // reads the state separately, and gets the error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
       const instead = writeAnswer(this.#request, unsendable(answer, error));
@@ -287,7 +291,10 @@ function unknownRequest(): EntityAnswer {
   return { type: 'failed', reason: 'not_served', delivered: 'no', error };
 }
 
-/** Names the owner, since a guest without a link to it cannot map its lease id to a node. */
+/**
+ * Sends an ownership message to a guest, together with the owner's node id. A guest without a link
+ * to the owner could not map the lease id in the message to a node.
+ */
 function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);
 }

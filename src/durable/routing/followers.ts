@@ -1,5 +1,6 @@
 /**
- * The states of entities for `snapshots$` and monitors. All watchers of a key share its requests.
+ * Watches the states of entities, for `snapshots$` and monitors. All watchers of one entity share
+ * one long poll.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AskOptions } from '../../actors/association/association.ts';
@@ -24,7 +25,7 @@ export interface StateSink {
 }
 
 export interface ShownSink {
-  /** `isNew` is false if only the pending delays have changed. */
+  /** Receives a state. `isNew` is false if only the pending delays have changed. */
   next(shown: ShownState, isNew: boolean): void;
   error(error: unknown): void;
 }
@@ -45,7 +46,10 @@ export class Followers {
     this.#ask = ask;
   }
 
-  /** Emits the states of one generation of the entity. Returns a function that unsubscribes. */
+  /**
+   * Emits the states of an entity until it finishes or is deleted. Returns a function that
+   * unsubscribes.
+   */
   add(kind: string, key: string, sink: StateSink): () => void {
     let last: ShownState | null = null;
     const end = this.watch(kind, key, {
@@ -67,8 +71,9 @@ export class Followers {
   }
 
   /**
-   * Emits the stored states of the key across generations, including "no entity". Returns a
-   * function that unsubscribes, and returns whether the sink was still subscribed.
+   * Emits the stored states of a key, including "no entity", and continues if the entity is deleted
+   * and created again. Returns a function that unsubscribes, and that returns whether the sink was
+   * still subscribed.
    */
   watch(kind: string, key: string, sink: ShownSink): () => boolean {
     const id = `${kind}/${key}`;
@@ -148,9 +153,9 @@ class Follower {
   }
 
   /**
-   * Gives new sinks the cached state if a read confirms that it is current. Otherwise it restarts
-   * the long poll, to fetch the current state. If those sinks have left, later ones get their own
-   * check.
+   * Gives newly subscribed sinks their first state. If a read confirms that the cached state is
+   * current, they get that. Otherwise the long poll is restarted, to fetch the current state. Sinks
+   * that subscribe during the read need a read of their own.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -160,7 +165,8 @@ class Follower {
       const joiners = [...this.#joiners];
       try {
         const answer = await this.#ask({ type: 'read' }, { signal });
-        // After a deploy, the next node may show the same record as another state.
+        // An equal tag is not enough. After a deploy, a node with a new machine version may show
+        // the same record as a different state.
         const isSame =
           answer.type === 'state' &&
           answer.tag === this.#last.tag &&
@@ -204,7 +210,10 @@ class Follower {
   }
 }
 
-/** Whether the generation in `last` is gone. A node of format 1 reports no generation. */
+/**
+ * Whether the entity shown in `last` has since been deleted, and perhaps created again. A node of
+ * storage format 1 reports no generation id (`life`), so a missing id counts as unchanged.
+ */
 function isOtherGeneration(shown: ShownState, last: ShownState): boolean {
   return shown.state === undefined || (shown.life ?? last.life) !== (last.life ?? shown.life);
 }

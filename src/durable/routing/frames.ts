@@ -22,7 +22,10 @@ export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
-/** A tag that no state has, so a `next` request with it returns the current state at once. */
+/**
+ * A tag (the id of a write) that no stored state has. A `next` request with it therefore returns
+ * the current state at once.
+ */
 export const NO_TAG = -1;
 
 /** A request to the node that owns an entity. */
@@ -32,12 +35,21 @@ export type EntityRequest =
       readonly event: unknown;
       /** The deduplication id, which stays the same across retries. */
       readonly id: string;
-      /** Also stable across retries. Distinguishes calls that share an idempotency key. */
+      /**
+       * The id of the call, which also stays the same across retries. It distinguishes calls that
+       * share an idempotency key, and so have the same `id`.
+       */
       readonly callId: string;
       readonly mode: AskMode;
-      /** Ids of earlier calls whose receipts the entity may delete. */
+      /**
+       * Ids of earlier calls that will not be retried, so the entity may delete their stored
+       * replies.
+       */
       readonly acknowledged: readonly string[];
-      /** True for an event from a record of format 1, whose node retries until delivery. */
+      /**
+       * True if the event is a message that a node of storage format 1 keeps in its sender's
+       * record. That node retries until the message is delivered.
+       */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
       readonly trace?: string | undefined;
@@ -51,7 +63,10 @@ export type EntityRequest =
   | { readonly type: 'next'; readonly tag: number | null }
   /** Waits for the entity to end. Sent as a `next` with a flag, which earlier releases ignore. */
   | { readonly type: 'result'; readonly tag: number | null }
-  /** `id` stays the same across retries. It is null from a release that sends none. */
+  /**
+   * An admin command. Its `id` stays the same across retries, and is null if the sender's release
+   * predates these ids.
+   */
   | (AdminCommand & { readonly id: string | null })
   | RelayRequest
   | QueryRequest;
@@ -66,7 +81,9 @@ export interface QueryRequest {
 /** A chunk of a batch of messages from another store. An empty one requests the store's id. */
 export interface RelayRequest {
   readonly type: 'relay';
-  /** The origin of the batch, or else the id of the sending store. */
+  /**
+   * The id of the store that built the batch: its `origin` if it has one, else the sending store.
+   */
   readonly source: string;
   /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
   readonly offset: number;
@@ -78,7 +95,11 @@ export interface RelayRequest {
 export interface Sequence {
   /** The number of the channel, unique on the caller's node. */
   readonly channel: number;
-  /** Increases whenever numbering restarts: after a bounce, a change of node or an idle period. */
+  /**
+   * Identifies a series of consecutively numbered requests. It increases whenever the caller
+   * restarts `place` at 0: after a request came back unprocessed, after a change of node, or after
+   * a time with no request in flight.
+   */
   readonly turn: number;
   /** The index of the request within its turn, from 0. */
   readonly place: number;
@@ -102,7 +123,10 @@ export type EntityAnswer =
   | {
       readonly type: 'answer';
       readonly value: unknown;
-      /** True if the value is a query result, and so is not stored. Not sent on the wire. */
+      /**
+       * True if the value is the result of a read, such as a query, rather than a stored reply.
+       * This flag is not sent on the wire.
+       */
       readonly isResult?: boolean;
       /** The stored state after the event. Only an ask with an expectation gets it. */
       readonly after?: ShownState | undefined;
@@ -124,14 +148,18 @@ export type EntityAnswer =
     };
 
 /**
- * Whether a node of format 1 will resend its message after this reply. Other failures are final.
+ * Whether the sender will send this request again after this reply. Only a node of storage format 1
+ * does, for a stored message whose failure can be repaired.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;
   return isStored && answer.type === 'failed' && isRepairable(answer.reason);
 }
 
-/** The error of an event for the entity `kind/key`, or of the call that `subject` names. */
+/**
+ * Converts a failed reply to the error that the caller gets. `entity` is `kind/key`. For a call
+ * that sends no event, `subject` names the call in the error message.
+ */
 export function errorOf(
   entity: string,
   { reason, delivered, error }: Extract<EntityAnswer, { type: 'failed' }>,
@@ -187,7 +215,8 @@ export function writeRequest(
 }
 
 /**
- * Newer features get their own type, so that an older node refuses them and does not ignore them.
+ * The type under which a request is sent. A request that uses a newer feature gets a type of its
+ * own, so that an older node refuses it instead of ignoring the feature.
  */
 function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'result') return 'next';

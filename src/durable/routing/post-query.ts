@@ -25,7 +25,10 @@ export interface PostArguments {
   readonly timeoutMs: number;
 }
 
-/** Inserts the post. The store keeps its call id an hour past the timeout, for late duplicates. */
+/**
+ * Inserts the post into the inbox. The store remembers its call id until an hour after the timeout,
+ * so that a late duplicate is not inserted again.
+ */
 export async function storePost(
   { kind, store, clock, posted }: Served,
   args: unknown,

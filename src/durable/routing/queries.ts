@@ -22,7 +22,9 @@ import { storePost } from './post-query.ts';
 export interface ServedKind {
   readonly kind: EntityKind;
   readonly store: StoreSession;
-  /** Null for a store that the application has wrapped. */
+  /**
+   * Where the store is, for posts in a transaction. Null if the application has wrapped the store.
+   */
   readonly address: StoreAddress | null;
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
@@ -65,7 +67,7 @@ export type QueryResult<TName extends QueryName> = Awaited<
   ReturnType<(typeof QUERIES)[TName]['run']>
 >;
 
-/** Undefined for a query of a later release. */
+/** The query with this name. Undefined if this release does not have it. */
 export function queryOf(name: string): Query | undefined {
   return Object.hasOwn(QUERIES, name) ? QUERIES[name as QueryName] : undefined;
 }

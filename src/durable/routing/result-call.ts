@@ -14,7 +14,10 @@ import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
 /** Backoff before a retry that would otherwise get the same reply at once. */
 const RETRY_MS = 250;
-/** How long to wait for an earlier release to poll its inbox, as it reports no pending creation. */
+/**
+ * How long a missing entity is waited for when its owner runs an earlier release. The creation may
+ * still be in the inbox, and such an owner does not report that.
+ */
 const INBOX_MS = 5_000;
 /** Earlier releases report an unreadable record only by an error message that contains this. */
 const UNREADABLE = 'The stored entity cannot be restored';
@@ -29,7 +32,7 @@ export interface ResultRoute {
   readonly entity: string;
   readonly clock: Clock;
   isRunning(): boolean;
-  /** Whether events or a creation of this node are on their way to the entity. */
+  /** Whether this node has pending events for the entity, or a pending request to create it. */
   hasEvents(): boolean;
   request(request: EntityRequest, options: RequestOptions): Promise<EntityAnswer>;
 }
@@ -42,7 +45,10 @@ export function resultSubject(entity: string): string {
 
 export class ResultCall {
   readonly #route: ResultRoute;
-  /** The generation that the call waits for; undefined until an owner has found the entity. */
+  /**
+   * The generation id of the entity that the call waits for, which changes if the entity is deleted
+   * and created again. Undefined until an owner has found the entity.
+   */
   #generation: unknown;
   #hasOwnerAnswered = false;
   /** `#tag` and `#missingSince` are used only with owners of earlier releases. */
@@ -53,7 +59,7 @@ export class ResultCall {
     this.#route = route;
   }
 
-  /** Rejects with EntityError or InvalidArgumentError. */
+  /** Resolves to the entity's output. Rejects with EntityError or InvalidArgumentError. */
   async output(options: AskOptions | undefined): Promise<unknown> {
     checkAskOptions(options);
     const { timeoutMs, signal } = options ?? {};
@@ -74,7 +80,8 @@ export class ResultCall {
     const hadEvents = route.hasEvents();
     const longestMs = route.isRunning() ? DURABLE.watchMs : DURABLE.askMs;
     const timeoutMs = Math.max(1, Math.min(longestMs, until - clock.now()));
-    // Fail if the owner reports another generation, or the call would wait for the wrong entity.
+    // Fail if the owner reports another generation id. The entity has then been deleted and created
+    // again, and the call would wait for the wrong one.
     let noticed = (_life: unknown) => {};
     const replaced = new Promise<never>((_, reject) => {
       noticed = (life) => this.#isSameGeneration(life) || reject(this.#error('forgotten'));
@@ -96,7 +103,8 @@ export class ResultCall {
       const isTransient =
         reason === 'timeout' ||
         (reason === 'not_found' && hadEvents) ||
-        // A kind that was served returns after a restart. A misspelled kind never does.
+        // Retry only if an owner has answered before, since its node may be restarting. A kind that
+        // was never served may be misspelled.
         (reason === 'not_served' && this.#hasOwnerAnswered);
       if (!isTransient) throw error;
       if (clock.now() >= until) throw this.#error('timeout', error.cause);

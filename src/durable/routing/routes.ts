@@ -3,7 +3,10 @@ import type { Endpoint } from '../../actors/endpoints/endpoints.ts';
 import { readMessage } from '../ownership/messages.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 
-/** The id of the store of each kind that a node serves. Null for a node of format 1. */
+/**
+ * Maps each kind that a node serves to the id of its store. The id is null if the node has storage
+ * format 1, which announces none.
+ */
 export type StoreIds = ReadonlyMap<string, string | null>;
 
 interface Route {
@@ -55,7 +58,7 @@ export class Routes {
     );
   }
 
-  /** Whether the kind was last served from another store than this one, as far as this node saw. */
+  /** Whether the last node that announced the kind served it from a store other than `storeId`. */
   isElsewhere(kind: string, storeId: string): boolean {
     return (this.#lastStores.get(kind) ?? storeId) !== storeId;
   }
@@ -127,8 +130,9 @@ export class Routes {
   }
 
   /**
-   * Applies a redirect from `asked`, which may name the owner. The new route replaces one to
-   * `asked` or to a lost node whatever its epoch, because epochs fall when a store loses commits.
+   * Applies a redirect from the node `asked`, which may name the real owner. The new route replaces
+   * a route to `asked` or to a lost node even if its epoch is lower, because epochs go back when a
+   * store loses commits.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

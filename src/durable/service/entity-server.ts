@@ -58,18 +58,21 @@ import { CachedResult } from '../support/cached-result.ts';
 import { Alarm, pause } from '../support/timers.ts';
 import { waitForResult } from './result-wait.ts';
 
-/** How long a duplicate may arrive after the caller's timeout, over a link that was stalled. */
+/**
+ * How long after the caller's timeout a duplicate request may still arrive, over a link that was
+ * stalled. The entity keeps its stored reply for this extra time.
+ */
 const REPEATED_FOR_MS = 20_000;
 /** Interval for polling the shard owners of a kind. */
 const POLL_MS = 20;
-/** A long poll replies "no change" after this share of the caller's timeout. */
+/** A long poll replies "no change" after this fraction of the caller's timeout. */
 const WATCH_SHARE = 0.8;
 /** Interval for checking queued requests for timeouts. */
 const SWEEP_MS = 500;
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
-  /** The lease ids of all servers in this process, one for each. */
+  /** The lease ids of this process. Each `EntityServer` has one. */
   readonly lives: Set<number>;
   /** Shared by all servers of this process. */
   readonly crashIsolation: CrashIsolation;
@@ -79,7 +82,10 @@ export interface ServerHost {
   readonly idle: IdleCache;
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
-  /** Sends to other nodes, and to the servers of this process that receive shards. */
+  /**
+   * Sends an ownership message to other nodes. If it gives shards to another server of this
+   * process, that server gets the message, too.
+   */
   say(message: OwnershipMessage, to: string | null): void;
   /** Whether the address of a node still answers. */
   probe(node: string): Promise<boolean>;
@@ -108,7 +114,10 @@ export class EntityServer {
   readonly #split = new Set<string>();
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
-  /** `#queued` counts requests in entity queues; `#open`, those stored and awaiting a reply. */
+  /**
+   * `#queued` counts the unanswered requests in entity queues. `#open` counts those of them whose
+   * event is already stored, and which only wait for the machine's reply.
+   */
   #queued = 0;
   #open = 0;
   #stopped: Promise<void> | null = null;
@@ -412,7 +421,9 @@ export class EntityServer {
     while (!this.#stopped && !this.#isOwned(kind)) await pause(clock, POLL_MS);
   }
 
-  /** Hands a kind over to the other nodes that serve it. The other kinds stay. */
+  /**
+   * Hands a kind over to the other nodes that serve it. This node keeps serving its other kinds.
+   */
   async withdraw(kind: string): Promise<void> {
     const { clock } = this.#life.ports;
     const { routes, self } = this.#host.mesh;
@@ -447,7 +458,10 @@ export class EntityServer {
     return shards.map((shard) => this.ownership.ownerOf(kind, shard).node);
   }
 
-  /** Sends the shards of this server to a newly connected node, which may serve no entities. */
+  /**
+   * Tells a newly connected node which shards this server owns. The node may serve no entities, and
+   * then cannot read that from the store.
+   */
   meet(node: string): void {
     const { leaseId: life } = this.ownership;
     this.ownership.peerUp(node);
@@ -497,7 +511,7 @@ export class EntityServer {
     return { type: 'moved', node, epoch, mayHaveRun };
   }
 
-  /** The owner of a shard has changed. */
+  /** Updates this node's routes after the owner of a shard has changed. */
   #moved(kind: string, shard: number): void {
     const { node, epoch } = this.ownership.ownerOf(kind, shard);
     if (node === null) return;
@@ -506,7 +520,10 @@ export class EntityServer {
   }
 }
 
-/** Sends the cause of a failure to the caller, which retries and reports it if it times out. */
+/**
+ * Sends the cause of a temporary failure to the caller as a notice. The caller retries, and reports
+ * the cause if the request times out.
+ */
 function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;
   // Every retry sends a notice, and a string is cheaper than an error with its stack.

@@ -52,7 +52,10 @@ export class EntitySession {
   readonly #serving = new Map<string, EntityServer>();
   /** Kinds that are being handed over to other nodes. */
   readonly #leaving = new Set<string>();
-  /** Resolves, for each store, when its pending stops are done. The next start waits for that. */
+  /**
+   * By store: a promise that resolves when the pending stops of its kinds are done. The next start
+   * of a kind in that store waits for it.
+   */
   readonly #stops = new Map<EntityStore, Promise<void>>();
   readonly #crashIsolation = new CrashIsolation();
   readonly #permits = new NodePermits();
@@ -179,7 +182,7 @@ export class EntitySession {
     await stopped;
   }
 
-  /** The number of shards of each kind. */
+  /** The number of shards that this node owns, for each kind that it serves. */
   get shards(): Serving['shards'] {
     return [...this.#serving].map(([entity, server]) => [
       { entity },
@@ -196,7 +199,8 @@ export class EntitySession {
     for (const [kind, { store, isStarted }] of this.#wanted) {
       const { ownership, health } = this.#serving.get(kind) ?? {};
       const { reach } = ownership ?? {};
-      // A short failure of the store only delays answers.
+      // A short outage of the store only delays replies. It counts as an obstacle once it has
+      // lasted so long that other nodes may take over.
       if (!reach || (reach.state === 'away' && reach.isReplaceable)) {
         return { reason: 'store', detail: `${kind} wait for the ${store.name} store` };
       }
@@ -210,7 +214,8 @@ export class EntitySession {
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
-      // Shards are handed over only via links, so of two unlinked nodes the later one gets none.
+      // Shards are handed over only between linked nodes. A node without a link to the current
+      // owners therefore gets none, and cannot reach their entities either.
       if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
         return {
           reason: 'entities',

@@ -1,6 +1,6 @@
 /**
- * The owner's side of `result()`. It reads the record once, and then watches the writes of this
- * node. It never loads the entity, which may sleep and wake meanwhile.
+ * The owner's side of `result()`. It reads the entity's record once, and then watches this node's
+ * writes. It never loads the entity, so the wait does not keep the entity in memory.
  */
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -27,7 +27,7 @@ export interface ResultWait {
   found(life: string | null): void;
 }
 
-/** A reply without a value makes the caller repeat the request. */
+/** A reply without a value, which makes the caller repeat the request. */
 const AGAIN: Outcome = { type: 'answer', value: undefined };
 
 /** Waits until the entity ends. A successful reply has the value `{ life, output }`. */
@@ -45,12 +45,16 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.life);
   }
   if (outcome !== null) watch.cancel();
-  // The entity may have finished and been removed during the reads.
+  // Prefer what the watch saw: the entity may have finished and been deleted during the reads
+  // above.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }
 
-/** Checks the status column, which is cheaper than decoding the record. */
+/**
+ * Whether the entity may have finished or halted. It checks only the status column, which is
+ * cheaper than decoding the record.
+ */
 function mayHaveEnded({ row }: StoredEntity): boolean {
   return row?.columns.status !== 'active';
 }
@@ -71,7 +75,8 @@ async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Out
   const kind = table.kindOf(call.kind);
   if (kind === undefined) return MOVED;
   try {
-    // A creation in a transaction is a row of the inbox, until the write that stores the entity.
+    // The entity may have been created in an application's transaction. Until its first write, it
+    // then exists only as a row of the inbox.
     const { body, inbox } = await store.read({ ...readOf(kind.name, key), inbox: 1 });
     if (body !== null) return AGAIN;
     if (inbox.length > 0) table.nudge(kind.name, key);

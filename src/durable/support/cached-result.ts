@@ -1,10 +1,14 @@
 import type { Clock } from '../../ports.ts';
 
-/** The share of time that recomputing may take. Counts on a large store are cached for longer. */
+/**
+ * The fraction of time that may be spent on recomputing a result. At 1/20, a result that took 100
+ * ms to compute is cached for 2 s.
+ */
 const SHARE = 1 / 20;
 /**
- * The default cap on caching. A count is also slow when it waits for a lock or its process is
- * paused, and must not then be served for minutes. With a million entities `SHARE` still holds.
+ * The default limit on how long a result is cached. Work can also be slow by accident, as when it
+ * waits for a lock or the process is paused, and its result must not then be served for minutes.
+ * Counting a million entities is fast enough to stay below this limit.
  */
 const MAX_CACHE_MS = 30_000;
 

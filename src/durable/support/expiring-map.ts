@@ -1,4 +1,7 @@
-/** The `Map` is replaced by a fresh copy once its removals exceed its size by this number. */
+/**
+ * The inner `Map` is replaced by a fresh copy once the number of removals from it exceeds its size
+ * by this much.
+ */
 const RENEW_AFTER = 64;
 
 /**

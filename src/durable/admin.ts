@@ -57,7 +57,8 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const resetsAttempts = flagOf(options, 'resetAttempts');
     const request = { type: 'retry', restarts, resetsAttempts } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
-    // Owners of stored format 1 do not report whether the call had an effect.
+    // The overload without options resolves to undefined. An owner of storage format 1 does not
+    // report whether the call had an effect, so anything but `false` counts as true.
     return options === given ? answer !== false : undefined;
   }
   return {
@@ -70,9 +71,13 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
   };
 }
 
-/** Ignores a second argument that is no object, such as the index in `keys.map(forget)`. */
+/**
+ * Returns the options of a call. A second argument that is not an object is ignored, such as the
+ * index that `keys.map(forget)` passes.
+ */
 function optionsOf(call: string, given: AskOptions | undefined): AskOptions {
-  // A rollback could not undo the call.
+  // Refuse `tx`: these calls take effect at once, so a rollback of the transaction could not undo
+  // them.
   if (fieldsOf(given).tx !== undefined) {
     throw new InvalidEntityOptionError(`${call}() takes no \`tx\`: call it after the commit`);
   }

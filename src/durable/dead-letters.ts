@@ -13,7 +13,7 @@ export interface DeadLetterPage {
   readonly key?: string | undefined;
   /** The `id` of the last dead letter on the previous page. */
   readonly after?: string | undefined;
-  /** Default: 100. At most 1,000. */
+  /** The maximum number of dead letters on the page. Default: 100. At most 1,000. */
   readonly limit?: number | undefined;
 }
 

@@ -12,7 +12,10 @@ import type { DeadLetterPosition } from '../store/letters.ts';
 
 /** A refused message or post that the store keeps. */
 export interface EntityDeadLetter {
-  /** The id for `after`, `resend` and `discard`. If a resend is refused, it gets a new id. */
+  /**
+   * Identifies the dead letter in `after`, `resend` and `discard`. If it is resent and refused
+   * again, it gets a new id.
+   */
   readonly id: string;
   readonly key: string;
   /** When the message was refused. */
@@ -39,7 +42,10 @@ interface Served {
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void;
 }
 
-/** Returns as much of a page as fits into one message. Only an empty result marks the end. */
+/**
+ * Lists dead letters: as much of the requested page as fits into one message. Only an empty result
+ * marks the end.
+ */
 export async function listDeadLetters(served: Served, args: unknown) {
   const { key, after, limit } = fieldsOf(args);
   const rows = await served.store.deadLetters(served.kind.name, checkLimit(limit), {

@@ -14,7 +14,7 @@ import { isCut, type StateSource, valueIn } from './stored-states.ts';
 export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
   /** The kind, or only its name if the reader has no machine. */
   readonly kind: ListHost['kind'] | string;
-  /** Null without a machine, and for logic without states. */
+  /** The chart of the kind's machine. Null without a machine, and for logic without states. */
   readonly chart: Chart | null;
 }
 
@@ -23,7 +23,10 @@ export interface RowFilter extends Omit<InstanceFilter, 'after'> {
 }
 
 export interface RowPage {
-  /** Each row has its whole stored state. Any page may be short or empty, not only the last. */
+  /**
+   * The matching rows, each with its untruncated state. Any page may be short or empty, not only
+   * the last.
+   */
   readonly rows: readonly FoundRow[];
   /** The row after which the next page starts. Null on the last page. */
   readonly last: FoundRow | null;
@@ -103,7 +106,8 @@ async function statesNamed(
   if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
-  // The counts by state give an unknown state an id that contains all its parallel regions.
+  // The name may be an id from the counts by state. There, a state that the machine does not have
+  // gets one id with all its parallel regions, so build that id for the comparison.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -112,7 +116,8 @@ async function statesNamed(
 }
 
 /**
- * The first path segment is taken for the machine id, which is not stored, unless it is a state.
+ * Returns a test for the state `wanted`, for use without a machine. Its first segment is taken to
+ * be the machine's id, which is not stored, unless a stored state has that name.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');

@@ -1,9 +1,11 @@
 /**
- * Tracks the schema signatures (version and index names) of a kind's records, to avoid scans. The
- * first write under each lease also stores a note of its signature, so the notes cover all
- * signatures, and perhaps obsolete ones. Records are scanned only when a noted signature would
- * invalidate a query, and once for records that predate the notes. A scan that finds no record with
- * a signature deletes those notes of it whose leases had ended when the scan started.
+ * Tracks the schema signatures (version and index names) of a kind's records, so that a query need
+ * not scan the records for them. The first write under each lease also stores a note of its
+ * signature. The notes therefore cover all signatures, and may include obsolete ones.
+ *
+ * Records are scanned only if a query could miss records with a noted signature, and once for the
+ * records that predate the notes. If a scan finds no record with a signature, it deletes the notes
+ * of that signature whose leases had ended before the scan.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -31,9 +33,12 @@ export class Signatures {
   readonly #kind: string;
   readonly #store: StoreSession;
   readonly #clock: Clock;
-  /** The key that last invalidated a query, by signature. Checking it first can avoid a scan. */
+  /**
+   * By signature: the key of the last record that made a query fail as `outdated`. If that record
+   * is still outdated, the next query can fail without a scan.
+   */
   readonly #witnesses = new Map<string, string>();
-  /** Serializes scans. Most then find that the previous one has done their work. */
+  /** The last pending scan. Scans run one at a time, so most find their work already done. */
   #scan: Promise<unknown> = Promise.resolve();
 
   constructor(kind: string, store: StoreSession, clock: Clock) {
@@ -112,7 +117,8 @@ export function outdated(kind: string, why: string): EntityError {
 }
 
 /**
- * The signatures from the notes. Null if they are incomplete, or one would invalidate the query.
+ * The signatures from the stored notes. Null if the records must be scanned instead: because the
+ * notes are incomplete, or because the query could miss records with one of the signatures.
  */
 function notedSignatures({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
   const texts = new Set(notes.map(({ shape }) => shape));

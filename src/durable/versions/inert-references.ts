@@ -1,4 +1,7 @@
-/** Unusable references for `check` and `migrateAll`, which run without a node. */
+/**
+ * Placeholder actor references for `check` and `migrateAll`, which run without a node. They can be
+ * decoded and stored again, but using one throws.
+ */
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { type RefHost, refCodec } from '../../actors/refs/ref.ts';
 import { NodeId } from '../../membership/node-id.ts';
@@ -7,7 +10,9 @@ import { storedReferences } from '../record/stored-references.ts';
 export const NO_NODE_ID = NodeId.create('migration', 'localhost', 1);
 
 export class InertReferences implements RefHost {
-  /** The last error thrown. It is kept because the machine may catch it. */
+  /**
+   * The last error that a used reference has thrown. It is kept because the machine may catch it.
+   */
   #refusal: Error | null = null;
 
   readonly refTo = (kind: string, key: string) => new EntityRef(this, kind, key);

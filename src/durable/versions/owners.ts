@@ -16,7 +16,10 @@ export class Owners {
   readonly #kind: { readonly name: string; readonly version: number };
   readonly #clock: Clock;
   #shards = new Map<number, ShardRow>();
-  /** The renewal counts of leases that have expired. Only another node would end these leases. */
+  /**
+   * Leases that have expired, each with its last renewal count. They may still be listed as active,
+   * because only a running node ends a lease.
+   */
   readonly #silent = new Map<LeaseId, number>();
 
   constructor(session: StoreSession, kind: { name: string; version: number }, clock: Clock) {
@@ -60,9 +63,11 @@ export class Owners {
 
   #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
-    // A rank of 0 takes no shards.
+    // The stored `version` is a rank (see `ranks.ts`). A node with rank 0 takes no shards of the
+    // kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A lease's first write marks all of its shards, including those of other kinds.
+    // A node of storage format 1 that still owns shards of this kind is an obstacle, too. The first
+    // write under its lease would mark all its shards as format 2, including those of other kinds.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

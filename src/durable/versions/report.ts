@@ -33,7 +33,7 @@ export interface Report {
   readonly outdated: number;
   /** The outdated entities that `migrateAll` has rewritten. */
   readonly migrated: number;
-  /** Halting findings come first, then the more frequent ones. */
+  /** Findings that halt entities come first. Within that, the more frequent ones come first. */
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
   /**
@@ -55,7 +55,10 @@ export interface Verdict {
 const MAX_KEYS = 10;
 /** Maximum of states listed in one summary. */
 const MAX_STATES = 5;
-/** Maximum of groups, since a migration may generate a name per entity. The rest are merged. */
+/**
+ * Maximum number of groups of findings, since a migration may generate a different name for each
+ * entity. Further findings are merged into one group per reason.
+ */
 const MAX_NAMES = 1_000;
 const OTHERS = { name: '…', ofMany: 'have further findings of this sort', inside: [], state: null };
 

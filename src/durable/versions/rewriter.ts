@@ -18,12 +18,16 @@ import { Owners } from './owners.ts';
 import type { Verdict } from './report.ts';
 
 /**
- * Maximum of retries per page. With backoff, they outlast a hand-over or a restart of the store.
+ * Maximum number of retries for one page of entities. With backoff, they last longer than a
+ * hand-over of shards or a restart of the store.
  */
 const MAX_ROUNDS = 20;
 /** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
-/** Nodes poll for due entities every minute, two minutes ahead, so may miss a nearer deadline. */
+/**
+ * A new due time within this period may be missed by the owner, which polls for due entities once a
+ * minute, two minutes ahead. The entity is then woken with a message.
+ */
 const UNSEEN_MS = 120_000;
 
 export class Rewriter {
@@ -50,7 +54,8 @@ export class Rewriter {
       posted: () => {},
       refused: () => {},
       rewound: () => {},
-      // Failures of index functions are already in the report.
+      // Ignore failures of index functions here, since the dry run has already put them in the
+      // report.
       troubled: () => {},
     };
   }
@@ -61,7 +66,8 @@ export class Rewriter {
   }
 
   /**
-   * Returns verdicts by key, omitting entities deleted meanwhile.
+   * Rewrites the outdated entities of one page. Returns the result for each key, omitting entities
+   * that were deleted meanwhile.
    *
    * @throws EntityError, StoreError
    */
@@ -121,7 +127,8 @@ export class Rewriter {
     const { written, life } = next;
     const { due, receipts } = written;
     const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
-    // A reply to no request only wakes the entity. Nodes notice messages sooner than new delays.
+    // To wake the entity, send it a reply to a request that does not exist, which it ignores. Nodes
+    // notice a message sooner than a new due time.
     const nobody = { kind: kind.name, key, life: '-', id: '-' };
     const isSoon = isNews && due < clock.wallNow() + UNSEEN_MS;
     const messages = [

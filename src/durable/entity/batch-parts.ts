@@ -4,13 +4,15 @@ import type { Receipt, Reply } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { Outgoing } from '../record/message.ts';
 import { isOnce } from '../record/request-id.ts';
-import type { RefusedRow } from '../store/entity-store.ts';
+import type { InboxRowId, RefusedRow } from '../store/entity-store.ts';
 import type { RefusedCall } from './refusals.ts';
 import type { Parts } from './stored-entity.ts';
 
 export class BatchParts implements Parts {
   readonly receipts: Receipt[] = [];
   readonly messages: Outgoing[] = [];
+  /** The inbox rows that the batch has read. The write requires that they still exist. */
+  readonly consumed: InboxRowId[] = [];
   /** The ids of the inbox rows that the write deletes. */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */

@@ -81,6 +81,7 @@ export class Batch implements Settlement {
   }
 
   #addRow(entry: Entry, row: InboxRow): void {
+    this.parts.consumed.push(row);
     const content = fromRow(entry, row, this.kind, this.host);
     if (content.type === 'malformed') return refuseRow(this, { row, ...content }, content.refusal);
     if (content.type === 'reply') {
@@ -106,6 +107,7 @@ export class Batch implements Settlement {
     return {
       receipts: [...parts.receipts, ...receipts],
       messages: [...messages, ...parts.messages],
+      consumed: parts.consumed,
       ran,
       refused,
       ranOnce,

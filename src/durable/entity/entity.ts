@@ -273,6 +273,8 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
+    // The record may be unchanged while the store has lost a message, so read the inbox again.
+    if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
       const refused = error.retryable ? [] : queue.refuse(failed('store', 'no', error));

@@ -11,6 +11,7 @@ import type { Outgoing } from '../record/message.ts';
 import { isOnce, isPersistent, sortOfId } from '../record/request-id.ts';
 import {
   type HistoryRow,
+  type InboxRowId,
   type ReadResult,
   type RecordColumns,
   type RefusedRow,
@@ -26,7 +27,7 @@ import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
 
-/** The store has a different record from the one that this node knows. */
+/** The store has a different record than this node knows, or lacks a message that it has read. */
 export class OutdatedError extends Error {}
 /** Another node serves the entity, or is about to. */
 export class MovedError extends Error {}
@@ -42,6 +43,7 @@ export interface Row {
 export interface Parts {
   readonly receipts: readonly Receipt[];
   readonly messages: readonly Outgoing[];
+  readonly consumed?: readonly InboxRowId[] | undefined;
   readonly ran?: readonly number[] | undefined;
   readonly refused?: readonly RefusedRow[] | undefined;
   readonly ranOnce?: readonly string[] | undefined;
@@ -325,7 +327,7 @@ export class StoredEntity {
     envelope: Envelope | null,
     notesShape: boolean,
   ): Promise<void> {
-    const { messages, ran, refused, ranOnce, erases, history } = parts;
+    const { messages, consumed, ran, refused, ranOnce, erases, history } = parts;
     const { refusals } = this.#host;
     const waiting = refusals.of(this.id);
     const refusalReceipts = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
@@ -340,7 +342,7 @@ export class StoredEntity {
     const tag = this.#nextTag();
     this.isInDoubt = false;
     try {
-      const all = { once, sent, ran, refused, ranOnce, erases, history, notesShape };
+      const all = { once, sent, consumed, ran, refused, ranOnce, erases, history, notesShape };
       if (!(await this.#send(tag, row, all))) throw new OutdatedError();
     } catch (error) {
       if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
@@ -407,7 +409,7 @@ export class StoredEntity {
     const { once, sent, ran, refused, erases, history = [] } = parts;
     const was = this.tag;
     const index = indexChanges(this.row?.columns, columns);
-    const { ranOnce, notesShape } = parts;
+    const { consumed, ranOnce, notesShape } = parts;
     const request = {
       kind: kind.name,
       key,
@@ -419,6 +421,7 @@ export class StoredEntity {
       due,
       columns,
       once,
+      consumed,
       ranOnce,
       index,
       notesShape,
@@ -468,7 +471,7 @@ export class StoredEntity {
 }
 
 type WriteParts = Pick<Parts, 'ran' | 'refused' | 'ranOnce' | 'erases' | 'history'> &
-  Pick<WriteRequest, 'once' | 'sent' | 'notesShape'>;
+  Pick<WriteRequest, 'once' | 'sent' | 'consumed' | 'notesShape'>;
 
 /**
  * Whether the store has lost commits: its record is older than a known one, or the row is missing.

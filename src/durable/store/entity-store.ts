@@ -143,7 +143,10 @@ export interface SentRow extends ShardName {
 
 /** A message in the inbox. It has a `body` if a node wrote it, or an `event` if plain SQL did. */
 export interface InboxRow {
-  /** Ids increase and are never reused, but rows may be committed out of id order. */
+  /**
+   * Ids increase, but rows may be committed out of id order. An id is reused only after the store
+   * has lost commits.
+   */
   readonly id: number;
   /** When the row was inserted: wall-clock time in ms, by the store's clock. */
   readonly at: number;
@@ -152,6 +155,9 @@ export interface InboxRow {
   /** The event as a JSON string. */
   readonly event: string | null;
 }
+
+/** Identifies an inbox row. The insert time distinguishes it from a later row that reuses its id. */
+export type InboxRowId = Pick<InboxRow, 'id' | 'at'>;
 
 export interface RefusedRow {
   /** The id of the refused inbox row. */
@@ -258,6 +264,11 @@ export interface WriteRequest extends EntityName {
   readonly sent?: readonly SentRow[];
   /** History rows to store under `columns.born`. Each replaces any row with the same `seq`. */
   readonly history?: readonly HistoryRow[];
+  /**
+   * The inbox rows from which this write was computed. If one is missing, nothing is written: the
+   * store has lost the commit that inserted it, and its sender may send it again, or never.
+   */
+  readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of processed inbox rows, which the write deletes. */
   readonly ran?: readonly number[];
   /** Inbox rows to move to the dead letters, under `columns.born`, or under 0 if that is null. */
@@ -465,10 +476,10 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, Searche
    */
   read(request: ReadRequest): Promise<ReadResult>;
   /**
-   * Compare-and-swap: replaces the record if its tag is still `was` and the lease owns the shard.
-   * Returns false if nothing was written. Concurrent requests are batched into one statement, but
-   * fail independently. At most one write per key may be in flight. The timeout grows with the
-   * number of bytes and rows.
+   * Compare-and-swap: replaces the record if its tag is still `was`, the lease owns the shard, and
+   * the `consumed` rows exist. Returns false if nothing was written. Concurrent requests are batched
+   * into one statement, but fail independently. At most one write per key may be in flight. The
+   * timeout grows with the number of bytes and rows.
    */
   write(request: WriteRequest): Promise<boolean>;
   /**

@@ -670,6 +670,25 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await read('a')).inbox[0]?.id).toBeGreaterThan(Math.max(...ran));
     });
 
+    test('a write is stored only while the messages that it consumes exist', async () => {
+      const { on, life, read, write, send, bodies } = await post();
+      await send([newMessage('a', '1'), newMessage('a', '2'), newMessage('b', '3')]);
+      const [kept, lost] = (await read('a')).inbox;
+      const [other] = (await read('b')).inbox;
+      if (!kept || !lost || !other) throw new Error('a message is missing');
+      await write('a', { ran: [lost.id] });
+      const { tag: was } = await read('a');
+      const reused = { id: kept.id, at: kept.at - 1 };
+      for (const row of [lost, reused, other]) {
+        const parts = { was, consumed: [kept, row], ran: [kept.id], sent: [newMessage('b', '4')] };
+        const writes = [newRecord(life, 'a', parts), newRecord(life, `${newId()}`)];
+        expect(await Promise.all(writes.map((each) => on.write(each)))).toEqual([false, true]);
+      }
+      expect([await bodies('a'), await bodies('b')]).toEqual([['1'], ['3']]);
+      await write('a', { consumed: [kept], ran: [kept.id] });
+      expect(await bodies('a')).toEqual([]);
+    });
+
     test('a write that is not stored changes no message, beside one that is', async () => {
       const { on, life, read, write, send, bodies, refuse } = await post();
       await send([newMessage('a', 'dead')]);

@@ -179,6 +179,8 @@ export class MemoryTables implements Tables {
     const present = this.#entities.get(kind, key);
     const tag = present?.tag ?? null;
     if (!this.#owns(request) || tag !== request.was) return false;
+    if (request.consumed?.some(({ id, at }) => this.#inbox.find(kind, key, id)?.at !== at))
+      return false;
     this.#replace(present ?? this.#entities.set(kind, key, new Row(request)), request);
     this.#searches.write(request);
     if (erases !== undefined) {

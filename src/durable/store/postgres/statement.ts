@@ -43,6 +43,10 @@ export interface Result {
   readonly isReadOnly: boolean;
 }
 
+/** Makes this transaction's commit wait for the disk, and keeps any stricter setting. */
+export const DURABLE_COMMIT = `set_config('synchronous_commit', case current_setting('synchronous_commit')
+    when 'off' then 'on' else current_setting('synchronous_commit') end, true)`;
+
 /**
  * The settings sent before each statement. They are transaction-local, because session settings do
  * not work behind PgBouncer, where each transaction may run on a different connection.
@@ -58,8 +62,7 @@ export interface Result {
 export const SETTINGS = `
 select current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),
   set_config('search_path', coalesce($2, current_setting('search_path')), true),
-  set_config('synchronous_commit', case current_setting('synchronous_commit')
-    when 'off' then 'on' else current_setting('synchronous_commit') end, true),
+  ${DURABLE_COMMIT},
   set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
   set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 

@@ -41,6 +41,24 @@ updated as (
   on conflict do nothing returning tag
 ), stored as (select tag from updated union all select tag from inserted)`;
 
+/**
+ * SQL condition on a write `w`: the inbox rows that it consumes still exist. Empty if no write of
+ * the batch consumes any.
+ */
+function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
+  const rows = writes.flatMap((write) => (write.consumed ?? []).map((row) => ({ write, row })));
+  if (rows.length === 0) return '';
+  return `and (w.tag in (
+    select p.tag from ${rowsOf('p', {
+      ...entityColumns(rows, to),
+      id: to.numbers(rows, ({ row }) => row.id),
+      at: to.numbers(rows, ({ row }) => row.at),
+    })} where (
+      select (i.cluster, i.kind, i.key, i.at) = ($1, p.kind, p.key, p.at)
+      from chartmesh_inbox i where i.id = p.id) is not true
+  )) is false`;
+}
+
 const records: Part = (writes, to) => `
 w as (
   select * from ${rowsOf('w', {
@@ -65,6 +83,7 @@ w as (
   })}
   where life = (
     select s.life from chartmesh_shard s where s.cluster = $1 and s.kind = w.kind and s.shard = w.shard)
+  ${hasConsumed(writes, to)}
 ), ${RECORDS}`;
 
 const receipts: Part = (writes, to) => {

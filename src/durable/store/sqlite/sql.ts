@@ -137,6 +137,8 @@ select id from chartmesh_inbox where +cluster = :cluster order by id desc limit 
 export const READ_INBOX = `
 select id, at, once, body, event from chartmesh_inbox where ${OF_KEY} order by id limit :limit`;
 
+export const HAS_MESSAGE = `select 1 from chartmesh_inbox where id = :id and at = :at and ${OF_KEY}`;
+
 export const REMOVE = `delete from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
 export const TAKE = `

@@ -7,6 +7,7 @@ import type {
   WaitingKind,
   WaitingPage,
   WaitingQuery,
+  WriteRequest,
 } from '../entity-store.ts';
 import { firstMessages, walkInbox } from '../inbox-pages.ts';
 import { blobOf } from './connection.ts';
@@ -51,6 +52,13 @@ export class SqliteInbox {
     if (rows.length === 0) return { inbox: [], hasMore };
     const values = { kind, key, limit: rows.length };
     return { inbox: this.#statements.all<InboxRow>(sql.READ_INBOX, values), hasMore };
+  }
+
+  /** Whether all rows that the write consumes still exist. */
+  hasConsumed({ kind, key, consumed = [] }: WriteRequest): boolean {
+    return consumed.every(
+      ({ id, at }) => this.#statements.all(sql.HAS_MESSAGE, { kind, key, id, at }).length > 0,
+    );
   }
 
   kinds(): readonly WaitingKind[] {

@@ -169,7 +169,7 @@ export class SqliteTables implements Tables {
   }
 
   write(request: WriteRequest): boolean {
-    if (!this.#replace(request)) return false;
+    if (!this.#inbox.hasConsumed(request) || !this.#replace(request)) return false;
     const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
     this.#searches.write(request);
     if (erases !== undefined) this.#erase({ kind, key, born: erases });

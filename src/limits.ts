@@ -657,6 +657,13 @@ export const FEEDS = {
    */
   lockShare: 0.5,
   /**
+   * Lock timeout of a transition while earlier ones of its transaction hold their locks. It is far
+   * below PostgreSQL's `deadlock_timeout` of 1 s, for which a deadlock would stall both sides.
+   */
+  conflictMs: 50,
+  /** How long after such a conflict a consumer takes turns with the feed's other consumers. */
+  exclusiveMs: 60_000,
+  /**
    * PostgreSQL connections of one node for feeds, opened on demand. With more than 8 feeds,
    * transactions may have to queue.
    */

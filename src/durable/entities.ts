@@ -43,7 +43,7 @@ import { checkFilter } from './query/filter.ts';
 import { wholePage } from './query/pages.ts';
 import type { HistoryEntry } from './record/step-entry.ts';
 import { EntityService } from './service/entity-service.ts';
-import type { Transaction } from './store/transaction.ts';
+import type { HandlerTransaction, Transaction } from './store/transaction.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
 export interface EntityCluster {
@@ -183,7 +183,7 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    */
   feed(
     name: string,
-    handle: (entry: FeedEntry<TKind>, tx: Transaction) => unknown,
+    handle: (entry: FeedEntry<TKind>, tx: HandlerTransaction) => unknown,
     options?: FeedOptions,
   ): Feed;
   /**

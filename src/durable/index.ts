@@ -75,5 +75,5 @@ export {
   fromPrisma,
 } from './store/postgres/transaction-adapters.ts';
 export { sqliteStore } from './store/sqlite/sqlite-store.ts';
-export type { Transaction } from './store/transaction.ts';
+export type { HandlerTransaction, QueryObject, Transaction } from './store/transaction.ts';
 export type { Finding, Progress, Report, Warning } from './versions/report.ts';

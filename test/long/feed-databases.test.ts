@@ -1,12 +1,15 @@
 /** Handlers of feeds with real SQL. */
 import type pg from 'pg';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { Consumer } from '../../src/durable/feed/consumer.ts';
+import type { Handler } from '../../src/durable/feed/delivery.ts';
 import {
   type EntityStore,
   entities,
   type FeedEntry,
   FeedError,
   type FeedOptions,
+  type HandlerTransaction,
   postgresStore,
   sqliteStore,
   type Transaction,
@@ -20,7 +23,7 @@ import { describePgBouncer, describePostgres } from '../support/postgres-server.
 import { describeSqlite, newFile } from '../support/sqlite.ts';
 
 type Entry = FeedEntry<TillKind>;
-type Handle = (entry: Entry, tx: Transaction) => unknown;
+type Handle = (entry: Entry, tx: HandlerTransaction) => unknown;
 
 interface Database {
   readonly store: EntityStore;
@@ -126,6 +129,21 @@ function onEachDatabase(open: () => Promise<Database>): void {
     expect(told).toEqual([]);
   });
 
+  test('a query object may have getters, as those of query builders do', async () => {
+    class Insert {
+      readonly #step = 'built';
+      get text() {
+        return 'insert into sales (step) values ($1)';
+      }
+      get values() {
+        return [this.#step];
+      }
+    }
+    const { written, feed } = await shop(await open());
+    feed((_, tx) => tx.query(new Insert()));
+    await expect.poll(written).toEqual([...ALL, 'built'].sort());
+  });
+
   test('a feed follows the stop and the start of its node', async () => {
     const on = await open();
     const { cluster, tills, written, feed } = await shop(on);
@@ -181,6 +199,84 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(() => told.map(String).join()).toContain('lock timeout');
   });
 
+  test('a commit waits for the disk, whatever the database and the handler set', async () => {
+    const options = await lab.database();
+    await lab.sql({}, `alter database ${options.database} set synchronous_commit = off`);
+    const on = await open(options);
+    const { feed } = await shop(on);
+    await lab.sql(
+      options,
+      `create table commits (setting text);
+      create function note() returns trigger language plpgsql as
+        $$ begin insert into commits values (current_setting('synchronous_commit')); return null; end $$;
+      create constraint trigger at_commit after insert on sales
+        deferrable initially deferred for each row execute function note()`,
+    );
+    feed((_, tx) => tx.query('set local synchronous_commit = off'));
+    await expect.poll(() => on.sql('table commits')).toEqual(Array(6).fill('on'));
+  });
+
+  test('a step that waits for a lock lets the earlier steps of its transaction commit', async () => {
+    const on = await open();
+    const { told, written, feed } = await shop(on);
+    const rival = await lab.client(on.options);
+    await rival.query('begin; select pg_advisory_xact_lock(1)');
+    const wait = async (_: Entry, tx: Transaction) => {
+      await tx.query('savepoint mine');
+      await tx.query('select pg_advisory_xact_lock(1)').catch(() => tx.query('rollback to mine'));
+    };
+    feed(wait, { timeoutMs: 600_000 });
+    await expect.poll(written).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
+    await rival.query('commit');
+    await expect.poll(written).toEqual(ALL);
+    expect(told).toEqual([]);
+  });
+
+  test('consumers that update the same totals take turns, and do not deadlock', async () => {
+    const on = await open();
+    const { tills } = await shop(on);
+    await on.sql('create table totals (product integer primary key, sold integer)');
+    await on.sql(`insert into "Mesh".chartmesh_inbox (cluster, kind, key, shard, body)
+      select cluster, kind, n::text, shard, body from "Mesh".chartmesh_inbox, generate_series(1, 300) n
+      where key = 'a' order by n, id`);
+    await tills.stop();
+    const codes: unknown[] = [];
+    const handle: Handler = ({ key }, tx) =>
+      tx
+        .query(
+          'insert into totals values ($1, 1) on conflict (product) do update set sold = totals.sold + 1',
+          [Number.parseInt(key, 36) % 7],
+        )
+        .catch((error) => codes.push(error.code));
+    for (let node = 0; node < 3; node += 1) {
+      const consumer = new Consumer({
+        store: await lab.open(on.store, 'default'),
+        queue: 'tills/sales',
+        clock: systemClock,
+        limitMs: 60_000,
+        isLocking: false,
+        handle,
+        troubled: (_, error) => codes.push(error),
+      });
+      lab.atEnd(() => consumer.stop());
+    }
+    await expect.poll(() => on.sql('select sum(sold)::int from totals')).toEqual([606]);
+    expect(codes.filter((code) => code !== '55P03')).toEqual([]);
+    expect(codes.length).toBeLessThan(10);
+  });
+
+  test('one transaction at a time has the lock of a feed', async () => {
+    const session = await lab.open((await open()).store);
+    const queues = ['tills/sales', 'tills/sales', 'tills/other'];
+    const all = await Promise.all(queues.map((queue) => session.beginFeed(queue, 60_000)));
+    const locks = [];
+    for (const tx of all) locks.push(await tx.tryLockFeed?.());
+    await all[0]?.commit();
+    locks.push(await all[1]?.tryLockFeed?.());
+    for (const tx of all) await tx.abandon();
+    expect(locks).toEqual([true, false, true, true]);
+  });
+
   test('a rival leaves a locked step alone, until the server ends its silent holder', async () => {
     const on = await open();
     await shop(on);
@@ -226,7 +322,7 @@ describePostgres('feeds on PostgreSQL', () => {
     let result: unknown;
     feed(async (_, tx) => {
       const query = { text: 'select $1::integer', rowMode: 'array' };
-      result = await Reflect.apply(tx.query, tx, [query, [7]]);
+      result = await tx.query(query, [7]);
     });
     await expect.poll(() => result).toMatchObject({ command: 'SELECT', rows: [[7]] });
   });

@@ -47,6 +47,7 @@ export class Consumer {
   /** When each scan began to fail, keyed by its `isParked`. Infinity once that is reported. */
   readonly #failingSince = new Map<boolean, number>();
   #reports = { until: 0, count: 0 };
+  #exclusiveUntil = 0;
   #isStopped = false;
 
   constructor(host: ConsumerHost) {
@@ -56,6 +57,10 @@ export class Consumer {
     this.#delivery = {
       ...host,
       isStopped: () => this.#isStopped,
+      isExclusive: () => host.clock.now() < this.#exclusiveUntil,
+      conflicted: () => {
+        this.#exclusiveUntil = host.clock.now() + FEEDS.exclusiveMs;
+      },
       parked: () => this.#retries.soon(),
       tell: (key, error) => this.#report(key, error),
     };
@@ -86,7 +91,10 @@ export class Consumer {
         if (page.keys.length === 0 || this.#isStopped) continue;
         const { ready, waitMs } = await this.#readySteps(page.keys, isParked);
         dueMs = Math.min(dueMs, waitMs);
-        taken += await new Delivery(this.#delivery, ready).run();
+        const delivery = new Delivery(this.#delivery, ready);
+        taken += await delivery.run();
+        // The consumer that has the turn also finds these transitions.
+        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: MAX_BACKOFF_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {
       this.#storeFailed(cause, isParked);

@@ -9,12 +9,12 @@ import { fieldsOf } from '../../fields.ts';
 import { FEEDS } from '../../limits.ts';
 import { readEntry } from '../record/step-entry.ts';
 import type { FeedSession, FeedTransaction, WaitingStep } from '../store/feed-session.ts';
-import type { Transaction } from '../store/transaction.ts';
+import type { HandlerTransaction } from '../store/transaction.ts';
 import { type CallHost, type Failure, HandlerCall } from './handler-call.ts';
 import { whileLocking } from './locking-handlers.ts';
 import { BLAMELESS, failuresOf, nextNote } from './retry-note.ts';
 
-export type Handler = (entry: ReturnType<typeof readEntry>, tx: Transaction) => unknown;
+export type Handler = (entry: ReturnType<typeof readEntry>, tx: HandlerTransaction) => unknown;
 
 export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   readonly store: Pick<FeedSession, 'beginFeed'>;
@@ -22,6 +22,10 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
   isStopped(): boolean;
+  /** True while this consumer takes turns with the others, because their locks have conflicted. */
+  isExclusive(): boolean;
+  /** Called when a transition has given way to the lock of another transaction. */
+  conflicted(): void;
   /** Called after transitions were put back for a retry. */
   parked(): void;
   tell(key: string, error: FeedError): void;
@@ -34,6 +38,8 @@ export class Delivery {
   readonly #host: DeliveryHost;
   #remaining: WaitingStep[];
   #taken = 0;
+  /** True if the delivery has ended because it is another consumer's turn. */
+  hasYielded = false;
 
   /** `steps` must be grouped by entity, and each group must start at the oldest waiting one. */
   constructor(host: DeliveryHost, steps: readonly WaitingStep[]) {
@@ -58,9 +64,12 @@ export class Delivery {
     try {
       await this.#fill(transaction, taken);
       await transaction.commit();
+      if (transaction.hasConflict) this.#host.parked();
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
+      // The store may have lost earlier commits too, so the remaining list may be out of order.
+      this.#remaining = [];
       await this.#isolate(taken, cause);
     }
     this.#taken += taken.size;
@@ -69,6 +78,7 @@ export class Delivery {
 
   async #fill(transaction: FeedTransaction, taken: Taken): Promise<void> {
     const { clock, isLocking, isStopped } = this.#host;
+    if (!(await this.#takeTurn(transaction))) return;
     const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
       const [step] = this.#remaining;
@@ -79,6 +89,7 @@ export class Delivery {
       // move to the front, out of order.
       this.#remaining.shift();
       const failure = body && (await this.#handle(step, body, transaction));
+      if (transaction.hasConflict) return this.#giveWay(step, transaction, taken);
       if (body) taken.set(step, failure);
       if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
       const isLate = clock.now() >= until;
@@ -88,7 +99,27 @@ export class Delivery {
     }
   }
 
-  async #handle(step: WaitingStep, body: Uint8Array, shared: Transaction): Promise<Failure | null> {
+  /** A retry needs no turn: it runs alone, and may hang without holding up other consumers. */
+  async #takeTurn(transaction: FeedTransaction): Promise<boolean> {
+    if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
+    this.hasYielded = (await transaction.tryLockFeed?.()) === false;
+    if (this.hasYielded) this.#remaining = [];
+    return !this.hasYielded;
+  }
+
+  /** Undoes a transition whose lock timeout was cut short, even if its handler caught the error. */
+  async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
+    taken.set(step, null);
+    this.#skip(step.key);
+    this.#host.conflicted();
+    await transaction.putBack(step, BLAMELESS);
+  }
+
+  async #handle(
+    step: WaitingStep,
+    body: Uint8Array,
+    shared: FeedTransaction,
+  ): Promise<Failure | null> {
     const { queue, clock, limitMs, handle, isLocking, tell } = this.#host;
     let entry: ReturnType<typeof readEntry>;
     try {
@@ -113,7 +144,6 @@ export class Delivery {
     const transaction = await store.beginFeed(queue, limitMs);
     try {
       for (const [step, own] of taken) {
-        this.#skip(step.key);
         const failure = own ?? (isAlone ? ({ reason: 'commit', cause } as const) : null);
         const isThere = (await transaction.take(step)) !== null;
         taken.set(step, isThere ? failure : own);

@@ -3,7 +3,8 @@ import { FeedError, type FeedErrorReason } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock } from '../../ports.ts';
-import type { Transaction } from '../store/transaction.ts';
+import type { FeedTransaction } from '../store/feed-session.ts';
+import type { HandlerTransaction, Transaction } from '../store/transaction.ts';
 import { watchCalls } from './open-calls.ts';
 
 /** Whitespace, semicolons and comments, which may precede or separate a statement's keywords. */
@@ -26,14 +27,14 @@ export interface CallHost {
 
 export class HandlerCall {
   readonly #host: CallHost;
-  readonly #transaction: Transaction;
+  readonly #transaction: FeedTransaction;
   /** Resolves when the latest statement has ended, and never rejects. Statements run in order. */
   #statements: Promise<unknown> = Promise.resolve();
   /** The first failed statement. As in PostgreSQL, only a rollback to a savepoint clears it. */
   #failed: Failure | null = null;
   #state: 'running' | 'done' | 'failed' = 'running';
 
-  constructor(host: CallHost, transaction: Transaction) {
+  constructor(host: CallHost, transaction: FeedTransaction) {
     this.#host = host;
     this.#transaction = transaction;
   }
@@ -41,7 +42,7 @@ export class HandlerCall {
   /**
    * Resolves to null on success, and never rejects. No statement of the handler runs afterwards.
    */
-  async run(handle: (tx: Transaction) => unknown): Promise<Failure | null> {
+  async run(handle: (tx: HandlerTransaction) => unknown): Promise<Failure | null> {
     const { clock, limitMs } = this.#host;
     let timer: unknown;
     const late = new Promise<Failure>((resolve) => {
@@ -56,8 +57,8 @@ export class HandlerCall {
     return failure;
   }
 
-  async #call(handle: (tx: Transaction) => unknown): Promise<Failure | null> {
-    const tx: Transaction = { query: (text, values) => this.#query(text, values) };
+  async #call(handle: (tx: HandlerTransaction) => unknown): Promise<Failure | null> {
+    const tx: HandlerTransaction = { query: (query, values) => this.#query(query, values) };
     const calls = watchCalls(tx);
     try {
       await handle(tx);
@@ -73,14 +74,14 @@ export class HandlerCall {
     return this.#failed;
   }
 
-  #query(text: string, values?: unknown[]): ReturnType<Transaction['query']> {
-    const result = this.#statements.then(() => this.#send(text, values));
+  #query(query: unknown, values?: unknown[]): ReturnType<Transaction['query']> {
+    const result = this.#statements.then(() => this.#send(query, values));
     // The catch also prevents an unhandled rejection. `run` still returns the failure.
     this.#statements = result.catch(() => {});
     return result;
   }
 
-  async #send(text: string, values?: unknown[]): ReturnType<Transaction['query']> {
+  async #send(query: unknown, values?: unknown[]): ReturnType<Transaction['query']> {
     const { queue, tooLate } = this.#host;
     if (this.#state !== 'running') {
       const error = new FeedError(queue, 'late_query');
@@ -88,13 +89,14 @@ export class HandlerCall {
       throw error;
     }
     try {
-      const words = sqlOf(text).replace(GAPS, ' ');
+      const { text, values: own, ...options } = plainQuery(query);
+      const words = text.replace(GAPS, ' ');
       if (!TO_SAVEPOINT.test(words)) {
         if (BEGINS_OR_ENDS.test(words)) throw new FeedError(queue, 'own_transaction');
         // SQLite may have ended the transaction, and would commit this statement by itself.
         if (this.#failed !== null) throw this.#failed.cause;
       }
-      const result = await this.#transaction.query(text, values);
+      const result = await this.#transaction.query(text, values ?? own, options);
       this.#failed = null;
       return result;
     } catch (cause) {
@@ -105,13 +107,21 @@ export class HandlerCall {
 }
 
 /**
- * Returns a query's SQL. Query builders pass `pg` an object with a `text` field.
+ * Copies the fields that `pg` reads from a query object. They are read by name, because query
+ * builders define them as getters, which a spread would lose.
  *
  * @throws TypeError
  */
-function sqlOf(given: unknown): string {
-  if (typeof given === 'string') return given;
-  const { text, submit } = fieldsOf(given);
-  if (typeof text === 'string' && submit === undefined) return text;
-  throw new TypeError(`tx.query() takes a text of SQL, got ${preview(given)}`);
+function plainQuery(given: unknown) {
+  const query = typeof given === 'string' ? { text: given } : given;
+  const { text, values, submit, name, rowMode, types, binary, rows, query_timeout } =
+    fieldsOf(query);
+  if (submit !== undefined) {
+    throw new TypeError('tx.query() takes no cursor or stream: use `declare` and `fetch` in SQL');
+  }
+  const list: unknown = values ?? undefined;
+  if (typeof text !== 'string' || !(list === undefined || Array.isArray(list))) {
+    throw new TypeError(`tx.query() takes SQL or { text, values }, got ${preview(given)}`);
+  }
+  return { text, values: list, name, rowMode, types, binary, rows, query_timeout };
 }

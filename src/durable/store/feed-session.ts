@@ -54,7 +54,19 @@ export interface FeedSession {
  * The transaction of a feed handler. It accepts one call at a time, and ends with `commit` or
  * `abandon`. After any method other than `query` has failed, the caller must call `abandon`.
  */
-export interface FeedTransaction extends Pick<Transaction, 'query'> {
+export interface FeedTransaction {
+  /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
+  query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
+  /**
+   * True once a transition has given up waiting for a lock because earlier transitions of this
+   * transaction hold theirs. It must be put back, and run alone. Only stores with row locks have it.
+   */
+  readonly hasConflict?: boolean;
+  /**
+   * Takes the feed's lock until the end of the transaction, without waiting. Returns false if
+   * another transaction holds it. Only stores with row locks have it.
+   */
+  tryLockFeed?(): Promise<boolean>;
   /**
    * Deletes the transition and returns its body. Returns null if another consumer holds it or has
    * handled it. The caller must then skip the entity's later transitions, to preserve their order.

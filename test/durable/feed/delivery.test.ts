@@ -5,7 +5,7 @@ import { writeEntry, writeFacts } from '../../../src/durable/record/step-entry.t
 import type { FeedTransaction } from '../../../src/durable/store/feed-session.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
-test('a step that the store fails to hand out is not overtaken by the next one', async () => {
+test('a failed transaction ends the delivery, so that no step overtakes an earlier one', async () => {
   const steps = ['a', 'b', 'b'].map((key, id) => ({ key, id, note: null }));
   const facts = writeFacts({ event: { type: 'sell' }, emitted: [] }, 99);
   const entry = { at: 0, by: null, version: 1, from: 'open', to: 'open', facts, context: null };
@@ -29,9 +29,11 @@ test('a step that the store fails to hand out is not overtaken by the next one',
     isLocking: false,
     handle: ({ key, seq }: { key: string; seq: number }) => handled.push(`${key} ${seq}`),
     isStopped: () => false,
+    isExclusive: () => false,
+    conflicted: () => {},
     parked: () => {},
     tell: () => {},
   };
   await new Delivery(host, steps).run();
-  expect(handled).toEqual(['a 0', 'b 1', 'b 2']);
+  expect(handled).toEqual(['a 0']);
 });

@@ -9,9 +9,9 @@ import {
 } from '../feed-session.ts';
 import type { PlainQuery } from './client.ts';
 import type { CheckedOutConnection } from './connections.ts';
-import { failureOf } from './failure.ts';
+import { failureOf, stateOf } from './failure.ts';
 import { NOW, WAITING_KINDS } from './sql.ts';
-import type { Row } from './statement.ts';
+import { DURABLE_COMMIT, type Row } from './statement.ts';
 
 export const LAG = `
 select q.kind, steps.waiting, ${NOW}
@@ -78,6 +78,8 @@ select count(*) from dropped`;
 /** Query options that return columns as strings, bypassing the application's `pg` type parsers. */
 const AS_STRINGS = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } };
 
+const LOCK_TIMEOUT = '55P03';
+
 export interface FeedTarget {
   readonly cluster: string;
   readonly queue: string;
@@ -91,12 +93,18 @@ export interface FeedTarget {
 /**
  * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
  * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
+ *
+ * Transitions that are each free of deadlocks can deadlock once they share transactions, because
+ * locks stay until the commit. So only the first transition may wait long for a lock.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
   readonly #target: FeedTarget;
   readonly #limitMs: number;
   #hasSavepoint = false;
+  /** How many transitions this transaction has taken. */
+  #taken = 0;
+  hasConflict = false;
 
   private constructor(connection: CheckedOutConnection, target: FeedTarget, limitMs: number) {
     this.#connection = connection;
@@ -113,9 +121,17 @@ export class PostgresFeedTransaction implements FeedTransaction {
     const transaction = new PostgresFeedTransaction(connection, target, limitMs);
     await transaction.#run(`begin isolation level read committed;
       set local statement_timeout = ${Math.ceil(limitMs)};
-      set local lock_timeout = ${Math.ceil(limitMs * FEEDS.lockShare)};
+      ${lockTimeout(limitMs * FEEDS.lockShare)}
       set local idle_in_transaction_session_timeout = ${Math.ceil(limitMs + FEEDS.graceMs)}`);
     return transaction;
+  }
+
+  async tryLockFeed(): Promise<boolean> {
+    const name = literal(JSON.stringify(Object.values(this.#target)));
+    const [[isLocked] = []] = await this.#run(
+      `select pg_try_advisory_xact_lock(hashtextextended(${name}, 0))`,
+    );
+    return isLocked === 't';
   }
 
   /**
@@ -127,27 +143,38 @@ export class PostgresFeedTransaction implements FeedTransaction {
   async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
     const { cluster, queue, table } = this.#target;
     const release = this.#hasSavepoint ? 'release savepoint chartmesh_step;' : '';
+    const timeout = this.#taken > 0 ? lockTimeout(FEEDS.conflictMs) : '';
     this.#hasSavepoint = true;
     // Inline the values, so that all statements fit in one round trip. `is true` stops the planner
     // from using any index other than the primary key.
-    const [[body] = []] = await this.#run(`${release} savepoint chartmesh_step;
+    const [[body] = []] = await this.#run(`${release} ${timeout} savepoint chartmesh_step;
       delete from ${table} where id = (
         select id from ${table} where id = ${id}
           and ((cluster, kind, key) = (${[cluster, queue, key].map(literal)})) is true
         for update skip locked
       ) returning encode(coalesce(body, ''), 'base64')`);
-    return typeof body === 'string' ? Buffer.from(body, 'base64') : null;
+    if (typeof body !== 'string') return null;
+    this.#taken += 1;
+    return Buffer.from(body, 'base64');
   }
 
   /**
    * Runs a query of the handler. The extended query protocol allows only one statement, so the
    * handler cannot append a `commit` after a semicolon.
    */
-  async query(text: string, values?: unknown[]): ReturnType<FeedTransaction['query']> {
-    const config = typeof text === 'string' ? { text } : text;
-    const query = { ...config, ...(values && { values }), queryMode: 'extended' };
-    const result = await this.#connection.query(query, this.#limitMs + FEEDS.graceMs);
-    if (!Array.isArray(result)) return result;
+  async query(
+    text: string,
+    values?: unknown[],
+    options?: object,
+  ): ReturnType<FeedTransaction['query']> {
+    const query = { ...options, text, values, queryMode: 'extended' };
+    try {
+      const result = await this.#connection.query(query, this.#limitMs + FEEDS.graceMs);
+      if (!Array.isArray(result)) return result;
+    } catch (error) {
+      this.hasConflict ||= this.#taken > 1 && stateOf(error) === LOCK_TIMEOUT;
+      throw error;
+    }
     throw new TypeError('tx.query() takes one statement at a time');
   }
 
@@ -160,9 +187,12 @@ export class PostgresFeedTransaction implements FeedTransaction {
 
   /**
    * In an aborted transaction, `commit` rolls back silently. The `select` raises an error first.
+   * It comes last, so that neither the server's settings nor the handler can weaken the commit.
    */
   async commit(): Promise<void> {
-    await this.#run('select; commit', this.#limitMs + FEEDS.graceMs);
+    // Deferred constraints get the full lock timeout again.
+    const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
+    await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);
     this.#connection.release(true);
   }
 
@@ -187,6 +217,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
       throw StoreError.is(error) ? error : failureOf(error);
     }
   }
+}
+
+function lockTimeout(ms: number): string {
+  return `set local lock_timeout = ${Math.ceil(ms)};`;
 }
 
 /** Encodes a string literal as hex, so that escaping does not depend on server settings. */

@@ -185,7 +185,6 @@ class SqliteFeedTransaction implements FeedTransaction {
   }
 
   async query(given: string, list: unknown[] = []): ReturnType<FeedTransaction['query']> {
-    if (typeof given !== 'string') throw new TypeError('on SQLite tx.query() takes a text');
     const { text, values } = withNames(given, list);
     return { rows: [...this.#file.connection.rowsOrNone<Record<string, unknown>>(text, values)] };
   }

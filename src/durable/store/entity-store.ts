@@ -156,7 +156,7 @@ export interface InboxRow {
   readonly event: string | null;
 }
 
-/** Identifies an inbox row. The insert time distinguishes it from a later row that reuses its id. */
+/** Identifies an inbox row. The insert time sets it apart from a later row that reuses its id. */
 export type InboxRowId = Pick<InboxRow, 'id' | 'at'>;
 
 export interface RefusedRow {
@@ -477,9 +477,9 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, Searche
   read(request: ReadRequest): Promise<ReadResult>;
   /**
    * Compare-and-swap: replaces the record if its tag is still `was`, the lease owns the shard, and
-   * the `consumed` rows exist. Returns false if nothing was written. Concurrent requests are batched
-   * into one statement, but fail independently. At most one write per key may be in flight. The
-   * timeout grows with the number of bytes and rows.
+   * the `consumed` rows exist. Returns false if nothing was written. Concurrent requests are
+   * batched into one statement, but fail independently. At most one write per key may be in flight.
+   * The timeout grows with the number of bytes and rows.
    */
   write(request: WriteRequest): Promise<boolean>;
   /**

@@ -59,12 +59,12 @@ export interface FeedTransaction {
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
    * True once a transition has given up waiting for a lock because earlier transitions of this
-   * transaction hold theirs. It must be put back, and run alone. Only stores with row locks have it.
+   * transaction hold theirs. It must be put back, and run alone. Only PostgreSQL has this.
    */
   readonly hasConflict?: boolean;
   /**
    * Takes the feed's lock until the end of the transaction, without waiting. Returns false if
-   * another transaction holds it. Only stores with row locks have it.
+   * another transaction holds it. Only PostgreSQL has this.
    */
   tryLockFeed?(): Promise<boolean>;
   /**

@@ -101,6 +101,21 @@ export interface StoredAction {
   readonly id: string;
   /** The context that the action sees. Null means the one in the actor's snapshot. */
   readonly context: { readonly value: unknown } | null;
+  /** Only inline actions have one. Earlier releases neither write nor read it. */
+  readonly signature?: ActionSignature;
+}
+
+/** Identifies an inline action among those of its state, in any build of the machine. */
+export interface ActionSignature {
+  /** A hash of its event and guard, and of the property names and strings in its code. */
+  readonly literals: string;
+  /** A hash of the other words in its code. Null if the code is minified. */
+  readonly variables: string | null;
+  /** The number of actions with the same `literals`, and this one's index among them. */
+  readonly similar: number;
+  readonly rank: number;
+  /** No other action of the state has the same source code. */
+  readonly isUnique: boolean;
 }
 
 /** A message for another entity, in a record of format 1. The next write moves it to the inbox. */

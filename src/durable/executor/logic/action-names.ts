@@ -2,7 +2,7 @@
  * Names the actions of a machine, so that another process can find the function of a stored effect.
  * A name starts with the path from the root machine to the action's machine. An action from `setup`
  * continues with its own name; an inline action with its state, its index there and a hash of its
- * source code.
+ * source code (see `inline-actions.ts`).
  */
 import { types } from 'node:util';
 import type {
@@ -11,25 +11,17 @@ import type {
   AnyActorRef,
   AnyStateMachine,
   EventObject,
-  ExecutableActionObject,
   MachineContext,
 } from 'xstate';
 import { UnreadableRecordError } from '../../../errors/durable.ts';
 import { ActionRejectedError, NotDurableError } from '../../../errors/machines.ts';
-import {
-  coreOf,
-  invokedBy,
-  isMachine,
-  logicIn,
-  type StateNode,
-  statesOf,
-} from '../../../xstate/machines.ts';
-import type { StoredAction } from '../../record/entity-record.ts';
+import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
+import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
 import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
+import { type Exec, InlineAction, inlineActionsOf, isExec, matchInline } from './inline-actions.ts';
 import { ActorPlaceholder, withActors } from './places.ts';
 
-type Exec = NonNullable<ExecutableActionObject['exec']>;
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;
 
 interface Call {
@@ -42,6 +34,14 @@ interface Call {
   readonly key?: string | undefined;
 }
 
+/** What a stored action is called in the current machine. */
+export interface ActionMatch {
+  readonly name: string;
+  readonly signature: ActionSignature | undefined;
+  /** Only its position identifies the action, so another one may have taken its place. */
+  readonly isByPosition: boolean;
+}
+
 /** Enough of a function's source code to find it in a file. */
 const SHOWN_CHARS = 80;
 /** Maximum of distinct warnings per kind. More would only repeat the advice. */
@@ -51,7 +51,7 @@ const MAX_WARNINGS = 100;
 export class ActionNames {
   readonly #root: AnyActorLogic;
   readonly #rootName: string;
-  readonly #names = new WeakMap<Exec, string>();
+  readonly #names = new WeakMap<Exec, { readonly name: string; readonly action: Action }>();
   readonly #warned = new Set<string>();
 
   constructor(root: AnyActorLogic, name: string) {
@@ -61,7 +61,9 @@ export class ActionNames {
 
   /** Registers the actions of a machine. `name` is the machine's path from the root machine. */
   add(machine: AnyStateMachine, name: string): void {
-    for (const [end, action] of functionsOf(machine)) this.#names.set(action, name + end);
+    for (const [end, action] of actionsIn(machine)) {
+      this.#names.set(action.exec, { name: name + end, action });
+    }
   }
 
   /**
@@ -75,14 +77,17 @@ export class ActionNames {
     actorAt: (place: ActorPlaceholder) => AnyActorRef,
   ): Effect {
     const { name, key, step, at, id } = stored;
-    const exec = this.#find(name, this.#root, this.#rootName);
-    if (exec === undefined) {
+    const action = this.#find(name, (machine, way) =>
+      actionsIn(machine).get(name.slice(way.length)),
+    );
+    if (action === undefined) {
       throw new UnreadableRecordError(
         `the machine has no action '${name}' any more, which has to run`,
       );
     }
+    const { exec } = action;
     // The machine of the action may not have been wrapped yet.
-    if (!this.#names.has(exec)) this.#names.set(exec, name);
+    if (!this.#names.has(exec)) this.#names.set(exec, { name, action });
     const self = actorAt(new ActorPlaceholder(at, id));
     const restored = <T>(value: T) => withActors(value, actorAt, (error) => host.warn(error));
     const event = restored(stored.event);
@@ -92,23 +97,33 @@ export class ActionNames {
     return this.effect(exec, { host, self, step, info, params, key });
   }
 
-  has(name: string): boolean {
-    return this.#find(name, this.#root, this.#rootName) !== undefined;
+  /** Finds a stored action. Undefined if it is gone; `ambiguous` if it may be another one. */
+  match(name: string, stored: ActionSignature | undefined): ActionMatch | 'ambiguous' | undefined {
+    return this.#find(name, (machine, way) => {
+      const match = matchIn(machine, name.slice(way.length), stored);
+      return typeof match === 'object' ? { ...match, name: way + match.name } : match;
+    });
   }
 
   /** Follows the path in the name, so that every path to a shared or recursive machine resolves. */
-  #find(name: string, logic: AnyActorLogic, way: string): Exec | undefined {
+  #find<T>(
+    name: string,
+    look: (machine: AnyStateMachine, way: string) => T | undefined,
+    logic = this.#root,
+    way = this.#rootName,
+  ): T | undefined {
     if (!isMachine(logic) || !name.startsWith(way)) return undefined;
-    let found = functionsOf(logic).get(name.slice(way.length));
+    let found = look(logic, way);
     for (const { step, read } of childrenOf(logic)) {
-      if (name.startsWith(way + step)) found ??= this.#find(name, read(), way + step);
+      if (name.startsWith(way + step)) found ??= this.#find(name, look, read(), way + step);
     }
     return found;
   }
 
   /** Wraps a call of an action as an effect, which runs once the record is stored. */
   effect(exec: Exec, { host, self, step, info, params, key = host.nextKey() }: Call): Effect {
-    const name = this.#names.get(exec);
+    const named = this.#names.get(exec);
+    const name = named?.name;
     if (name === undefined) this.#warnOfNoName(host, exec);
     const run = () => {
       const hasChanged = host.watchesContext ? contextWatch(info.context) : null;
@@ -129,7 +144,10 @@ export class ActionNames {
       const at = host.pathOf(self);
       const isPresent = at !== null && self.getSnapshot().context === info.context;
       const context = isPresent ? null : { value: info.context };
-      return { kind: 'action', name, key, step, event, params, at, id: self.id, context };
+      const { id } = self;
+      const stored = { kind: 'action', name, key, step, event, params, at, id, context } as const;
+      const signature = named?.action.signature;
+      return signature ? { ...stored, signature } : stored;
     };
     return { self, step, kind: 'other', run, store };
   }
@@ -196,42 +214,45 @@ export function childrenOf(machine: AnyStateMachine): readonly Child[] {
   return [...named, ...inline];
 }
 
-/** The actions of a state, in the order that numbers them in stored names. */
-export function actionsOf(state: StateNode): readonly unknown[] {
-  const transitions = [...state.transitions.values(), state.always ?? [], state.initial ?? []];
-  return [...state.entry, ...state.exit, ...transitions.flat().flatMap(({ actions }) => actions)];
-}
+/** An action of `setup`, or an inline one. */
+type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAction;
 
-const functions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Exec>>();
+const actions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Action>>();
 
-/** The action functions of a machine, keyed by the part of the name after the machine's path. */
-function functionsOf(machine: AnyStateMachine): ReadonlyMap<string, Exec> {
-  const known = functions.get(machine);
+/** The actions of a machine, keyed by the part of the name after the machine's path. */
+function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
+  const known = actions.get(machine);
   if (known) return known;
   const { root, implementations } = coreOf(machine);
-  const found = new Map<string, Exec>();
+  const found = new Map<string, Action>();
   for (const [, state] of statesOf(root)) {
-    actionsOf(state).forEach((action, place) => {
-      if (isExec(action)) found.set(`:${state.id}:${place}:${digest(action)}`, action);
-    });
+    for (const action of inlineActionsOf(state)) found.set(action.name, action);
   }
-  for (const [key, action] of Object.entries(implementations.actions)) {
-    if (isExec(action)) found.set(`:${key}`, action);
+  for (const [key, exec] of Object.entries(implementations.actions)) {
+    if (isExec(exec)) found.set(`:${key}`, { exec });
   }
-  functions.set(machine, found);
+  actions.set(machine, found);
   return found;
 }
 
-function isExec(action: unknown): action is Exec {
-  return typeof action === 'function';
-}
-
-/**
- * Hashes the source code. An edited function gets a new name, so a new version of the application
- * never runs its code in place of the stored action.
- */
-function digest(action: Exec): string {
-  let sum = 7;
-  for (const char of String(action)) sum = (Math.imul(sum, 31) + (char.codePointAt(0) ?? 0)) | 0;
-  return (sum >>> 0).toString(36);
+/** `name` is the part of a stored name after the machine's path. */
+function matchIn(
+  machine: AnyStateMachine,
+  name: string,
+  stored: ActionSignature | undefined,
+): ActionMatch | 'ambiguous' | undefined {
+  const all = actionsIn(machine);
+  const exact = all.get(name);
+  // Earlier releases stored no signature, and an action of `setup` may have an inline one's name.
+  if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
+    return exact && { name, signature: exact.signature, isByPosition: false };
+  }
+  const stateOf = (each: string) => each.replace(/:\d+:\w+$/, '');
+  const inState = [...all.values()]
+    .filter((action) => action instanceof InlineAction)
+    .filter((action) => stateOf(action.name) === stateOf(name));
+  const match = matchInline(inState, name, stored);
+  if (typeof match !== 'object') return match;
+  const { action, isByPosition } = match;
+  return { name: action.name, signature: action.signature, isByPosition };
 }

@@ -13,7 +13,7 @@ import {
   statesOf,
 } from '../../../xstate/machines.ts';
 import { RECORD_LIMITS, RecordCodec } from '../../record/record-codec.ts';
-import { actionsOf } from './action-names.ts';
+import { actionsOf } from './inline-actions.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 const CONTEXTS = new RecordCodec(ANY_REFERENCE);
@@ -49,7 +49,8 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
       if (typeof src !== 'string' || src in actors) continue;
       throw notInSetup(`state '${name}${path}' invokes '${src}'`);
     }
-    for (const each of actionsOf(state)) checkSpawn(each, core, `state '${state.id}' of '${name}'`);
+    for (const [each] of actionsOf(state))
+      checkSpawn(each, core, `state '${state.id}' of '${name}'`);
   }
   for (const [key, each] of Object.entries(actions)) {
     checkSpawn(each, core, `action '${key}' of '${name}'`);

@@ -359,6 +359,25 @@ export function unknownAction(stored: string, name: string): Incompatibility {
   };
 }
 
+/** The state has inline actions like the stored one, and any of them may be another action. */
+export function ambiguousAction(stored: string, name: string): Incompatibility {
+  return {
+    ...unknownAction(stored, name),
+    ofOne: `the inline action '${stored}' has to run, and is ambiguous among those of its state`,
+    ofMany: `have yet to run the inline action \`${name}\`, which is ambiguous among those of its state`,
+  };
+}
+
+export function actionByPosition(name: string): Incompatibility {
+  return {
+    reason: 'ambiguous',
+    name,
+    ofOne: `only its position identifies the inline action '${name}'`,
+    ofMany: `have yet to run the inline action \`${name}\`, which only its position identifies`,
+    advice: `if you have moved or replaced it, keep it as setup({ actions: { '${name}': ... } }) for one more release`,
+  };
+}
+
 export function notStarted(
   part: 'delays' | 'actors',
   name: string,

@@ -19,9 +19,12 @@ import type {
   StoredDelay,
   StoredEffect,
 } from '../../record/entity-record.ts';
+import type { ActionMatch } from '../logic/action-names.ts';
 import { ActorPlaceholder, withActors } from '../logic/places.ts';
 import type { PreparedMachine } from '../logic/prepare-machine.ts';
 import {
+  actionByPosition,
+  ambiguousAction,
   type Entry,
   type Incompatibility,
   IncompatibilityError,
@@ -273,27 +276,34 @@ class Reconciler {
     const actor = effect.at && this.#actors.get(keyOf(effect.at));
     if (effect.kind !== 'action') return actor ? { ...effect, at: actor.path } : [];
     if (actor === undefined) return [];
-    const name = this.#nameOf(effect, stages);
-    if (name === null) return [];
+    const match = this.#matchOf(effect, stages);
+    if (match === null) return [];
+    const { name, signature } = match;
     const copy = effect.context;
     const context = copy && actor ? { value: migratedContext(copy.value, actor.stages) } : copy;
-    return { ...effect, name, context, at: actor?.path ?? null };
+    return { ...effect, name, ...(signature && { signature }), context, at: actor?.path ?? null };
   }
 
-  /** The action's current name. Null if a migration drops its actor or the action is gone. */
-  #nameOf({ name: stored }: StoredAction, stages: readonly Stage[]): string | null {
+  /** The current action. Null if a migration drops its actor, or if it is gone or ambiguous. */
+  #matchOf(
+    { name: stored, signature }: StoredAction,
+    stages: readonly Stage[],
+  ): ActionMatch | null {
     const { name: kind, machine } = this.#kind;
     const moved = stages.reduce<string | null>(
       (rest, { names }) => rest && movedAction(rest, names),
       stored.slice(kind.length),
     );
-    const found = [moved === null ? stored : kind + moved, stored].find((name) =>
-      machine.actions.has(name),
-    );
-    if (found === undefined && moved !== null) {
-      this.#tell([], unknownAction(stored, moved.slice(moved.indexOf(':') + 1)));
+    const found =
+      (moved === null ? undefined : machine.actions.match(kind + moved, signature)) ??
+      machine.actions.match(stored, signature);
+    const shown = (moved ?? stored).replace(/^[^:]*:/, '');
+    if (typeof found === 'object') {
+      if (found.isByPosition && this.#reportsAmbiguities) this.#tell([], actionByPosition(shown));
+      return found;
     }
-    return found ?? null;
+    if (moved !== null) this.#tell([], (found ? ambiguousAction : unknownAction)(stored, shown));
+    return null;
   }
 }
 

@@ -1,0 +1,138 @@
+/**
+ * Identifies the actions that are written inline in a state. The name of such an action has its
+ * position and a hash of its source code, and both change without a change of the action. So a
+ * record also stores a signature, by which another build finds the action or reports a doubt.
+ */
+import type { ExecutableActionObject } from 'xstate';
+import { answerOf } from '../../../actors/refs/reply.ts';
+import { fieldsOf } from '../../../fields.ts';
+import type { StateNode } from '../../../xstate/machines.ts';
+import type { ActionSignature } from '../../record/entity-record.ts';
+import { sourceWords } from './source-words.ts';
+
+export type Exec = NonNullable<ExecutableActionObject['exec']>;
+
+/** The hash that 1e0283a1 gave every `reply`. It is fixed, since the source is not the user's. */
+const REPLY_HASH = '5lk8k7';
+
+export class InlineAction {
+  readonly exec: Exec;
+  /** The part of the stored name after the path of the machine. */
+  readonly name: string;
+  readonly hash: string;
+  readonly #trigger: string;
+  /** All inline actions of the state, including this one. */
+  readonly #all: readonly InlineAction[];
+  #code: Pick<ActionSignature, 'literals' | 'variables'> | undefined;
+  #signature: ActionSignature | undefined;
+
+  constructor(exec: Exec, position: string, trigger: string, all: readonly InlineAction[]) {
+    this.exec = exec;
+    this.hash = answerOf(exec) ? REPLY_HASH : hashOf(String(exec));
+    this.name = `${position}:${this.hash}`;
+    this.#trigger = trigger;
+    this.#all = all;
+  }
+
+  /** Computed at first use, so that defining a kind scans no source code. */
+  get signature(): ActionSignature {
+    if (this.#signature) return this.#signature;
+    const { literals, variables } = this.#hashes;
+    const similar = this.#all.filter((other) => other.#hashes.literals === literals);
+    this.#signature = {
+      literals,
+      variables,
+      rank: similar.indexOf(this),
+      similar: similar.length,
+      isUnique: this.#all.every(({ hash, exec }) => hash !== this.hash || exec === this.exec),
+    };
+    return this.#signature;
+  }
+
+  /** Whether the code has a property name or a string, by which minified code is recognised. */
+  get hasLiterals(): boolean {
+    return this.#hashes.literals !== hashOf(this.#trigger);
+  }
+
+  get #hashes(): Pick<ActionSignature, 'literals' | 'variables'> {
+    if (this.#code) return this.#code;
+    const { literals, variables } = sourceWords(String(answerOf(this.exec) ?? this.exec));
+    this.#code = {
+      literals: hashOf([this.#trigger, ...literals].join()),
+      variables: variables && hashOf(variables.join()),
+    };
+    return this.#code;
+  }
+}
+
+/** The actions of a state with what triggers them, in the order that numbers them in names. */
+export function actionsOf(state: StateNode): readonly (readonly [unknown, string])[] {
+  const transitions = [...state.transitions.values(), state.always ?? [], state.initial ?? []];
+  return [
+    ...state.entry.map((action) => [action, 'entry'] as const),
+    ...state.exit.map((action) => [action, 'exit'] as const),
+    ...transitions.flat().flatMap((transition) => {
+      const { eventType, guard } = fieldsOf(transition);
+      // The events of delays and invocations contain the state's id, which a migration may change.
+      const event = String(eventType).replace(`.${state.id}`, '');
+      const guardName = typeof guard === 'string' ? guard : (fieldsOf(guard).type ?? typeof guard);
+      return transition.actions.map((action) => [action, `on ${event} if ${guardName}`] as const);
+    }),
+  ];
+}
+
+/** The inline actions of a state. XState's own, such as `assign`, are never stored. */
+export function inlineActionsOf(state: StateNode): readonly InlineAction[] {
+  const all: InlineAction[] = [];
+  actionsOf(state).forEach(([action, trigger], index) => {
+    if (!isExec(action) || 'resolve' in action) return;
+    all.push(new InlineAction(action, `:${state.id}:${index}`, trigger, all));
+  });
+  return all;
+}
+
+export function isExec(action: unknown): action is Exec {
+  return typeof action === 'function';
+}
+
+export interface InlineMatch {
+  readonly action: InlineAction;
+  /** Only its position identifies the action, so another one may have taken its place. */
+  readonly isByPosition: boolean;
+}
+
+/**
+ * Finds a stored action among the inline actions of its state. Returns `ambiguous` if code like it
+ * exists but may be another action, and undefined if it is gone.
+ */
+export function matchInline(
+  actions: readonly InlineAction[],
+  name: string,
+  stored: ActionSignature,
+): InlineMatch | 'ambiguous' | undefined {
+  const exact = actions.find((action) => action.name === name);
+  if (exact?.signature.isUnique && stored.isUnique) return { action: exact, isByPosition: false };
+  const candidates = actions.filter(
+    ({ signature: { literals, variables } }) =>
+      literals === stored.literals &&
+      (variables === null || stored.variables === null || variables === stored.variables),
+  );
+  if (candidates.length === 0) return undefined;
+  const action = candidates.find(
+    ({ signature }) => signature.similar === stored.similar && signature.rank === stored.rank,
+  );
+  if (action === undefined) return 'ambiguous';
+  if (candidates.some(({ exec }) => exec !== action.exec)) {
+    // The results of one factory function have the same source, and differ only in their order.
+    return name.endsWith(`:${action.hash}`) ? { action, isByPosition: true } : 'ambiguous';
+  }
+  const isMinified = stored.variables === null || action.signature.variables === null;
+  return { action, isByPosition: isMinified && !action.hasLiterals };
+}
+
+/** Stored names contain this hash, so it must never change. */
+function hashOf(text: string): string {
+  let sum = 7;
+  for (const char of text) sum = (Math.imul(sum, 31) + (char.codePointAt(0) ?? 0)) | 0;
+  return (sum >>> 0).toString(36);
+}

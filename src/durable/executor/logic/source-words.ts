@@ -1,0 +1,109 @@
+/**
+ * Reduces the source code of a function to the words that compilers and minifiers keep, so that two
+ * builds of one function can be recognised. This is a scanner and no parser: where a build changes
+ * more, as by inlining a function, the words differ and the caller reports a changed function.
+ */
+
+export interface SourceWords {
+  /** Property names and the words in strings, sorted. Minifiers keep them. */
+  readonly literals: readonly string[];
+  /** Variables, keys and numbers, sorted. Null in minified code, where they mean nothing. */
+  readonly variables: readonly string[] | null;
+}
+
+const COMMENT = String.raw`\/\/.*|\/\*[^]*?\*\/`;
+const STRING = String.raw`"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'`;
+const REGEXP = String.raw`(?<=[(,=:?!&|>]\s*)\/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\/\w*`;
+const NAME_OR_NUMBER = String.raw`\d[\w.]*|[\p{ID_Continue}$]+`;
+const TOKEN = new RegExp([COMMENT, STRING, REGEXP, NAME_OR_NUMBER, '\\.{3}|\\S'].join('|'), 'gu');
+/** The text of a template, up to its end or to its next expression. */
+const TEMPLATE_TEXT = /((?:\\[\s\S]|\$(?!\{)|[^`\\$])*)(`|\$\{)/y;
+const ESCAPE = /\\(?:u\{([\da-f]+)\}|u([\da-f]{4})|x([\da-f]{2})|[\s\S])/gi;
+const NAME = /^[\p{ID_Start}$_]/u;
+
+/** The objects through which tsc, esbuild, Vite and webpack read an imported variable. */
+const MODULE = /^(?:exports|[a-z_]\w*_\d|import_\w+|__vite_ssr_import_\w+|\w+__WEBPACK_\w+)$/i;
+/** Words that tools add or remove, as in `void 0` for `undefined`, or `typeof x > "u"`. */
+const UNSTABLE = new Set(
+  '0 const false function let null return true u undefined var void'.split(' '),
+);
+const KEYWORDS = new Set(
+  `async await break case catch continue default delete do else finally for if in instanceof new of
+  switch this throw try typeof while yield`.split(/\s+/),
+);
+
+/** In a minified bundle this parameter has lost its name, like the variables of the machine. */
+const IS_MINIFIED_BUNDLE = !String((unminified: unknown) => unminified).includes('unminified');
+
+export function sourceWords(source: string): SourceWords {
+  const tokens = withoutNameHelpers(tokensOf(source));
+  const [literals, keys, variables]: [string[], string[], string[]] = [[], [], []];
+  tokens.forEach((token, at) => {
+    const [before, after] = [tokens[at - 1], tokens[at + 1]];
+    const isKey = after === ':' && (before === '{' || before === ',');
+    if (/^["'`]/.test(token)) (isKey ? keys : literals).push(...wordsIn(token));
+    else if (/^\d/.test(token)) keys.push(String(Number(token.replaceAll('_', ''))));
+    else if (!NAME.test(token) || (after === '.' && isModule(tokens, at))) return;
+    else if (before === '.' && !isModule(tokens, at - 2)) literals.push(token);
+    else if (isKey || token in globalThis) keys.push(token);
+    else if (!KEYWORDS.has(token) && !token.startsWith('_')) variables.push(token);
+  });
+  const names = sorted(variables);
+  const hasShortNames = names.every((name) => name.length <= 2) && !/=> |\) \{/.test(source);
+  if (IS_MINIFIED_BUNDLE || hasShortNames) return { literals: sorted(literals), variables: null };
+  // esbuild numbers a local variable that shadows another. A local appears at least twice.
+  const unnumbered = names.map((name) =>
+    variables.indexOf(name) === variables.lastIndexOf(name) ? name : name.replace(/\d+$/, ''),
+  );
+  return { literals: sorted(literals), variables: sorted([...keys, ...unnumbered]) };
+}
+
+/** Splits code into tokens without comments. Each text of a template begins with a backtick. */
+function tokensOf(source: string): readonly string[] {
+  const tokens: string[] = [];
+  /** For each open brace, whether it has begun an expression in a template. */
+  const braces: boolean[] = [];
+  TOKEN.lastIndex = 0;
+  for (let match = TOKEN.exec(source); match !== null; match = TOKEN.exec(source)) {
+    const [token] = match;
+    if (token === '{') braces.push(false);
+    if (token === '`' || (token === '}' && braces.pop())) {
+      TEMPLATE_TEXT.lastIndex = TOKEN.lastIndex;
+      const [whole = '', text = '', end] = TEMPLATE_TEXT.exec(source) ?? [];
+      TOKEN.lastIndex += whole.length;
+      if (end === '${') braces.push(true);
+      tokens.push(`\`${text}`);
+    } else if (!/^\/[/*]/.test(token)) tokens.push(token);
+  }
+  return tokens;
+}
+
+/** Drops the strings in `__name(inner, "inner")`, which tsx puts around inner functions. */
+function withoutNameHelpers(tokens: readonly string[]): readonly string[] {
+  const callees: (string | undefined)[] = [];
+  return tokens.filter((token, at) => {
+    if (token === '(') callees.push(tokens[at - 1]);
+    if (token === ')') callees.pop();
+    return callees.at(-1) !== '__name' || tokens[at + 1] !== ')' || !token.startsWith('"');
+  });
+}
+
+/** Whether the token names an imported module. Compilers call an import as `(0, module.name)()`. */
+function isModule(tokens: readonly string[], at: number): boolean {
+  if (tokens[at - 1] === '.') return false;
+  const isCall = at >= 3 && tokens.slice(at - 3, at).join('') === '(0,' && tokens[at + 3] === ')';
+  return isCall || MODULE.test(tokens[at] ?? '');
+}
+
+/** Tools choose other quotes and escapes, so only the words of a string count. */
+function wordsIn(literal: string): readonly string[] {
+  const text = literal.replace(ESCAPE, (_, point, unit, byte) => {
+    const code = Number.parseInt(point ?? unit ?? byte, 16);
+    return code <= 0x10ffff ? String.fromCodePoint(code) : ' ';
+  });
+  return text.match(/[\p{ID_Continue}$]+/gu) ?? [];
+}
+
+function sorted(words: readonly string[]): readonly string[] {
+  return [...new Set(words)].filter((word) => !UNSTABLE.has(word)).sort();
+}

@@ -1,0 +1,51 @@
+/** A process dies in an inline action, and another release runs what it has left. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { ROOT } from '../package/packed.ts';
+import { Program } from '../support/program.ts';
+import { describeRelease } from './release.ts';
+
+/** A reply to a plain actor is a pending action, too, and its source code is the release's. */
+const PROGRAM = `
+  import { Cluster, reply } from 'chartmesh';
+  import { entities, sqliteStore } from 'chartmesh/durable';
+  import { createMachine, fromTransition, createActor } from 'xstate';
+  const [file, mode] = process.argv.slice(1);
+  const charge = () => {
+    console.log('charge');
+    if (mode === 'crash') process.exit();
+  };
+  const machine = createMachine({
+    on: { pay: { actions: [() => charge(), reply(() => ({ type: 'paid' }))] }, look: { actions: reply(() => 'fits') } },
+  });
+  const store = sqliteStore(file);
+  await Cluster.start({ store, host: '127.0.0.1' });
+  const order = entities(Cluster, { name: 'orders', machine, store }).get('o-1');
+  const replyTo = Cluster.actors.expose(createActor(fromTransition(() => null, null)).start());
+  if (mode === 'crash') order.send({ type: 'pay', replyTo });
+  else {
+    console.log(await order.ask({ type: 'look' }, { timeoutMs: 50_000 }));
+    await Cluster.stop();
+  }`;
+
+describeRelease('1e0283a1', 'pending inline actions and the release', () => {
+  test.each([
+    ['an upgrade', releaseFolder('1e0283a1'), ROOT],
+    ['a rollback', ROOT, releaseFolder('1e0283a1')],
+  ])('run after %s', async (_, before, after) => {
+    const folder = mkdtempSync(join(tmpdir(), 'chartmesh-actions-'));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const run = async (cwd: string, mode: string) => {
+      const args = ['--input-type=module', '-e', PROGRAM, join(folder, 'orders.db'), mode];
+      const program = new Program(args, { cwd });
+      onTestFinished(() => program.dispose());
+      expect(await program.exit(), program.log).toBe(0);
+      return program.stdout.trim().split('\n').sort();
+    };
+    expect(await run(before, 'crash')).toEqual(['charge']);
+    expect(await run(after, 'continue')).toEqual(['charge', 'fits']);
+  });
+});

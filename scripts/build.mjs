@@ -43,6 +43,22 @@ const PAGE = 'src/cli/page/browser';
 /** The digest of the inputs of the last build. */
 const STAMP = '.tmp/built';
 
+/**
+ * Gives each error class a static `name`, so that errors keep their names in a user's minified
+ * bundle. esbuild's `keepNames` would wrap every function, which slows the start and prevents tree
+ * shaking. The field is appended to the line of the class, so that source maps stay right.
+ */
+const errorNames = {
+  name: 'error-names',
+  setup({ onLoad }) {
+    const ERROR_CLASS = /^(?:export )?(?:abstract )?class (\w+Error)\b[^{]*\{/gm;
+    onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(ERROR_CLASS, "$& static name = '$1';"),
+      loader: 'ts',
+    }));
+  },
+};
+
 const root = fileURLToPath(new URL('..', import.meta.url));
 const fresh = `.tmp/build-${process.pid}`;
 const stale = `.tmp/stale-${process.pid}`;
@@ -80,6 +96,7 @@ if (tsc.status === 0) {
     minifyWhitespace: true,
     lineLimit: 100,
     packages: 'external',
+    plugins: [errorNames],
     sourcemap: true,
     // The package contains the sources as files. Stack traces can name these files, and editors can
     // open them.

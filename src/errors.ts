@@ -1,4 +1,5 @@
 /** The errors of nodes and connections, and the base of all errors of this package. */
+import { idleCopyProblem } from './errors/copies.ts';
 
 const BRAND = Symbol.for('chartmesh.ClusterError');
 
@@ -20,6 +21,7 @@ export abstract class ClusterError extends Error {
 
   constructor(message: string, options?: Cause) {
     super(message, options?.cause === undefined ? undefined : { cause: options.cause });
+    // The build gives each error class a static `name`, which a minifier cannot change.
     this.name = new.target.name;
     Object.defineProperty(this, BRAND, { value: true });
   }
@@ -35,13 +37,27 @@ export abstract class ClusterError extends Error {
     value: unknown,
   ): value is TError {
     // biome-ignore lint/complexity/noThisInStatic: each class below has this method, and is `this`
-    return value instanceof Error && BRAND in value && isNamed(value, this);
+    return value instanceof this;
+  }
+
+  /** Makes `instanceof` accept the errors of a second copy, which has classes of its own. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    if (typeof value !== 'object' || value === null) return false;
+    // biome-ignore lint/complexity/noThisInStatic: each class below has this method, and is `this`
+    const { prototype, name } = this;
+    if (inherits(value, ClusterError.prototype)) return inherits(value, prototype);
+    if (!(value instanceof Error && BRAND in value)) return false;
+    return [ClusterError.name, value.name, ...classNamesOf(value)].includes(name);
   }
 }
 
-/** Compares names, since a second copy of this package has classes of its own. */
-function isNamed(error: Error, errorClass: { readonly name: string }): boolean {
-  return errorClass.name === ClusterError.name || error.name === errorClass.name;
+function inherits(value: object, prototype: object): boolean {
+  return Object.prototype.isPrototypeOf.call(prototype, value);
+}
+
+function classNamesOf(value: object): readonly string[] {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return prototype ? [prototype.constructor.name, ...classNamesOf(prototype)] : [];
 }
 
 /** The hint for each reason of an error class. The keys of `hints` define the type of `reason`. */
@@ -102,7 +118,7 @@ export class ClusterNotStartedError extends ClusterError {
   override readonly retryable = true;
 
   constructor() {
-    super('Cluster is not running: call Cluster.start() first');
+    super(`Cluster is not running: ${idleCopyProblem() ?? 'call Cluster.start() first'}`);
   }
 }
 

@@ -1,3 +1,5 @@
+import { InvalidArgumentError } from '../errors/actors.ts';
+import { otherCopyProblem, ownedByThisCopy } from '../errors/copies.ts';
 import type { Clock, ClusterStore, Counters, Random } from '../ports.ts';
 import type { Actors } from './actors.ts';
 
@@ -23,10 +25,17 @@ export class ActorsOwner {
 
   constructor(internals: ActorInternals) {
     this.#internals = internals;
+    ownedByThisCopy(this);
   }
 
-  /** Undefined when the value is not the public object. */
+  /**
+   * Undefined when the value is not the public object.
+   *
+   * @throws InvalidArgumentError for the object of a second copy of this package
+   */
   static internals(owner: unknown): ActorInternals | undefined {
+    const problem = otherCopyProblem(owner, 'the cluster');
+    if (problem) throw new InvalidArgumentError(problem, 'cluster');
     const isOne = typeof owner === 'object' && owner !== null && #internals in owner;
     return isOne ? owner.#internals : undefined;
   }

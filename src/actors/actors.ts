@@ -77,6 +77,8 @@ export class Actors implements ActorNodeOwner {
   readonly directoryWatch = new DirectoryWatch();
   readonly deadLetters = new Listeners<DeadLetter>();
   readonly busyChanges = new Listeners<NodeBusy>();
+  /** Whether these are the actors of the default node, `Cluster`. */
+  isDefault = false;
   /** Set by `chartmesh/durable`. */
   entities: EntityRouter | null = null;
   /** Set by the cluster object: what this node runs, through all of its lives. */

@@ -13,6 +13,7 @@ import type { Actors } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import type { EntityAskOptions, EntityRef, HistoryPage } from '../actors/refs/entity-ref.ts';
 import type { Answer, MessageOf, Question } from '../actors/refs/messages.ts';
+import { ownedByThisCopy } from '../errors/copies.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import { type AdminCalls, adminCalls } from './admin.ts';
@@ -250,7 +251,10 @@ export function entities(
     return get(key);
   };
   const handle = {
-    started,
+    get started() {
+      const refusal = service.idleCopyError();
+      return refusal ? Promise.reject(refusal) : started;
+    },
     get,
     create: (key: string, input?: unknown, options?: CreateOptions) => {
       if (options?.tx === undefined) return create(key, input, options);
@@ -278,7 +282,10 @@ export function entities(
   const beginsWithEvent = kind?.input !== null;
   const schema = kind?.schema ?? null;
   const definition = { name, machine, version, beginsWithEvent, schema };
-  liveKinds.set(handle, new LiveKind(definition, service.router, () => service.kindOf(name)));
+  liveKinds.set(
+    ownedByThisCopy(handle),
+    new LiveKind(definition, service.router, () => service.kindOf(name)),
+  );
   return handle;
 }
 

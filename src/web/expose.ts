@@ -3,6 +3,7 @@ import type { AnyStateMachine } from 'xstate';
 import { isSchema, type StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Exposed } from '../client/shape.ts';
 import { type LiveKind, liveKindOf } from '../durable/live.ts';
+import { otherCopyProblem, ownedByThisCopy } from '../errors/copies.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
@@ -66,7 +67,10 @@ export function expose<
 >;
 export function expose(handle: unknown, rules: unknown): object {
   const live = liveKindOf(handle);
-  if (!live) throw wrong('expose() takes the result of entities(cluster, kind)');
+  if (!live) {
+    const problem = otherCopyProblem(handle, 'the result of entities()');
+    throw wrong(problem ?? 'expose() takes the result of entities(cluster, kind)');
+  }
   const { machine } = live;
   if (!machine || !isMachine(machine)) {
     throw wrong(`expose() needs the machine of ${preview(live.name)}: give entities() the kind`);
@@ -83,7 +87,7 @@ export function expose(handle: unknown, rules: unknown): object {
   if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {
     throw wrong('`delays` must be an array of names, as texts');
   }
-  const exposed = Object.freeze({});
+  const exposed = Object.freeze(ownedByThisCopy({}));
   exposures.set(exposed, {
     live,
     get machine() {

@@ -1,4 +1,5 @@
 /** The options of `web`, and their checks. */
+import { otherCopyProblem } from '../errors/copies.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
@@ -54,7 +55,8 @@ const wrong = (reason: string) => new InvalidWebOptionError(reason);
 function kindOf([name, exposed]: [string, unknown]): [string, Exposure] {
   const exposure = exposureOf(exposed);
   if (exposure) return [name, exposure];
-  throw wrong(`the kind ${preview(name)} must be a result of expose()`);
+  const kind = `the kind ${preview(name)}`;
+  throw wrong(otherCopyProblem(exposed, kind) ?? `${kind} must be a result of expose()`);
 }
 
 /** Refuses `*`, and `null`, which is the origin of every sandboxed frame. */

@@ -2,6 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 
 afterEach(() => {
   Reflect.deleteProperty(globalThis, Symbol.for('chartmesh.copies'));
+  Reflect.deleteProperty(globalThis, Symbol.for('chartmesh.defaultNodes'));
   vi.restoreAllMocks();
 });
 

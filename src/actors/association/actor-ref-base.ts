@@ -7,7 +7,21 @@ import { RemoteStateError } from '../../errors/actors.ts';
 
 let system: AnyActorRef['system'] | null = null;
 
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const REFERENCE = Symbol.for('chartmesh.reference');
+
 export abstract class ActorRefBase {
+  /** Lets the `reply` of any copy of this package recognise the references of any node. */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    if (typeof value !== 'object' || value === null || !(REFERENCE in value)) return false;
+    // biome-ignore lint/complexity/noThisInStatic: each subclass has this method, and is `this`
+    return this === ActorRefBase || Object.prototype.isPrototypeOf.call(this.prototype, value);
+  }
+
+  get [REFERENCE](): true {
+    return true;
+  }
+
   abstract readonly id: string;
   declare readonly [Symbol.observable]: AnyActorRef[typeof Symbol.observable];
 

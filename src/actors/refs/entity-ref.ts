@@ -51,6 +51,9 @@ export interface EntityRefHost {
   readonly entities: EntityRouter | null;
 }
 
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const ENTITY = Symbol.for('chartmesh.entity');
+
 /**
  * A reference to an entity: a machine with a key, whose state outlives any process. Messages are
  * routed to whichever node currently runs the entity. A reference can be the target of `sendTo`,
@@ -76,6 +79,15 @@ export class EntityRef<
     this.#host = host;
     this.kind = kind;
     this.key = key;
+  }
+
+  /** A reference of another package copy counts, too: a node needs only its kind and key. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return typeof value === 'object' && value !== null && ENTITY in value;
+  }
+
+  get [ENTITY](): true {
+    return true;
   }
 
   /** A string that identifies the entity, the same on every node. */

@@ -40,15 +40,15 @@ export function reply<TContext, TEvent extends { readonly type: string }>(
       sendTo(replyTo, answer({ context, event }));
     }
   };
-  answers.set(action, answer);
-  return action;
+  return Object.defineProperty(action, ANSWER, { value: answer });
 }
 
 type Answering = { answer(args: Args<unknown, unknown>): unknown }['answer'];
 
-const answers = new WeakMap<object, Answering>();
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const ANSWER = Symbol.for('chartmesh.reply');
 
 /** Returns the function behind a `reply` action. Entities store its result with their state. */
 export function answerOf(action: object): Answering | undefined {
-  return answers.get(action);
+  return Reflect.get(action, ANSWER);
 }

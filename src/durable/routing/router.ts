@@ -52,6 +52,8 @@ export interface RouterHost {
   /** Reports a failed `send` as a dead letter. */
   dead(entity: string, event: unknown, error: unknown): void;
   readonly post: EntityRouter['post'];
+  /** The error for a request that would wait in vain for the node to start. */
+  idleCopyError(): Error | null;
 }
 
 type CallOptions = Omit<EntityAskOptions, 'once'>;
@@ -325,6 +327,8 @@ export class Router implements EntityRouter {
     read: (answer: EntityAnswer) => TAnswer,
   ): Promise<TAnswer> {
     return new Promise((resolve, reject) => {
+      const refusal = this.mesh === null && this.#host.idleCopyError();
+      if (refusal) throw refusal;
       const isSent = request.type === 'ask' && request.mode === 'send';
       if (!isSent && request.type !== 'next') checkMayWait();
       const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);

@@ -1,6 +1,7 @@
 /** The entities of a Cluster object, through all stops and starts of its node. */
 import type { Actors, Life } from '../../actors/actors.ts';
 import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
+import { idleCopyProblem } from '../../errors/copies.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import type { Clock, ClusterStore, Counters, Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -60,6 +61,7 @@ export class EntityService {
       random,
       dead: (...letter) => this.#life?.node.deadLetters.unanswerable(...letter),
       post: (...call) => this.post('event', ...call),
+      idleCopyError: () => this.idleCopyError(),
     });
     actors.entities = this.router;
     actors.servesKinds = () => this.#served.size > 0;
@@ -201,6 +203,8 @@ export class EntityService {
   ): Promise<void> {
     try {
       if (this.#poster) return this.#poster.post(type, kind, key, event, options ?? {});
+      const refusal = this.idleCopyError();
+      if (refusal) throw refusal;
       // A transaction does not wait for the start: it holds locks, and may end in the meantime.
       if (options?.tx !== undefined) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
       return this.#earlyPosts.hold(`${kind}/${key}`, options ?? {}, (remaining) =>
@@ -278,6 +282,12 @@ export class EntityService {
     for (const served of this.#served.values()) this.#serveIn(session, served).catch(() => {});
     for (const resolve of this.#waiting.splice(0)) resolve(session);
     this.#earlyPosts.release();
+  }
+
+  /** The error for calls that would wait in vain, because another copy's `Cluster` runs instead. */
+  idleCopyError(): InvalidEntityOptionError | null {
+    const problem = this.#host.actors.isDefault ? idleCopyProblem() : null;
+    return problem === null ? null : new InvalidEntityOptionError(problem);
   }
 
   #running(): Promise<EntitySession> {

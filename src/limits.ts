@@ -602,6 +602,38 @@ export const LISTING = {
   ports: 256,
 } as const;
 
+/** Links through the store (the option `links`). */
+export const STORE_LINKS = {
+  /** How long TCP may take before the store is tried. A firewall drops dials without an answer. */
+  tcpFirstMs: 500,
+  /** A link through the store tries TCP again after this time, and then at doubling intervals. */
+  minTcpRetryMs: 5_000,
+  /** The longest of those intervals. */
+  maxTcpRetryMs: 60_000,
+  /** Data in one packet. A large message must not delay the other links of its process. */
+  packetBytes: 262_144,
+  /** Data of one link that its receiver has not read, and that the store therefore holds. */
+  windowBytes: 1_048_576,
+  /** Data after which one statement takes no further packets. */
+  exchangeBytes: 1_048_576,
+  /** Timeout of a statement. No packet is committed later, so readers look back this far. */
+  exchangeTimeoutMs: 2_000,
+  /** Pause after a failed statement. */
+  retryMs: 250,
+  /** Poll interval with notifications, which only covers lost ones. */
+  notifiedPollMs: 1_000,
+  /** Longest poll interval without notifications. It delays the first message after a pause. */
+  idlePollMs: 50,
+  /** Poll interval without notifications and without links. It delays only dials. */
+  unlinkedPollMs: 250,
+  /** How long a commit waits for the server's NOTIFY lock, which any database can hold. */
+  notifyWaitMs: 250,
+  /** How long a process polls instead of notifying, after NOTIFY has failed. */
+  withoutNotifyMs: 30_000,
+  /** Retention of packets that nobody takes. Their links have timed out long before. */
+  keptMs: 60_000,
+} as const;
+
 /** Defaults and limits of feed consumers. */
 export const FEEDS = {
   /** Default handler timeout, the same as for an ask. Other entities wait while a handler runs. */

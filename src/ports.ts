@@ -120,6 +120,8 @@ export interface Link {
    * change the bytes of both kinds of writes once `queuedBytes` is 0.
    */
   writePieces?(pieces: readonly Uint8Array[]): boolean;
+  /** While paused, the link lets its peer send only a bounded amount. Not every network has it. */
+  setPaused?(isPaused: boolean): void;
   /** Whether data has arrived that the handlers have not seen yet. The peer is not silent then. */
   readonly hasUnread: boolean;
   /** Bytes written and not yet taken by the network. */
@@ -154,6 +156,8 @@ export interface Network {
   /** Connects to an IP address. Calls `done` once and later. The caller sets the time limit. */
   dial(to: SocketAddress, done: (result: Dialled) => void): () => void;
   listen(at: SocketAddress, handlers: ListenHandlers): Listener;
+  /** The address at which a run of a node accepts links through the store, or null. */
+  storeAddressOf?(uid: string): SocketAddress | null;
 }
 
 /** The subset of pino's logger interface that chartmesh uses. */
@@ -292,9 +296,33 @@ export interface NodeList {
   delist(uid: string): Promise<void>;
   /** At most `LISTING.maxNodes`, by their age. Sees each `enlist` that has resolved anywhere. */
   nodes(): Promise<readonly ListedNode[]>;
+  /** Creates a mailbox on the connection of this list. Missing if the store cannot carry links. */
+  mailbox?(): Mailbox;
   /** Waits for the statements under way. Later calls reject. */
   close(): Promise<void>;
 }
+
+/** One visit of a process to its mailbox. */
+export interface Exchange {
+  /** The owner of the mailbox. */
+  readonly uid: string;
+  /** The packets to send, each with the uid of its receiver. */
+  readonly parcels: readonly { readonly to: string; readonly body: Uint8Array }[];
+  /** Called when packets may have arrived. The same function in each exchange. */
+  readonly notified: () => void;
+}
+
+/** Carries the packets of links through a store. Packets may be lost, repeated or reordered. */
+export interface Mailbox {
+  /** False while `notified` is not called, so that the owner has to poll often. */
+  readonly isNotified: boolean;
+  /** Creates what the store needs for links, and checks the rights to use it. */
+  prepare(): Promise<void>;
+  /** Sends packets, and takes those that have arrived. After a rejection both may have happened. */
+  exchange(exchange: Exchange): Promise<readonly Uint8Array[]>;
+}
+
+export type Parcel = Exchange['parcels'][number];
 
 export interface OpenOptions {
   /** Rejects instead of creating or upgrading tables: a visitor may have named the wrong store. */

@@ -5,12 +5,14 @@ import {
   ClusterAlreadyStartedError,
   ClusterNotStartedError,
   ClusterStartError,
+  InvalidClusterConfigError,
 } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { RELEASE } from '../inspect/diagnosis.ts';
 import { Inventory } from '../inventory/inventory.ts';
 import { OWN } from '../inventory/machine-id.ts';
 import { STORE_SEED } from '../machines/cluster.ts';
+import { isStoreAddress } from '../membership/address.ts';
 import type { ClusterStatus } from '../membership/node-info.ts';
 import { createLifecycle, type Lifecycle, startOptions } from '../node/charts/lifecycle.ts';
 import { type Advertise, ClusterNode, type RunningNode } from '../node/node.ts';
@@ -25,6 +27,7 @@ import {
 import { Encryption } from './config/encryption.ts';
 import { warningsFor } from './config/warnings.ts';
 import { Listing } from './listing/listing.ts';
+import { StoreLinks } from './listing/store-links.ts';
 import { withRemedy } from './reports/log.ts';
 import type { Reports } from './reports/reports.ts';
 
@@ -42,6 +45,8 @@ export class NodeLifecycle {
   #encryption: Encryption | null = null;
   /** Of the last start; null without a store. */
   #listing: Listing | null = null;
+  /** Of the last start; null without links through the store. */
+  #links: StoreLinks | null = null;
   /** The store has ended the last start. */
   #storeFailure: ClusterStartError | null = null;
   status: ClusterStatus = 'stopped';
@@ -66,6 +71,9 @@ export class NodeLifecycle {
         wallMs: ports.clock.wallNow(),
         troubles: reports.troubles.list(),
         secretNames: this.#inventory.secretNames,
+        storeLinks: (this.node?.sessions.ofNodes ?? [])
+          .filter(({ address }) => isStoreAddress(address))
+          .map(({ peerId }) => peerId),
       }),
       handOver: () => this.#handOver(ports.actors.beforeDraining, ports.actors.beforeLeaving),
       leave: () => this.#leave(),
@@ -131,11 +139,14 @@ export class NodeLifecycle {
     const resolved = parseConfig(config, { allowPortZero, defaultHost: host, isGuest });
     this.#inventory.secretNames = resolved.secretNames;
     this.#encryption = new Encryption(this.#ports, resolved);
+    const ports = { ...this.#ports, network: this.#encryption.network };
+    const links = this.#storeLinks(resolved, ports, this.#encryption);
+    this.#links = links;
     this.#reports.begin(this.chart, resolved);
     const advertise = this.#prepareStore(resolved);
     this.#node = new ClusterNode({
       config: resolved,
-      ports: { ...this.#ports, network: this.#encryption.network },
+      ports: links ? { ...ports, network: links, resolver: links.resolver } : ports,
       lifecycle: this.chart,
       advertise,
       minIncarnation: this.#incarnation + 1,
@@ -152,6 +163,20 @@ export class NodeLifecycle {
     // A callback may stop the node during a warning, so the node must have begun by then.
     this.#reports.warn(warningsFor(resolved, this.#ports.collector !== undefined));
     return started;
+  }
+
+  /** @throws InvalidClusterConfigError */
+  #storeLinks({ links, isGuest }: ResolvedConfig, ports: ClusterPorts, encryption: Encryption) {
+    const { secureStoreLinks: secure } = ports;
+    if (links === 'tcp' || (secure === null && isGuest && links === 'auto')) return null;
+    if (secure === null) {
+      throw new InvalidClusterConfigError(`links: '${links}' works only on Node.js`);
+    }
+    return new StoreLinks(ports, {
+      isGuest,
+      secure: (plain) => secure?.(plain, () => encryption.storeSettings) ?? plain,
+      warn: (warnings) => this.#reports.warn(warnings),
+    });
   }
 
   /** Returns the first step of the start. A node opens its store before it binds its port. */
@@ -171,6 +196,7 @@ export class NodeLifecycle {
       void this.#leave();
     };
     const listing = new Listing(store, config, clock, {
+      links: this.#links,
       settled: () => this.chart.send({ type: 'seed.settled', seed: STORE_SEED }),
       changed: () => actors.membershipChanges.notify(),
       refused,
@@ -251,6 +277,7 @@ export class NodeLifecycle {
     this.#rejectCalls();
     this.#rejectStart(status);
     if (status === 'stopping') return;
+    this.#links?.stopped();
     this.#incarnation = this.#node?.running?.nodes.self.incarnation ?? this.#incarnation;
     this.#node = null;
     this.isLeaving = false;

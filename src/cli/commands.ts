@@ -1,4 +1,7 @@
 /** The commands of the program. */
+
+import type { Diagnosis } from '../inspect/diagnosis.ts';
+import type { NodeInfo } from '../membership/node-info.ts';
 import type { Command, Examination, StoreCommand } from './call.ts';
 import { copy } from './copy.ts';
 import { doctor } from './doctor.ts';
@@ -10,6 +13,7 @@ import { history } from './history.ts';
 import { discard, resend } from './letters.ts';
 import { ls } from './ls.ts';
 import { forget, retry } from './manage.ts';
+import { askNode, storeLinksIn } from './nodes.ts';
 import { page } from './page.ts';
 import { repair } from './repair.ts';
 import { ask, send } from './send.ts';
@@ -24,13 +28,25 @@ const members: Command = {
     // Each node tells its numbers itself.
     const missing = guest.getNodeIds().filter((id) => !guest.isNodeConnected(id));
     await Promise.allSettled(missing.map((id) => guest.connect(id, options)));
+    const nodes = await Promise.all(
+      guest.getNodes().map(async (node): Promise<NodeInfo & Pick<Diagnosis, 'storeLinks'>> => {
+        const isAsked = node.status === 'connected';
+        const asked = isAsked ? askNode(guest, node.id, ['diagnose'], options) : null;
+        // A node that does not answer is still listed.
+        const storeLinks = storeLinksIn(await asked?.catch(() => null));
+        return storeLinks.length > 0 ? { ...node, storeLinks } : node;
+      }),
+    );
     printer.list(
-      guest.getNodes(),
+      nodes,
       {
         node: ({ id }) => id,
         status: ({ status }) => status,
         actors: ({ processCount, status }) => (status === 'connected' ? processCount : ''),
         uptime: ({ uptimeMs, status }) => (status === 'connected' ? durationText(uptimeMs) : ''),
+        ...(nodes.some(({ storeLinks }) => storeLinks) && {
+          'store links': ({ storeLinks = [] }) => storeLinks.length,
+        }),
       },
       ['node'],
     );

@@ -26,7 +26,7 @@ import {
   troubleFinding,
 } from './findings.ts';
 import { isServed } from './kind-names.ts';
-import { askNode } from './nodes.ts';
+import { askNode, storeLinksIn } from './nodes.ts';
 import { warnOfGaps } from './selection.ts';
 import { causeLines, isFault, type KindTrouble, troublesIn } from './troubles.ts';
 import { type VisitConfig, visit } from './visit.ts';
@@ -88,6 +88,10 @@ export const doctor: Examination = {
       const ids = nodes.map(({ id }) => id);
       const verdict = troubles.length > 0 ? 'no mistake in the nodes' : 'no mistake found';
       printer.say([`${verdict}; nodes that answer: ${ids.join(', ')}`], { nodes: ids });
+    }
+    for (const { id, storeLinks = [] } of nodes) {
+      const line = `${id} has links through the store to ${storeLinks.join(', ')}`;
+      if (storeLinks.length > 0) printer.say([line], { node: id, storeLinks });
     }
     if (lost.length > 0) {
       const first = `lost nodes, which the others dial: ${lost.join(', ')}`;
@@ -205,7 +209,8 @@ async function examineNode(
 function readDiagnosis(answer: unknown): Diagnosis | null {
   const { release, troubles, wallMs } = fieldsOf(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
-  return { release, wallMs, troubles: Array.isArray(troubles) ? troubles.filter(isTrouble) : [] };
+  const known = Array.isArray(troubles) ? troubles.filter(isTrouble) : [];
+  return { release, wallMs, troubles: known, storeLinks: storeLinksIn(answer) };
 }
 
 function isTrouble(value: unknown): value is Trouble {

@@ -6,6 +6,7 @@ import type { LocalCluster } from '../api/cluster.ts';
 import { isCalled } from '../api/inventory/ids.ts';
 import { AskError } from '../errors/actors.ts';
 import { ClusterError } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { NotFoundError } from './failures.ts';
 
@@ -28,6 +29,12 @@ export function findNode(guest: LocalCluster, text: string): NodeId {
   const ids = guest.getNodeIds();
   const known = ids.length > 0 ? `The nodes are ${ids.join(', ')}.` : 'There is no node.';
   throw new NotFoundError(`no node is called ${text}`, known);
+}
+
+/** The nodes that a diagnosis lists as linked through the store. A node may answer anything. */
+export function storeLinksIn(diagnosis: unknown): readonly string[] {
+  const { storeLinks } = fieldsOf(diagnosis);
+  return Array.isArray(storeLinks) ? storeLinks.filter((id) => typeof id === 'string') : [];
 }
 
 /** Rejects with AskError, NotAllowedError or NotFoundError. */

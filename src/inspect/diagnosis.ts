@@ -20,4 +20,6 @@ export interface Diagnosis {
   readonly troubles: readonly Trouble[];
   /** The option of the node, for programs that print whole states. Older releases leave it out. */
   readonly secretNames?: readonly string[];
+  /** The nodes to which this node has a link through the store. Older releases leave it out. */
+  readonly storeLinks?: readonly string[];
 }

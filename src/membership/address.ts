@@ -40,6 +40,21 @@ export function readAddress(text: string, problemOf = hostProblem): SocketAddres
 
 const PORT_RULE = 'port must be an integer from 1 to 65535, in decimal digits without leading zero';
 
+/** The address of a run's mailbox in the store. It is in no node id, and no name server sees it. */
+export function storeAddressOf(uid: string): SocketAddress {
+  return { host: `${uid}.store.invalid`, port: 1 };
+}
+
+/** The inverse of `storeAddressOf`. */
+export function uidAt({ host }: SocketAddress): string {
+  return host.slice(0, host.indexOf('.'));
+}
+
+/** Takes a host, or `host:port`. */
+export function isStoreAddress(address: string): boolean {
+  return /^[0-9a-f]{32}\.store\.invalid(?::1)?$/.test(address);
+}
+
 export function formatAddress(address: SocketAddress): string {
   return `${bracketed(address.host)}:${address.port}`;
 }

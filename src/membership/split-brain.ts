@@ -89,6 +89,11 @@ export class SplitBrainResolver {
     this.#readAtMs = nowMs;
   }
 
+  /** Gives each missing link the whole grace period again. */
+  restartGrace(): void {
+    for (const watch of this.#watched.values()) watch.outranksSinceMs = null;
+  }
+
   judge({ self, unlinked, refuses }: Situation, nowMs: number): void {
     const isCurrent = this.#isCurrent(nowMs);
     // After a store outage, all entries look stale until their nodes have renewed them.

@@ -1,5 +1,6 @@
 /** Creates the parts of one life of the node, and connects them. */
 import { Reporter } from '../inspect/reporter.ts';
+import { isStoreAddress } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeLife } from '../membership/view.ts';
 import type { Ports } from '../ports.ts';
@@ -141,7 +142,8 @@ export function createCore(input: CoreInput): Core {
     // Answers about the replaced link say nothing about the new one.
     corroboration.conclude(session.peerId, session.peerUid);
     corroboration.askAgain(session);
-    if (!session.isGuest && !config.isGuest) dialBack.opened(session);
+    const isBetweenNodes = !session.isGuest && !config.isGuest;
+    if (isBetweenNodes && !isStoreAddress(session.address)) dialBack.opened(session);
     pendingPeers.forget(session.peerId);
     dataPlane.opened(session);
   }

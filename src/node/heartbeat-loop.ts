@@ -143,10 +143,11 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
 
   /** Work that may wait for the next tick. */
   #maintain(now: number): void {
-    const { damper, dialAddresses, exchange, guestLinks, rotation, seeds } = this.parts;
+    const { damper, dialAddresses, exchange, guestLinks, renewals, rotation, seeds } = this.parts;
     seeds.sweep();
     guestLinks?.sweep(now);
     rotation.sweep(now);
+    renewals.sweep(now);
     dialAddresses.spread(now);
     exchange.sweep(now);
     damper.sweep(now);

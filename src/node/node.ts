@@ -108,7 +108,8 @@ export class ClusterNode implements Effects {
   #begin(host: string, bound: SocketAddress): void {
     const { config, ports, minIncarnation } = this.#input;
     const uid = Buffer.from(ports.random.bytes(16)).toString('hex');
-    const name = config.isGuest ? guestName(config.nodeName, uid) : config.nodeName;
+    const name =
+      config.isGuest || config.hasNameSuffix ? guestName(config.nodeName, uid) : config.nodeName;
     const self = {
       id: NodeId.create(name, host, config.advertisePort ?? bound.port),
       uid,

@@ -99,6 +99,9 @@ export class Metrics {
         tell(nodes.filter(({ status }) => status === state).length, { state });
       }
     });
+    gauge('chartmesh.link.store', '{link}', 'Links to nodes through the store', (tell) =>
+      tell(this.#inside.actors.manager?.diagnose().storeLinks?.length ?? 0),
+    );
     gauge('chartmesh.outbox.bytes', 'By', 'Messages that wait for other nodes', (tell) =>
       tell(this.#inside.actors.openLife?.node.queuedBytes ?? 0),
     );

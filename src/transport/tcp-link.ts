@@ -138,7 +138,13 @@ export function writeTo(stream: Duplex, bytes: Bytes): boolean {
   return hasRoom;
 }
 
-export function resetSocket(socket: Socket): void {
+/** What a link needs of a socket, besides its stream. */
+export type RawSocket = Duplex & {
+  setKeepAlive(isOn: boolean): unknown;
+  resetAndDestroy(): unknown;
+};
+
+export function resetSocket(socket: RawSocket): void {
   const { destroyed, writableEnded, writableLength } = socket;
   if (destroyed) return;
   // Once a FIN has been sent, libuv refuses the reset, and the socket would never close.

@@ -1,5 +1,6 @@
 /** The dialling end of a TLS link. TLS begins right after the TCP connection. */
 import type { Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { connect, type SecureContext, type TLSSocket } from 'node:tls';
 import type { Link } from '../ports.ts';
 import { refused } from '../wire/handshake/outcome.ts';
@@ -17,13 +18,18 @@ export function tlsClientLink(
   const remote = endpoint(raw.remoteAddress, raw.remotePort);
   const local = endpoint(raw.localAddress, raw.localPort);
   if (!remote || !local || raw.destroyed) return null;
-  const begin = (end: TlsEnd) => secure(raw, settings, context, end);
+  const begin = (end: TlsEnd) => beginClient(raw, settings, context, end);
   const link = new TlsLink({ raw, remote, local, begin });
   link.begin();
   return link;
 }
 
-function secure(raw: Socket, settings: TlsSettings, context: SecureContext, end: TlsEnd): void {
+export function beginClient(
+  raw: Duplex,
+  settings: TlsSettings,
+  context: SecureContext,
+  end: TlsEnd,
+): void {
   const stream = connect({ ...clientOptions(settings), socket: raw, secureContext: context });
   stream.on('error', (error) => end.failed(linkError(error)));
   stream.once('close', () => end.closed());

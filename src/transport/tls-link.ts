@@ -1,12 +1,11 @@
 /** A link over TLS. Early writes wait until both sides agree, so an untrusted peer gets no data. */
-import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
 import { lengthOf, piecesOf } from '../wire/payload/bytes.ts';
 import { currentTurn } from './read-scheduler.ts';
 import { READ_BYTES } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';
-import { resetSocket, writeTo } from './tcp-link.ts';
+import { type RawSocket, resetSocket, writeTo } from './tcp-link.ts';
 
 // Taken at import, so fake timers installed later do not stop it.
 const nextTick = process.nextTick.bind(process);
@@ -28,7 +27,7 @@ export interface TlsEnd {
 }
 
 export interface TlsLinkInput {
-  readonly raw: Socket;
+  readonly raw: RawSocket;
   readonly remote: SocketAddress;
   readonly local: SocketAddress;
   /** Begins TLS at the first use of the link. */

@@ -32,7 +32,13 @@ describe('the tarball', () => {
     ]);
     expect(
       tarball.files.filter((file) => !/\.(?:js|js\.map|ts|md|json|svg|png|css|html)$/.test(file)),
-    ).toEqual(['LICENSE', ...FONT, 'prometheus/alerts.yml', 'sql/postgres.sql']);
+    ).toEqual([
+      'LICENSE',
+      ...FONT,
+      'prometheus/alerts.yml',
+      'sql/postgres-links.sql',
+      'sql/postgres.sql',
+    ]);
   });
 
   test('holds the page once, with its font', () => {

@@ -25,6 +25,7 @@ import { YoungCollector } from '../../system/young-collector.ts';
 import { afterMembers } from '../../transport/read-scheduler.ts';
 import { tcpNetwork } from '../../transport/tcp.ts';
 import { type SecureNetwork, tlsNetwork } from '../../transport/tls.ts';
+import { tlsOverLinks } from '../../transport/tls-over-links.ts';
 import type { TlsSettings } from '../../transport/tls-settings.ts';
 import type { EncryptionPorts } from './encryption.ts';
 
@@ -112,6 +113,7 @@ export function systemPorts(behaviors?: Behaviors): ClusterPorts {
     resolver: systemResolver,
     network,
     secure: (plain, tls) => (plain === network ? secureNetwork(tls) : null),
+    secureStoreLinks: runtime.name === 'Node.js' ? tlsOverLinks : null,
     counters: createCounters(),
     faults: noFaults,
     collector: canCollect() ? collector : undefined,

@@ -207,6 +207,7 @@ export const CONFIG_SCHEMA = {
   port: v.optional(integer(1, 65_535), CLUSTER_DEFAULTS.PORT),
   seeds: v.optional(seeds, []),
   store: v.optional(store),
+  links: v.optional(v.picklist(['tcp', 'auto', 'store'], "must be 'tcp', 'auto' or 'store'")),
   clusterSecret: v.optional(clusterSecret),
   heartbeatIntervalMs: upToTimer(100, CLUSTER_DEFAULTS.HEARTBEAT_INTERVAL_MS),
   heartbeatMissThreshold: upToTimer(1, CLUSTER_DEFAULTS.HEARTBEAT_MISS_THRESHOLD),

@@ -67,6 +67,13 @@ export interface ClusterConfig {
    * each other. Default: plain TCP.
    */
   readonly tls?: boolean | TlsOptions | undefined;
+  /**
+   * What carries the links to other nodes. 'auto' uses TCP where it works, and otherwise the
+   * PostgreSQL `store`. 'store' skips TCP, and binds loopback by default. Both need a
+   * `clusterSecret` or certificates, and always use TLS through the store. A node with 'tcp'
+   * accepts no such link. Default: 'tcp' for a node, and 'auto' for a guest that can use it.
+   */
+  readonly links?: 'tcp' | 'auto' | 'store' | undefined;
   /** Nodes with different cluster names refuse each other. Default 'default'. */
   readonly clusterName?: string | undefined;
   /** The longest time that `start` waits for the seeds. Default 3,000. */
@@ -149,10 +156,13 @@ export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
    * certificates, `host` must be a loopback address.
    *
    * `start` rejects with the reason `store` if it cannot read the store. Once the node is running,
-   * its membership does not depend on the store.
+   * its TCP links do not depend on the store.
    */
   readonly store: ClusterStore;
-  /** The name in the node id, `name@host:port`. Default 'node'. */
+  /**
+   * The name in the node id, `name@host:port`. Default 'node'. With `links` and without
+   * certificates the default has a random suffix, since instances may have equal addresses.
+   */
   readonly nodeName?: string | undefined;
 }
 
@@ -188,6 +198,7 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
 
   // Read by name: inherited options and getters count, and a missing option is undefined.
   const values = Object.fromEntries(OPTION_NAMES.map((name) => [name, Reflect.get(input, name)]));
+  const isNameGiven = values.nodeName !== undefined && values.nodeName !== null;
   if (values.store !== undefined) values.nodeName ??= 'node';
   const isHostGiven = values.host !== undefined && values.host !== null;
   values.host ??= options.defaultHost;
@@ -204,7 +215,12 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const { isGuest = false } = options;
   const config = { ...rest, port, silenceLimitMs, tls, secrets: clusterSecret ?? [], isGuest };
   const { store = null } = rest;
-  const isLocal = store !== null && !(store.spansMachines && isProven(config));
+  const links = rest.links ?? (isGuest && store !== null && isProven(config) ? 'auto' : 'tcp');
+  // A certificate may name its node, and would not match a name with a suffix.
+  const hasNameSuffix = links !== 'tcp' && !isNameGiven && tls?.kind !== 'certificates';
+  const isLocal =
+    (links === 'store' && !isGuest) ||
+    (store !== null && !(store.spansMachines && isProven(config)));
   const host = isLocal && !isHostGiven ? '127.0.0.1' : rest.host;
   // A forwarded port leads to one port of the node, so `advertisePort` ends the search, too.
   const isPortSought =
@@ -214,6 +230,8 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
     ...config,
     host,
     lastPort,
+    links,
+    hasNameSuffix,
     store,
     advertiseHost,
     advertisePort,
@@ -239,6 +257,10 @@ export function parseSecrets(input: unknown): readonly Uint8Array[] {
 }
 
 function refuseContradictions(config: ResolvedConfig): void {
+  if (config.links !== 'tcp' && (config.store === null || !isProven(config))) {
+    const missing = config.store === null ? 'the option store' : 'a clusterSecret, or certificates';
+    throw new InvalidClusterConfigError(`links: '${config.links}' needs ${missing}`);
+  }
   if (config.isGuest && config.seeds.length === 0 && config.store === null) {
     throw new InvalidClusterConfigError('seeds must name a node: a guest cannot be alone');
   }

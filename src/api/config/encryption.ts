@@ -13,6 +13,14 @@ export interface EncryptionPorts {
   readonly network: Network;
   /** Adds TLS to a network, or returns null if the network cannot carry TLS. Undefined: no TLS. */
   readonly secure?: ((network: Network, tls: TlsSettings) => SecureNetwork | null) | undefined;
+  /**
+   * Adds TLS to the links through the store. Undefined in a simulation, whose virtual clock cannot
+   * drive TLS. Null if the runtime lacks TLS over streams.
+   */
+  readonly secureStoreLinks?:
+    | ((plain: Network, tls: () => TlsSettings) => Network)
+    | null
+    | undefined;
 }
 
 export class Encryption {
@@ -33,6 +41,11 @@ export class Encryption {
       );
     }
     this.network = this.#secured ?? ports.network;
+  }
+
+  /** For links through the store, which use TLS even without the option `tls`. */
+  get storeSettings(): TlsSettings {
+    return this.#settings ?? { kind: 'anonymous' };
   }
 
   /** New sessions use these certificates; existing sessions continue. */

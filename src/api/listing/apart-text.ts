@@ -22,6 +22,8 @@ export interface MissingLink {
   readonly store: ClusterStore;
   /** Whether this node has a secret or certificates. */
   readonly isProven: boolean;
+  /** Whether this node has links through the store. */
+  readonly hasStoreLinks?: boolean;
   readonly self: NodeId;
   readonly other: NodeId;
   /** The number of further nodes without a link. */
@@ -49,6 +51,7 @@ function causeOfSelf({ self, other }: MissingLink): string {
 function remedyOf(link: MissingLink, reason: ConnectReason): string {
   if (reason === 'already_connected') return 'disconnect() has ended the link: call connect().';
   if (!ASTRAY.has(reason)) return new ConnectError(link.other, reason).hint;
+  if (link.hasStoreLinks && link.other === link.self) return 'Give each node its own nodeName.';
   const remedy = networkRemedyOf(link, reason);
   if (!link.store.spansMachines) return remedy;
   return `${remedy} If the instances share only the database, give all nodes links: 'auto'.`;

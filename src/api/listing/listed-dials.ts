@@ -90,7 +90,7 @@ export class ListedDials {
       isOwn: (address: SocketAddress) => dialling.isOwn(address),
     } as const;
     const byId: Dial = (done) =>
-      reachFirst(dialling.reachPorts, dialAddresses.of(id), request, done);
+      reachFirst(dialling.reachPorts, dialAddresses.of(id, uid), request, done);
     const dial = ipv6
       ? withFallback(clock, byId, (done) => reachFirst(dialling.reachPorts, [ipv6], request, done))
       : byId;

@@ -9,6 +9,7 @@ import type { StoreMembership } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { ClusterError, ConnectError, type ConnectReason, mostInformative } from '../../errors.ts';
 import { LISTING } from '../../limits.ts';
+import { storeAddressOf } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import {
   foundingOf,
@@ -20,9 +21,10 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
 import { isProven, type ResolvedConfig } from '../config/config.ts';
+import { AddressEntry, addressesIn } from './address-entry.ts';
 import { apartText } from './apart-text.ts';
-import { Ipv6Entry, ipv6AddressesIn } from './ipv6-entry.ts';
 import { type Listed, ListedDials } from './listed-dials.ts';
+import type { StoreLinks } from './store-links.ts';
 
 /** Failures of a dial that may be over in a moment. */
 const PASSING: ReadonlySet<ConnectReason> = new Set(['busy', 'leaving', 'stale', 'timeout']);
@@ -30,6 +32,8 @@ const PASSING: ReadonlySet<ConnectReason> = new Set(['busy', 'leaving', 'stale',
 type Seniority = Pick<ListedNode, 'founded' | 'since'>;
 
 export interface ListingOwner {
+  /** Null without links through the store. They use the connection of the list. */
+  readonly links: StoreLinks | null;
   /** All listed nodes were tried, so `start` need not wait any longer. */
   settled(): void;
   /** The node has another standing. */
@@ -54,7 +58,7 @@ export class Listing implements StoreMembership {
   #others: readonly Listed[] | null = null;
   /** Kept here, too, since the store may lose the entry. */
   #seniority: Seniority | null = null;
-  #ipv6Entry: Ipv6Entry | null = null;
+  readonly #addressEntries: AddressEntry[] = [];
   /** The `seen` of each entry at the first reading. */
   #firstSeen: ReadonlyMap<string, number> | null = null;
   #hasSettled = false;
@@ -81,6 +85,7 @@ export class Listing implements StoreMembership {
     const open = async () => {
       this.#list = await this.#store.open(clusterName, this.#clock, { mustExist: isGuest });
       await this.#list.nodes();
+      await this.#owner.links?.open(this.#list);
     };
     const opened = open();
     this.#work = opened.catch(() => {});
@@ -91,18 +96,25 @@ export class Listing implements StoreMembership {
   begin(node: RunningNode): void {
     if (this.#running || this.#closing || !this.#list) return;
     this.#running = { node, dials: new ListedDials(node, () => this.#consider()) };
-    this.#ipv6Entry = this.#ipv6EntryOf(node);
+    const { uid } = node.nodes.self;
+    const { links } = this.#owner;
+    const ipv6 = this.#ipv6EntryOf(node);
+    if (ipv6) this.#addressEntries.push(ipv6);
+    if (links && !this.#config.isGuest) {
+      this.#addressEntries.push(new AddressEntry(uid, 'store', storeAddressOf(uid)));
+    }
+    links?.begin(uid);
     this.#work = this.#round(node, this.#list);
   }
 
   /** Null unless the node listens on an IPv6 address that its id does not show. */
-  #ipv6EntryOf({ nodes }: RunningNode): Ipv6Entry | null {
+  #ipv6EntryOf({ nodes }: RunningNode): AddressEntry | null {
     const { host, advertiseHost, advertisePort, isGuest } = this.#config;
     if (isGuest || host !== '::' || (advertiseHost ?? advertisePort) !== undefined) return null;
     const { id, uid } = nodes.self;
     const [own, ipv6] = [NodeId.components(id), this.#owner.ipv6Host()];
     if (ipv6 === undefined || ipv6 === own.host) return null;
-    return new Ipv6Entry(uid, { host: ipv6, port: own.port });
+    return new AddressEntry(uid, 'ipv6', { host: ipv6, port: own.port });
   }
 
   get isVacant(): boolean {
@@ -145,7 +157,10 @@ export class Listing implements StoreMembership {
     const uid = this.#config.isGuest ? undefined : this.#running?.node.nodes.self.uid;
     // An entry that stays behind counts for a few seconds, like that of a killed node.
     if (uid !== undefined) await this.#list?.delist(uid).catch(() => {});
-    if (this.#list) await this.#ipv6Entry?.remove(this.#list).catch(() => {});
+    for (const entry of this.#addressEntries) {
+      if (this.#list) await entry.remove(this.#list).catch(() => {});
+    }
+    await this.#owner.links?.close();
     await this.#list?.close().catch(() => {});
   }
 
@@ -153,9 +168,10 @@ export class Listing implements StoreMembership {
     const { isGuest } = this.#config;
     const beganAtMs = this.#clock.now();
     try {
-      if (this.#ipv6Entry) await this.#ipv6Entry.renew(list);
+      for (const entry of this.#addressEntries) await entry.renew(list);
       if (!isGuest) await list.enlist(this.#entryOf(node));
       if (!isGuest || node.sessions.ofNodes.length === 0) this.#take(node, await list.nodes());
+      if (this.#outage && this.#owner.links) this.#retryLinks();
       this.#outage = null;
     } catch (error) {
       if (!this.#closing) this.#failed(error);
@@ -170,6 +186,12 @@ export class Listing implements StoreMembership {
       },
       Math.max(LISTING.joiningMs, beganAtMs + everyMs - this.#clock.now()),
     );
+  }
+
+  /** Dials through the store have failed with the store, which says nothing about the peers. */
+  #retryLinks(): void {
+    this.#running?.dials.want([]);
+    this.#judge.restartGrace();
   }
 
   #entryOf({ nodes, sessions }: RunningNode) {
@@ -187,12 +209,15 @@ export class Listing implements StoreMembership {
     const { uid } = nodes.self;
     this.#seniority ??= listed.find((each) => each.uid === uid) ?? null;
     this.#firstSeen ??= new Map(listed.map((each) => [each.uid, each.seen]));
-    this.#ipv6Entry?.read(listed);
-    const ipv6Of = ipv6AddressesIn(listed);
+    for (const entry of this.#addressEntries) entry.read(listed);
+    const addressOf = addressesIn(listed);
     this.#others = listed.flatMap((each) => {
       const id = NodeId.tryParse(each.id);
-      return id && each.uid !== uid ? [{ ...each, id, ipv6: ipv6Of(each.uid) }] : [];
+      return id && each.uid !== uid ? [{ ...each, id, ipv6: addressOf(each.uid, 'ipv6') }] : [];
     });
+    this.#owner.links?.listed(
+      new Map(this.#others.map((each) => [each.uid, addressOf(each.uid, 'store') !== null])),
+    );
     this.#judge.read(this.#clock.now());
   }
 
@@ -282,6 +307,7 @@ export class Listing implements StoreMembership {
       const link = {
         store: this.#store,
         isProven: isProven(this.#config),
+        hasStoreLinks: this.#owner.links !== null,
         self: nodes.self.id,
         other: rival.id,
       };

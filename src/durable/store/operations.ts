@@ -15,7 +15,7 @@ import {
   timeoutForSizeMs,
 } from './storable.ts';
 
-export type OperationName = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed'>;
+export type OperationName = Exclude<keyof StoreSession, 'id' | 'close' | 'beginFeed' | 'mailbox'>;
 
 export type ArgumentsOf<Name extends OperationName> = Parameters<StoreSession[Name]>;
 

@@ -18,6 +18,10 @@ export interface NodeConfig {
   readonly seeds: readonly Seed[];
   /** Lists further nodes. Null without the option. */
   readonly store: ClusterStore | null;
+  /** What carries the links: TCP, the store, or the store where TCP fails. */
+  readonly links: 'tcp' | 'auto' | 'store';
+  /** Whether the name ends with digits of the uid, since other processes may have this address. */
+  readonly hasNameSuffix: boolean;
   readonly clusterName: string;
   /** In UTF-8; the first secret signs. An empty list: any node may join. */
   readonly secrets: readonly Uint8Array[];

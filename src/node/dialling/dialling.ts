@@ -3,7 +3,7 @@
 import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
-import { formatAddress } from '../../membership/address.ts';
+import { formatAddress, isStoreAddress } from '../../membership/address.ts';
 import { isIntroduction } from '../../membership/admission.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import { dialsFirst } from '../../membership/precedence.ts';
@@ -19,7 +19,7 @@ import { SharedDials } from './shared-dials.ts';
 type Parts = Pick<
   DialParts,
   | ('addressAlarm' | 'admission' | 'clock' | 'config' | 'dialAddresses' | 'faults')
-  | ('members' | 'reporter' | 'resolver' | 'sessionLifecycle' | 'sessions')
+  | ('members' | 'reporter' | 'resolver' | 'sessionLifecycle' | 'sessions' | 'warn')
 >;
 
 /** No node has answered. */
@@ -42,6 +42,7 @@ export class Dialling {
    */
   readonly slots: Readonly<Record<'again' | 'calls' | 'hearsay', DialSlots>>;
   readonly #parts: Parts;
+  #hasFallenBack = false;
 
   constructor(parts: Parts) {
     const { admission, config, resolver } = parts;
@@ -142,6 +143,7 @@ export class Dialling {
     }
     const expectedUid = request.expectedUid ?? this.#knownLifeOf(request);
     return dial(admission, { ...request, expectedUid }, (result) => {
+      if (result.ok && isStoreAddress(request.endpoint.host)) this.#warnOfFallback(request);
       // The dialler of a listed node knows whether that node lives, and tells the failure itself.
       if (result.ok || request.expectedUid !== undefined) return done(result);
       const isOtherNode = result.failure === 'wrong_peer';
@@ -158,6 +160,18 @@ export class Dialling {
       }
       done(result);
     });
+  }
+
+  #warnOfFallback({ expectedPeer, earlierFailure }: DialRequest): void {
+    if (this.#hasFallenBack || earlierFailure === undefined) return;
+    this.#hasFallenBack = true;
+    const message =
+      `the link to ${expectedPeer} goes through the store, because TCP has failed (${earlierFailure}). ` +
+      "Such links are slower, and load the database. Open the port, or set links: 'store' if there is no private network";
+    // Later, since the user may stop the node during the warning.
+    this.#parts.clock.endOfTurn(() =>
+      this.#parts.warn([{ code: 'CHARTMESH_STORE_FALLBACK', message }]),
+    );
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Resolves a host name, and dials its addresses. */
 import type { ConnectReason } from '../../errors.ts';
-import { formatAddress } from '../../membership/address.ts';
+import { STORE_LINKS } from '../../limits.ts';
+import { formatAddress, isStoreAddress } from '../../membership/address.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Ports, SocketAddress } from '../../ports.ts';
 import type { DialRequest, DialResult } from '../handshake/dialer.ts';
@@ -139,10 +140,13 @@ export function reachFirst(
   done: (reached: Reached) => void,
 ): () => void {
   const [next, ...rest] = others;
-  let abort = reach(ports, { ...request, target }, (reached) => {
+  const hasFallback = others.some(({ host }) => isStoreAddress(host));
+  const timeout = hasFallback ? { connectTimeoutMs: STORE_LINKS.tcpFirstMs } : {};
+  let abort = reach(ports, { ...request, ...timeout, target }, (reached) => {
     const isOver = reached.met.length > 0 || next === undefined || request.isWanted?.() === false;
     if (isOver) return done(reached);
-    abort = reachFirst(ports, [next, ...rest], request, done);
+    const earlierFailure = reached.details[0] ?? `${formatAddress(target)} leads back to this node`;
+    abort = reachFirst(ports, [next, ...rest], { ...request, earlierFailure }, done);
   });
   return () => abort();
 }

@@ -1,7 +1,7 @@
 /** The dialling side of one handshake over one link, from TCP to a proven session. */
 import type { ConnectReason } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
-import { formatAddress } from '../../membership/address.ts';
+import { formatAddress, isStoreAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { lagMs } from '../../membership/pace.ts';
@@ -33,6 +33,8 @@ export interface DialRequest {
   readonly isCall?: boolean | undefined;
   /** Only unknown nodes matter. A connected one need not prove itself, which saves most work. */
   readonly isSearch?: boolean | undefined;
+  /** Why the previous address of the same node has failed. */
+  readonly earlierFailure?: string | undefined;
   /** The time for a TCP answer. Default: `limits.connectTimeoutMs`. */
   readonly connectTimeoutMs?: number | undefined;
   /** How long the dial may keep its place without a TCP answer. Default: until its end. */
@@ -114,8 +116,11 @@ class DialAttempt implements Contender, ChannelOwner {
     if (connectTurnMs !== undefined) {
       this.#yieldTimer = clock.setTimeout(() => this.#request.yielded?.(), connectTurnMs);
     }
+    const silence = isStoreAddress(endpoint.host)
+      ? 'no answer through the store'
+      : `no TCP answer from ${formatAddress(endpoint)}`;
     this.#timer.renew(connectTimeoutMs ?? config.limits.connectTimeoutMs, () =>
-      this.#fail('timeout', `no TCP answer from ${formatAddress(endpoint)}`),
+      this.#fail('timeout', silence),
     );
     this.#abortConnect = network.dial(endpoint, (dialled) => {
       this.#abortConnect = null;

@@ -3,7 +3,13 @@
  * of its node, but the address of a machine may change, or was unknown at the start. The node
  * itself tells its new address, and all nodes pass it on.
  */
-import { formatAddress, isLoopback, isWildcard, readAddress } from '../../membership/address.ts';
+import {
+  formatAddress,
+  isLoopback,
+  isWildcard,
+  readAddress,
+  storeAddressOf,
+} from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { SocketAddress } from '../../ports.ts';
 import type { ControlMessage } from '../../wire/messages.ts';
@@ -12,9 +18,11 @@ import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { Members } from './members.ts';
 
-interface Parts extends Pick<BaseParts, 'config' | 'sessions'> {
+interface Parts extends Pick<BaseParts, 'config' | 'network' | 'sessions'> {
   readonly members: Members;
 }
+
+type Addresses = readonly [SocketAddress, ...SocketAddress[]];
 
 type Moved = Extract<ControlMessage, { readonly type: 'moved' }>;
 
@@ -25,8 +33,18 @@ export class DialAddresses extends Part<Parts> {
   readonly #untold = new Set<NodeId>();
   #toldAt = Number.NEGATIVE_INFINITY;
 
-  /** Where to dial a node: first its latest address, then the address in its id. */
-  of(id: NodeId): readonly [SocketAddress, ...SocketAddress[]] {
+  /** Where to dial a node: over TCP, and then through the store, as far as `links` allows. */
+  of(id: NodeId, knownUid?: string): Addresses {
+    const { config, members, network } = this.parts;
+    const uid = knownUid ?? members.view.get(id)?.uid;
+    if (config.links === 'tcp' || uid === undefined) return this.overTcp(id);
+    if (config.links === 'store') return [storeAddressOf(uid)];
+    const fallback = network.storeAddressOf?.(uid);
+    return fallback ? [...this.overTcp(id), fallback] : this.overTcp(id);
+  }
+
+  /** First the latest address of the node, then the address in its id. */
+  overTcp(id: NodeId): Addresses {
     const own = NodeId.components(id);
     const news = this.#current(id);
     const moved = news && readAddress(news.address);
@@ -35,7 +53,7 @@ export class DialAddresses extends Part<Parts> {
 
   /** Whether other nodes dial the node at this address first. */
   isAt(id: NodeId, address: string): boolean {
-    return formatAddress(this.of(id)[0]) === address;
+    return formatAddress(this.overTcp(id)[0]) === address;
   }
 
   /**

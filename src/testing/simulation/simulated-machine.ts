@@ -150,7 +150,8 @@ export class SimulatedMachine implements SimulatedNode {
   configFor(options: StartOptions): ClusterConfig {
     const { address = this.#address } = options;
     const { seeds, config } = this.#setup;
-    return { ...config, ...options.config, nodeName: this.name, host: address, seeds };
+    const whole = { ...config, ...options.config, nodeName: this.name, host: address, seeds };
+    return withLinksThrough(this.#host.store(), whole);
   }
 
   /** The reason to refuse a start with these options; null for a valid start. */
@@ -302,4 +303,9 @@ export class SimulatedMachine implements SimulatedNode {
       storeOfKinds: this.#host.store(),
     };
   }
+}
+
+/** A simulated node with the option `links` uses the store of its simulation. */
+export function withLinksThrough(store: ClusterStore, config: ClusterConfig) {
+  return (config.links ?? 'tcp') === 'tcp' ? config : { store, ...config };
 }

@@ -1,10 +1,11 @@
 /** Turns options into machines with names, addresses and seeds. */
 import { parseConfig } from '../../api/config/config.ts';
+import { memoryStore } from '../../durable/store/memory/memory-store.ts';
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 import { formatAddress } from '../../membership/address.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { assertValid, OPTIONS } from '../clock/simulation-schema.ts';
-import type { MachineSetup } from './simulated-machine.ts';
+import { type MachineSetup, withLinksThrough } from './simulated-machine.ts';
 import type {
   SimulatedConfig,
   SimulatedNodeOptions,
@@ -40,7 +41,8 @@ export function machineSetups(options: SimulationOptions): readonly MachineSetup
     seeds: node.seeds.map((seed) => addresses.get(seed) ?? seed),
   }));
   for (const { name, address, seeds, config } of setups) {
-    parseConfig({ ...config, nodeName: name, host: address, seeds }, { allowPortZero: true });
+    const whole = { ...config, nodeName: name, host: address, seeds };
+    parseConfig(withLinksThrough(memoryStore(), whole), { allowPortZero: true });
   }
   return setups;
 }

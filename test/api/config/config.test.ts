@@ -42,6 +42,8 @@ it('fills in every default', () => {
     guestsMayManage: false,
     collectGarbage: false,
     store: null,
+    links: 'tcp',
+    hasNameSuffix: false,
     lastPort: 4369,
     secretNames: [],
     ifRunning: undefined,
@@ -347,7 +349,7 @@ describe('refuses, naming option, value and rule', () => {
 
   it('lists the options when none is near', () => {
     expect(refusal({ nodeName: 'a', whatever: 1 })).toBe(
-      'unknown option "whatever"; known are nodeName, host, port, seeds, store, clusterSecret, ' +
+      'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
         'leaveTimeoutMs, leaseMs, entityCacheBytes, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',

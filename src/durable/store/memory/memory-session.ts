@@ -1,6 +1,6 @@
 import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, Mailbox } from '../../../ports.ts';
 import { Deferred } from '../../support/deferred.ts';
 import { isLarge, PendingLimiter } from '../batch-queue.ts';
 import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';
@@ -18,7 +18,7 @@ import type { MemoryTables } from './memory-tables.ts';
 
 const NAME = 'memory';
 
-export type StatementName = 'open' | 'feed' | Operation;
+export type StatementName = 'open' | 'feed' | 'exchange' | Operation;
 
 /** A fault to inject into a statement. Without one, a statement succeeds and takes no time. */
 export interface StatementFate {
@@ -95,6 +95,16 @@ export class MemorySession extends TableSession {
     return new MemoryFeedTransaction(host, queue, limitMs);
   }
 
+  /** A lost reply loses the packets that it carries, and makes the sender repeat its own. */
+  mailbox(): Mailbox {
+    return {
+      isNotified: true,
+      prepare: async () => {},
+      exchange: (exchange) =>
+        this.run('exchange', ({ mailboxes, now }) => mailboxes.exchange(exchange, now)),
+    };
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.allSettled(this.#pending.map(({ reply }) => reply.promise));
@@ -124,7 +134,7 @@ export class MemorySession extends TableSession {
   }
 
   protected run<Answer>(
-    name: Operation | 'feed',
+    name: Operation | 'feed' | 'exchange',
     run: (tables: MemoryTables) => Answer,
     limitMs: number = DURABLE.statementTimeoutMs,
   ): Promise<Answer> {

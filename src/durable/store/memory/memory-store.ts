@@ -99,5 +99,6 @@ export class MemoryStore implements EntityStore {
   /** Simulates a database restart: every statement in flight fails with an unknown outcome. */
   restart(): void {
     for (const session of this.#sessions) session.disconnect();
+    for (const { mailboxes } of this.#clusters.values()) mailboxes.clear();
   }
 }

@@ -45,6 +45,7 @@ import { DeadLetters } from './dead-letters.ts';
 import { History } from './history.ts';
 import { Inbox } from './inbox.ts';
 import { ListedNodes } from './listed-nodes.ts';
+import { Mailboxes } from './mailboxes.ts';
 import { MemoryFeeds } from './memory-feeds.ts';
 import { MemorySearches } from './memory-searches.ts';
 import { ReceiptTable } from './receipts.ts';
@@ -69,6 +70,7 @@ export class MemoryTables implements Tables {
   /** The store's wall-clock time in ms. The session sets it before each statement. */
   now = 0;
   readonly #nodes = new ListedNodes();
+  readonly mailboxes = new Mailboxes();
   readonly #leases = new Map<LeaseId, LeaseRow>();
   readonly #ended = new Set<LeaseId>();
   readonly #shards = new ByKind<number, ShardState>();

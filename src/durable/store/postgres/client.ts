@@ -29,7 +29,7 @@ export interface PostgresClient {
   query(script: string): Promise<unknown>;
   query(query: PlainQuery): Promise<PlainResults>;
   end(): Promise<void>;
-  on(event: 'error' | 'end', listener: () => void): unknown;
+  on(event: 'error' | 'end' | 'notification', listener: () => void): unknown;
   /** The backend process id reported at connection time. A pooler reports a made-up id. */
   readonly processID?: number | null;
   readonly connection: { readonly stream: { destroy(): unknown } };

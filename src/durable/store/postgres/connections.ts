@@ -31,6 +31,10 @@ interface Connection {
   prepared: PreparedStatements | null;
   /** True if the connection's default isolation level is not `read committed`. */
   isStrict: boolean;
+  /** False behind a pooler. */
+  isDirect: boolean;
+  /** Null before `listen`. */
+  isListening: boolean | null;
 }
 
 /** A connection checked out by one caller for a whole transaction. */
@@ -136,6 +140,27 @@ export class Connections {
     await this.#withConnection(DURABLE.openTimeoutMs, ({ client, comment }) =>
       client.query(`${comment}${settings.join(';')};${text}`),
     );
+  }
+
+  /** For a pool of one connection. Null if `listen` was not called on the present connection. */
+  get isListening(): boolean | null {
+    const [connection] = this.#open;
+    return connection?.isListening ?? null;
+  }
+
+  /**
+   * Listens on a channel until the connection ends. Does nothing behind a pooler, where the
+   * subscription would stay on a backend that other clients get.
+   *
+   * @throws StoreError
+   */
+  async listen(channel: string, notified: () => void): Promise<void> {
+    await this.#withConnection(DURABLE.statementTimeoutMs, async (connection) => {
+      const { client, comment, isDirect } = connection;
+      if (isDirect) await client.query(`${comment}listen ${quoted(channel)}`);
+      if (isDirect) client.on('notification', notified);
+      connection.isListening = isDirect;
+    });
   }
 
   /** @throws StoreError */
@@ -310,6 +335,8 @@ export class Connections {
       comment: '',
       prepared: null,
       isStrict: false,
+      isDirect: false,
+      isListening: null,
       expiresAt: clock.now() + dialer.lifetimeMs,
     };
     // An idle connection can close at any time, so remove it from the pool. On a busy connection,
@@ -328,8 +355,8 @@ export class Connections {
     const [[name, pid, isolation] = []] = await query(SESSION_INFO);
     connection.isStrict = isolation !== 'read committed';
     connection.comment = `/* chartmesh ${name} */`;
-    const isDirect = Number(pid) === connection.client.processID;
-    if (isDirect) connection.prepared = new PreparedStatements(`${name}`);
+    connection.isDirect = Number(pid) === connection.client.processID;
+    if (connection.isDirect) connection.prepared = new PreparedStatements(`${name}`);
     const abandoned = [...this.#abandoned];
     const rows = abandoned.length > 0 ? await query(STILL_RUNNING, textArray(abandoned)) : [];
     for (const comment of abandoned) {

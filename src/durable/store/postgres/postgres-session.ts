@@ -1,5 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
-import type { Clock, ListedNode, NodeEntry } from '../../../ports.ts';
+import type { Clock, ListedNode, Mailbox, NodeEntry } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import { CheckedSession, type Generated } from '../checked-session.ts';
 import type {
@@ -49,6 +49,7 @@ import { type Connections, quoted } from './connections.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
 import * as letters from './letters.ts';
+import { PostgresMailbox } from './mailbox.ts';
 import { Reads } from './reads.ts';
 import { inAscii, storableRelayRow } from './sanitize.ts';
 import { PostgresSearches } from './searches.ts';
@@ -77,10 +78,12 @@ export interface SessionConnections {
 }
 
 export class PostgresSession extends CheckedSession {
+  readonly mailbox: () => Mailbox;
   readonly #statements: Statements;
 
   constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
     super(NAME, tables.id);
+    this.mailbox = () => new PostgresMailbox(connections.leases, clock);
     this.#statements = new Statements(cluster, tables, connections, clock);
   }
 

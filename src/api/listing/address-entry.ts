@@ -1,21 +1,23 @@
 /**
- * Publishes the IPv6 address of a node whose id has an IPv4 address, because the nodes may share
- * only IPv6. The address is a second entry in the store. Its `id` is no node id, so releases that
- * do not know such entries skip it.
+ * Publishes a further address of a node: its IPv6 address, because the nodes may share only IPv6,
+ * or its mailbox for links through the store. The address is another entry in the store. Its `id`
+ * is no node id, so releases that do not know such entries skip it.
  */
 import { LISTING } from '../../limits.ts';
 import { formatAddress, readAddress } from '../../membership/address.ts';
 import type { ListedNode, NodeList, SocketAddress } from '../../ports.ts';
 
-const uidOf = (nodeUid: string) => `${nodeUid}/ipv6`;
+type AddressKind = 'ipv6' | 'store';
 
-export class Ipv6Entry {
+const uidOf = (nodeUid: string, kind: AddressKind) => `${nodeUid}/${kind}`;
+
+export class AddressEntry {
   readonly #uid: string;
   readonly #address: SocketAddress;
   #isDue = true;
 
-  constructor(nodeUid: string, address: SocketAddress) {
-    this.#uid = uidOf(nodeUid);
+  constructor(nodeUid: string, kind: AddressKind, address: SocketAddress) {
+    this.#uid = uidOf(nodeUid, kind);
     this.#address = address;
   }
 
@@ -35,13 +37,13 @@ export class Ipv6Entry {
   }
 }
 
-/** Returns a lookup of the IPv6 addresses in a reading, by the uid of their node. */
-export function ipv6AddressesIn(
+/** Returns a lookup of the further addresses in a reading, by the uid of their node. */
+export function addressesIn(
   listed: readonly ListedNode[],
-): (nodeUid: string) => SocketAddress | null {
+): (nodeUid: string, kind: AddressKind) => SocketAddress | null {
   const ids = new Map(listed.map(({ uid, id }) => [uid, id]));
-  return (nodeUid) => {
-    const id = ids.get(uidOf(nodeUid));
+  return (nodeUid, kind) => {
+    const id = ids.get(uidOf(nodeUid, kind));
     const address = id === undefined ? null : readAddress(id);
     return typeof address === 'string' ? null : address;
   };

@@ -1,0 +1,109 @@
+/** Moves the packets of a `StoreNetwork` to and from the mailbox of this run. */
+import { textOf } from '../../errors/short-text.ts';
+import { LISTING, STORE_LINKS } from '../../limits.ts';
+import type { Mailbox, Parcel, Ports, Timer } from '../../ports.ts';
+import { StoreNetwork } from '../../transport/store-network.ts';
+
+export interface ExchangeOptions {
+  readonly uid: string;
+  readonly mailbox: Mailbox;
+  /** Nobody dials a guest, so it reads its mailbox only while it has links. */
+  readonly isGuest: boolean;
+  /** Called once in each outage that lasts longer than `LISTING.outageMs`. */
+  readonly failing: (error: Error) => void;
+}
+
+/** One exchange runs at a time. That keeps the order, and makes batches under load. */
+export class ExchangeLoop {
+  readonly network: StoreNetwork;
+  readonly #clock: Ports['clock'];
+  readonly #options: ExchangeOptions;
+  /** Kept until an exchange has succeeded. Receivers drop repeated packets. */
+  #parcels: readonly Parcel[] = [];
+  #exchanging: Promise<void> | null = null;
+  #timer: Timer = null;
+  #activeAtMs = Number.NEGATIVE_INFINITY;
+  #outage: { readonly sinceMs: number; isReported: boolean } | null = null;
+  #isReadDue = false;
+  #isPlanned = false;
+  #isClosed = false;
+
+  constructor(ports: Pick<Ports, 'clock' | 'random'>, options: ExchangeOptions) {
+    this.#clock = ports.clock;
+    this.#options = options;
+    this.network = new StoreNetwork(options.uid, ports, () => this.#plan());
+    if (!options.isGuest) this.#read();
+  }
+
+  /** Sends the last packets. Never rejects. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#exchanging;
+    this.#clock.clearTimeout(this.#timer);
+    const parcels = this.#outage ? [] : this.network.collect();
+    // Without these packets, peers notice the end by the missing heartbeats.
+    if (parcels.length > 0) await this.#send(parcels).catch(() => {});
+  }
+
+  readonly #read = (): void => {
+    this.#isReadDue = true;
+    this.#plan();
+  };
+
+  #plan(): void {
+    if (this.#isPlanned) return;
+    this.#isPlanned = true;
+    this.#clock.afterPoll(() => {
+      this.#isPlanned = false;
+      if (this.#exchanging || this.#isClosed) return;
+      if (this.#outage && !this.#isReadDue) return;
+      if (this.#parcels.length === 0) this.#parcels = this.network.collect();
+      if (this.#isReadDue || this.#parcels.length > 0) this.#exchanging = this.#exchange();
+    });
+  }
+
+  #send(parcels: readonly Parcel[]): Promise<readonly Uint8Array[]> {
+    const { mailbox, uid } = this.#options;
+    return mailbox.exchange({ uid, parcels, notified: this.#read });
+  }
+
+  async #exchange(): Promise<void> {
+    this.#clock.clearTimeout(this.#timer);
+    this.#isReadDue = false;
+    await this.#send(this.#parcels).then(
+      (bodies) => this.#succeeded(bodies),
+      (error: unknown) => this.#failed(error),
+    );
+    this.#exchanging = null;
+    if (this.#options.isGuest && !this.network.hasLinks) {
+      this.#parcels = [];
+      this.#outage = null;
+    } else this.#timer = this.#clock.setTimeout(this.#read, this.#pauseMs());
+    this.#plan();
+  }
+
+  #succeeded(bodies: readonly Uint8Array[]): void {
+    if (bodies.length + this.#parcels.length > 0) this.#activeAtMs = this.#clock.now();
+    this.#parcels = [];
+    this.#outage = null;
+    this.network.receive(bodies);
+  }
+
+  #failed(cause: unknown): void {
+    const nowMs = this.#clock.now();
+    const error = new Error(`links through the store fail: ${textOf(cause)}`, { cause });
+    this.#outage ??= { sinceMs: nowMs, isReported: false };
+    this.network.failed(error);
+    if (this.#outage.isReported || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
+    this.#outage.isReported = true;
+    this.#options.failing(error);
+  }
+
+  #pauseMs(): number {
+    if (this.#outage) return STORE_LINKS.retryMs;
+    if (this.#options.mailbox.isNotified) return STORE_LINKS.notifiedPollMs;
+    if (!this.network.hasLinks) return STORE_LINKS.unlinkedPollMs;
+    // An answer usually follows soon, so the pause grows with the time since the last packet.
+    return Math.min(STORE_LINKS.idlePollMs, 1 + (this.#clock.now() - this.#activeAtMs) / 2);
+  }
+}

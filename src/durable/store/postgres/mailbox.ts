@@ -1,0 +1,138 @@
+/** Carries the packets of links through an unlogged table. NOTIFY only wakes the receiver. */
+import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
+import { DURABLE, STORE_LINKS } from '../../../limits.ts';
+import type { Clock, Exchange, Mailbox, Parcel } from '../../../ports.ts';
+import { bytesArray, textArray } from './binary-array.ts';
+import type { Connections } from './connections.ts';
+import { stateOf } from './failure.ts';
+import { LINKS_SCHEMA } from './links-schema.ts';
+import { NOW } from './sql.ts';
+
+const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
+
+/**
+ * Sends, receives and notifies in one round trip, and its commit does not wait for the disk. The
+ * bound on `at` skips old dead rows; a cursor on a sequence would miss late commits. The lock
+ * timeout applies to the commit, which takes a lock of the whole server in order to notify.
+ */
+const EXCHANGE = `
+with sent as (
+  insert into chartmesh_packet (box, at, body)
+  select box, ${NOW}, body from unnest($3::text[], $4::bytea[]) given (box, body) returning box
+), taken as (
+  delete from chartmesh_packet where box = $1 and at >= $2::bigint returning body
+)
+select ${NOW}, (select string_agg(encode(body, 'base64'), ',') from taken),
+  (select count(pg_notify('chartmesh_' || box, '')) from sent where $5::boolean),
+  set_config('synchronous_commit', 'off', true),
+  set_config('lock_timeout', '${STORE_LINKS.notifyWaitMs}', true)`;
+
+/** Removes what no process has taken. */
+const SWEEP = `
+delete from chartmesh_packet where ctid = any (array(
+  select ctid from chartmesh_packet where abs(${NOW} - at) > ${STORE_LINKS.keptMs}
+  for update skip locked))`;
+
+const FIND = `select from pg_class where relname = 'chartmesh_packet' and pg_table_is_visible(oid)`;
+
+const LOCK_TIMEOUT = '55P03';
+const NOTIFY_QUEUE_FULL = '54000';
+const NOT_PERMITTED = '42501';
+
+export class PostgresMailbox implements Mailbox {
+  readonly #connections: Connections;
+  readonly #clock: Clock;
+  /** The time of the last exchange, by the clock of the server. */
+  #readAt = 0;
+  /** Infinite for a guest, which neither prepares nor sweeps the table. */
+  #sweepAtMs = Number.POSITIVE_INFINITY;
+  #notifyFromMs = Number.NEGATIVE_INFINITY;
+
+  /** `connections` has one connection, which the list of nodes uses, too. */
+  constructor(connections: Connections, clock: Clock) {
+    this.#connections = connections;
+    this.#clock = clock;
+  }
+
+  /** While NOTIFY fails for this process, it fails for the senders, too. */
+  get isNotified(): boolean {
+    return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;
+  }
+
+  /** @throws StoreError, StoreSetupError */
+  async prepare(): Promise<void> {
+    const isMissing = (await this.#connections.run(FIND, [], DURABLE.slowStatementMs)).length === 0;
+    try {
+      if (isMissing) await this.#createTable();
+      // This packet shows missing rights and policies now. A sweep removes it.
+      await this.#run('', [{ to: '', body: new Uint8Array() }], false);
+    } catch (error) {
+      throw stateIn(error) === NOT_PERMITTED ? notPermitted(isMissing, error) : error;
+    }
+    this.#sweepAtMs = this.#clock.now();
+  }
+
+  async exchange({ uid, parcels, notified }: Exchange): Promise<readonly Uint8Array[]> {
+    const connections = this.#connections;
+    if (connections.isListening === null) await connections.listen(`chartmesh_${uid}`, notified);
+    const nowMs = this.#clock.now();
+    if (nowMs >= this.#sweepAtMs) {
+      this.#sweepAtMs = nowMs + STORE_LINKS.keptMs;
+      await connections.run(SWEEP, []);
+    }
+    try {
+      return await this.#run(uid, parcels, nowMs >= this.#notifyFromMs);
+    } catch (error) {
+      const state = stateIn(error);
+      if (state !== LOCK_TIMEOUT && state !== NOTIFY_QUEUE_FULL) throw error;
+      // Another application holds up NOTIFY. The statement was rolled back, so nothing is lost.
+      this.#notifyFromMs = this.#clock.now() + STORE_LINKS.withoutNotifyMs;
+      return this.#run(uid, parcels, false);
+    }
+  }
+
+  async #run(uid: string, parcels: readonly Parcel[], notifies: boolean) {
+    const { exchangeTimeoutMs } = STORE_LINKS;
+    const values = [
+      uid,
+      `${this.#readAt - exchangeTimeoutMs}`,
+      textArray(parcels.map(({ to }) => to)),
+      bytesArray(parcels.map(({ body }) => body)),
+      `${notifies}`,
+    ];
+    const [[at, bodies] = []] = await this.#connections.run(
+      EXCHANGE,
+      values,
+      exchangeTimeoutMs,
+      true,
+    );
+    this.#readAt = Number(at);
+    return bodies ? bodies.split(',').map((body) => Buffer.from(body, 'base64')) : [];
+  }
+
+  async #createTable(): Promise<void> {
+    const clock = this.#clock;
+    for (const untilMs = clock.now() + DURABLE.openTimeoutMs; ; ) {
+      try {
+        return await this.#connections.script(LINKS_SCHEMA);
+      } catch (error) {
+        if (stateIn(error) !== LOCK_TIMEOUT || clock.now() >= untilMs) throw error;
+        await new Promise<void>(
+          (resolve) => void clock.setTimeout(resolve, DURABLE.upgradePauseMs),
+        );
+      }
+    }
+  }
+}
+
+function stateIn(error: unknown): string | null {
+  return StoreError.is(error) ? stateOf(error.cause) : null;
+}
+
+function notPermitted(wasMissing: boolean, cause: unknown): StoreSetupError {
+  const problem = `the option links needs the table chartmesh_packet, and its user may not ${wasMissing ? 'create' : 'use'} it`;
+  const hint = wasMissing
+    ? `Run \`psql -f ${FILE}\` once, as the owner of the tables and with their schema as the search_path.`
+    : 'Grant select, insert, update and delete on it, and add a policy if it has row-level security.';
+  return new StoreSetupError('postgres', 'tables', problem, hint, { cause });
+}

@@ -1,0 +1,173 @@
+/** One link as numbered packets. A repeated packet is dropped; a missing one resets the link. */
+import { STORE_LINKS } from '../limits.ts';
+import type { Link, LinkHandlers, SocketAddress } from '../ports.ts';
+import { NO_DATA, PACKET, type Packet } from './store-packet.ts';
+
+export interface LinkOwner {
+  /** The link has something to send. */
+  wake(): void;
+  later(run: () => void): void;
+}
+
+export class StoreLink implements Link {
+  readonly remote: SocketAddress;
+  readonly local: SocketAddress;
+  readonly channelBinding = null;
+  readonly hasUnread = false;
+  queuedBytes = 0;
+  flushedBytes = 0;
+  isClosed = false;
+  readonly #owner: LinkOwner;
+  /** The type of a packet that must be sent even without data. */
+  #due: number | null;
+  #handlers: LinkHandlers | null = null;
+  /** Calls of the handlers that wait for `open`. Null once they have been made. */
+  #early: ((handlers: LinkHandlers) => void)[] | null = [];
+  #queue: Uint8Array[] = [];
+  #sentPackets = 0;
+  #receivedPackets = 0;
+  #readBytes = 0;
+  /** Follows `#readBytes`, except while the link is paused. The peer's window counts from here. */
+  #consumedBytes = 0;
+  #acknowledgedBytes = 0;
+  #isPaused = false;
+  #peerReadBytes = 0;
+  #needsDrain = false;
+  #end: 'open' | 'wanted' | 'sent' = 'open';
+  #hasPeerEnded = false;
+
+  /** `first` is the type of the packet with which this side opens the link. */
+  constructor(local: SocketAddress, remote: SocketAddress, first: number, owner: LinkOwner) {
+    this.local = local;
+    this.remote = remote;
+    this.#due = first;
+    this.#owner = owner;
+  }
+
+  claimProblem(): null {
+    return null;
+  }
+
+  keep(): void {
+    // There is no socket to configure.
+  }
+
+  open(handlers: LinkHandlers): void {
+    this.#handlers = handlers;
+    this.#owner.later(() => {
+      for (const call of this.#early ?? []) call(handlers);
+      this.#early = null;
+    });
+  }
+
+  write(bytes: Uint8Array): boolean {
+    if (this.isClosed || this.#end !== 'open') return false;
+    this.#queue.push(bytes);
+    this.queuedBytes += bytes.length;
+    this.#owner.wake();
+    this.#needsDrain ||= this.queuedBytes >= STORE_LINKS.packetBytes;
+    return !this.#needsDrain;
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    this.#consume();
+  }
+
+  end(): void {
+    if (this.#end === 'open') this.#end = 'wanted';
+    this.#owner.wake();
+  }
+
+  destroy(): void {
+    this.#reset(null);
+  }
+
+  /** Asks the peer for a packet, so that both sides notice if earlier packets were lost. */
+  probe(): void {
+    if (!this.isClosed) this.#due ??= PACKET.probe;
+  }
+
+  /** Returns the next packet to send, if there is one. */
+  take(): Packet | null {
+    const window = STORE_LINKS.windowBytes - (this.flushedBytes - this.#peerReadBytes);
+    const data = this.#dequeue(Math.min(STORE_LINKS.packetBytes, window));
+    const ends = !this.isClosed && this.#end === 'wanted' && this.queuedBytes === 0;
+    const type = ends ? PACKET.end : (this.#due ?? (data.length > 0 ? PACKET.data : null));
+    if (type === null) return null;
+    this.#due = null;
+    this.#acknowledgedBytes = this.#consumedBytes;
+    if (ends) this.#end = 'sent';
+    if (ends && this.#hasPeerEnded) this.#close(null);
+    if (this.#needsDrain && this.queuedBytes === 0) {
+      this.#needsDrain = false;
+      this.#owner.later(() => this.isClosed || this.#handlers?.drain());
+    }
+    return { type, sequence: this.#sentPackets++, readBytes: this.#consumedBytes, data };
+  }
+
+  receive({ type, sequence, readBytes, data }: Packet): void {
+    if (this.isClosed) return;
+    if (type === PACKET.reset) return this.#close(resetError('the peer has reset the link'));
+    if (sequence < this.#receivedPackets) return;
+    if (sequence > this.#receivedPackets) return this.#reset(resetError('the store lost a packet'));
+    this.#receivedPackets += 1;
+    this.#peerReadBytes = readBytes;
+    this.#readBytes += data.length;
+    if (type === PACKET.probe) this.#due ??= PACKET.data;
+    this.#consume();
+    if (data.length > 0) this.#call((handlers) => handlers.data(data));
+    if (type !== PACKET.end) return;
+    this.#hasPeerEnded = true;
+    if (this.#end === 'sent') this.#close(null);
+    else this.end();
+  }
+
+  #consume(): void {
+    if (this.#isPaused || this.isClosed) return;
+    this.#consumedBytes = this.#readBytes;
+    if (this.#consumedBytes - this.#acknowledgedBytes < STORE_LINKS.windowBytes / 2) return;
+    this.#due ??= PACKET.data;
+    this.#owner.wake();
+  }
+
+  #dequeue(maxBytes: number): Uint8Array {
+    const pieces: Uint8Array[] = [];
+    let size = 0;
+    for (let piece = this.#queue[0]; piece && size < maxBytes; piece = this.#queue[0]) {
+      const part = piece.subarray(0, maxBytes - size);
+      if (part.length === piece.length) this.#queue.shift();
+      else this.#queue[0] = piece.subarray(part.length);
+      pieces.push(part);
+      size += part.length;
+    }
+    this.queuedBytes -= size;
+    this.flushedBytes += size;
+    return size === 0 ? NO_DATA : Buffer.concat(pieces, size);
+  }
+
+  #call(call: (handlers: LinkHandlers) => void): void {
+    if (this.#early) this.#early.push(call);
+    else if (this.#handlers) call(this.#handlers);
+  }
+
+  #reset(error: Error | null): void {
+    if (this.isClosed) return;
+    this.#close(error);
+    this.#due = PACKET.reset;
+    this.#owner.wake();
+  }
+
+  #close(error: Error | null): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    this.#due = null;
+    this.#queue = [];
+    this.queuedBytes = 0;
+    this.#owner.later(() => this.#call((handlers) => handlers.closed(error)));
+  }
+}
+
+function resetError(message: string): Error {
+  return Object.assign(new Error(message), { code: 'ECONNRESET' });
+}

@@ -1,6 +1,6 @@
 // Three nodes serve entities while PostgreSQL has a bad day:
 //   node campaigns/entities/database.mjs [--fault dump|failover|full|restore] [--seconds 20]
-// A full disk needs root.
+// With `--links auto`, five nodes share nothing but PostgreSQL. A full disk needs root.
 import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { chownSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions, text, whole } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
 import { Load } from './load.mjs';
-import { createOrder, NODES, pause, withService } from './service.mjs';
+import { createOrder, LINKS, NODES, pause, recordName, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';
 
 const SOCKET = '.s.PGSQL.5432';
@@ -23,17 +23,18 @@ const LIFE = 1;
 
 const FAULTS = { dump, failover, full, restore };
 
-const { fault, seconds, messages } = readOptions({
+const { fault, seconds, messages, links } = readOptions({
   fault: text('dump', `one of ${Object.keys(FAULTS)}`, (name) => Object.hasOwn(FAULTS, name)),
   seconds: whole(20, { min: 2 }),
   // Those that have run since the dump began.
   messages: whole(100_000),
+  links: LINKS,
   record: flag,
 });
 
-await withService({}, async (service) => {
+await withService({ links }, async (service) => {
   const { title, rows, notes = [] } = await FAULTS[fault](service);
-  report({ name: `entities-${fault}`, title, seeds: null, rows, notes });
+  report({ name: recordName(`entities-${fault}`, links), title, seeds: null, rows, notes });
 });
 
 async function sql(server, statement) {
@@ -65,7 +66,7 @@ async function dump(service) {
     Number(await sql(server, "select sum(epoch) from chartmesh_shard where cluster <> 'busy'"));
   const reader = new pg.Client(server.options);
   await reader.connect();
-  await untilEven(reader, NODES);
+  await untilEven(reader, service.serving);
   const session = await postgresStore(new pg.Pool(server.options)).open(
     'busy',
     systemPorts().clock,

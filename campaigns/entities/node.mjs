@@ -2,11 +2,17 @@
 import { defineKind, entities } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { customerMachine, orderMachine, WAY_DOWN, WAY_UP } from './machines.mjs';
-import { FaultyStore, storeOf } from './stores.mjs';
+import { FaultyStore, storeOf, withoutTcp } from './stores.mjs';
 
 const ports = systemPorts();
 const links = new Set();
-const cluster = new LocalCluster({ ...ports, network: noting(ports.network), allowPortZero: true });
+let sharesOnlyStore = false;
+const cluster = new LocalCluster({
+  ...ports,
+  network: noting(withoutTcp(ports.network, () => sharesOnlyStore)),
+  secureStoreLinks: (plain, tls) => ports.secureStoreLinks(noting(plain), tls),
+  allowPortZero: true,
+});
 const timeNow = () => Number(process.hrtime.bigint()) / 1e6;
 const tell = (type, fields = {}) =>
   process.connected && process.send({ type, at: timeNow(), ...fields });
@@ -22,6 +28,7 @@ cluster.events$.subscribe((event) => {
 const commands = {
   async start(config, { ledger, idleMs, version = 1, hasWayDown = false, ...options }) {
     store = new FaultyStore(storeOf(options), options.lossRate);
+    sharesOnlyStore = (config.links ?? 'tcp') !== 'tcp';
     await cluster.start({ ...config, store });
     const customerKind = defineKind({
       name: 'customers',
@@ -54,7 +61,7 @@ const commands = {
   stopAfterWrite(key) {
     store.stopsAfterWrite = key;
   },
-  /** Resets all TCP connections to other nodes, as a firewall does. */
+  /** Resets all links to other nodes, as a firewall does. */
   cutLinks() {
     for (const link of links) link.destroy();
     links.clear();

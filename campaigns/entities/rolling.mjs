@@ -1,5 +1,5 @@
 // Five nodes of a service are replaced one after the other under a steady load:
-//   node campaigns/entities/rolling.mjs [--rounds 2] [--record]
+//   node campaigns/entities/rolling.mjs [--rounds 2] [--links auto] [--record]
 import { once } from 'node:events';
 import pg from 'pg';
 import { timeNow } from '../support/fleet.mjs';
@@ -7,10 +7,9 @@ import { atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions, whole } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
 import { Load } from './load.mjs';
-import { pause, withService } from './service.mjs';
+import { LINKS, pause, recordName, FIVE_NODES as SERVING, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';
 
-const SERVING = ['n0', 'n1', 'n2', 'n3', 'n4'];
 const LOAD = { count: 250, perSecond: 500 };
 /** Between the start of a process and the end of the next one, as a deploy waits for readiness. */
 const READY_MS = 1_000;
@@ -19,9 +18,13 @@ const SHARDS = 256;
 /** A node gives its share away, and its next process gets as much. */
 const MOVES = KINDS * 2 * Math.ceil(SHARDS / SERVING.length);
 
-const { rounds } = readOptions({ rounds: whole(2, { max: 1_000 }), record: flag });
+const { rounds, links } = readOptions({
+  rounds: whole(2, { max: 1_000 }),
+  links: LINKS,
+  record: flag,
+});
 
-await withService({ serving: SERVING }, async ({ nodes, start, server, ...service }) => {
+await withService({ serving: SERVING, links }, async ({ nodes, start, server, ...service }) => {
   const client = new pg.Client(server.options);
   await client.connect();
   const moves = async () => {
@@ -64,7 +67,7 @@ await withService({ serving: SERVING }, async ({ nodes, start, server, ...servic
     starts.every(([from, to]) => answeredAt < from || askedAt > to);
 
   report({
-    name: 'entities-rolling',
+    name: recordName('entities-rolling', links),
     title: 'Five nodes with entities restart one after the other, with 500 asks a second',
     seeds: null,
     rows: [

@@ -1,12 +1,13 @@
 // Three nodes serve entities under load, while nodes and the store fail:
 //   node campaigns/entities/run.mjs [--seconds 60] [--faults kill,freeze] [--store sqlite] [--busy]
+// With `--links auto`, five nodes share nothing but PostgreSQL.
 import { timeNow } from '../support/fleet.mjs';
 import { atLeast, atMost, exactly, unjudged } from '../support/goals.mjs';
 import { flag, readOptions, text, whole } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
 import { Load } from './load.mjs';
 import { LATEST_MS, Reminders } from './reminders.mjs';
-import { NODES, pause, withService } from './service.mjs';
+import { LINKS, pause, recordName, withService } from './service.mjs';
 
 /** Longer than a silent node stays the owner of its entities. */
 const FREEZE_MS = 7_000;
@@ -55,6 +56,7 @@ const values = readOptions({
     names.split(',').every((name) => Object.hasOwn(FAULTS, name)),
   ),
   store: text('postgres', 'postgres or sqlite', (name) => ['postgres', 'sqlite'].includes(name)),
+  links: LINKS,
   // Other programs use the processor, so speed is not judged.
   busy: flag,
   record: flag,
@@ -64,7 +66,8 @@ const isPostgres = values.store === 'postgres';
 /** Each effect is done before the hand-over. Crashes and bad events can repeat effects. */
 const isPlanned = kinds.every((kind) => kind === 'leave');
 
-await withService({ store: values.store, lossRate: kinds.includes('loss') ? LOSS_RATE : 0 }, run);
+const lossRate = kinds.includes('loss') ? LOSS_RATE : 0;
+await withService({ store: values.store, links: values.links, lossRate }, run);
 
 async function run(service) {
   const reminders = new Reminders(service.orders, values.seconds * 1_000);
@@ -78,7 +81,7 @@ async function run(service) {
     await pause(1_500);
     const kind = kinds[step % kinds.length];
     const from = timeNow();
-    await FAULTS[kind](service, NODES[step % NODES.length]);
+    await FAULTS[kind](service, service.serving[step % service.serving.length]);
     await pause(1_000);
     waits.set(kind, Math.max(waits.get(kind) ?? 0, load.longestWait(from)));
   }
@@ -90,7 +93,7 @@ async function run(service) {
   );
 
   report({
-    name: nameOf(kinds),
+    name: recordName(nameOf(kinds), values.links),
     title: `Nodes and stores of entities fail under load: ${values.faults}`,
     seeds: null,
     rows: [
@@ -118,7 +121,8 @@ async function run(service) {
 }
 
 function waitRow(what, kind, ms) {
-  const limitMs = TAKE_OVER_MS[kind];
+  // The store does not report a killed process, so the others wait for its lease as after a freeze.
+  const limitMs = TAKE_OVER_MS[kind === 'kill' && values.links !== 'tcp' ? 'freeze' : kind];
   const isJudged = !values.busy && limitMs !== undefined;
   return isJudged ? atMost(what, limitMs, ms, 'ms') : unjudged(what, ms, 'ms');
 }

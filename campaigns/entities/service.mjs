@@ -7,11 +7,17 @@ import { entities } from '../../dist/durable/index.js';
 import { LocalCluster, openDatabase, systemPorts } from '../../dist/parts.js';
 import { withProcesses } from '../support/fleet.mjs';
 import { freePort } from '../support/free-port.mjs';
+import { text } from '../support/options.mjs';
 import { PostgresServer } from '../support/postgres-server.mjs';
-import { storeOf } from './stores.mjs';
+import { storeOf, withoutTcp } from './stores.mjs';
 
 const PROGRAM = new URL('node.mjs', import.meta.url);
 export const NODES = ['n0', 'n1', 'n2'];
+export const FIVE_NODES = [...NODES, 'n3', 'n4'];
+/** The option `--links`. With `auto` or `store`, five nodes share nothing but PostgreSQL. */
+export const LINKS = text('tcp', 'tcp, auto or store', (name) => /^(tcp|auto|store)$/.test(name));
+/** A run with links through the store has a record of its own. */
+export const recordName = (name, links) => (links === 'tcp' ? name : `${name}-links`);
 /** The server of PostgreSQL is away for so long, and then has to start. */
 const CRASH_MS = 1_000;
 /** Longer than a silent node stays the owner of its entities. */
@@ -33,21 +39,25 @@ export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
  * Runs `work` with the service, and ends all of it afterwards. `lossRate`: of the replies of the
  * store.
  */
-export async function withService({ store = 'postgres', lossRate = 0, serving = NODES }, work) {
+export async function withService(setup, work) {
+  const { store = 'postgres', lossRate = 0, links = 'tcp' } = setup;
+  const { serving = links === 'tcp' ? NODES : FIVE_NODES } = setup;
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-entities-'));
   const server = store === 'postgres' ? await PostgresServer.start() : null;
   const options = {
     ...{ ledger: join(folder, 'ledger'), idleMs: 2_000, lossRate },
     ...(server ? { postgres: server.options } : { sqlite: join(folder, 'entities.db') }),
   };
-  const cluster = new LocalCluster(systemPorts());
+  const system = systemPorts();
+  const network = withoutTcp(system.network, () => links !== 'tcp');
+  const cluster = new LocalCluster({ ...system, network });
   try {
     await withProcesses(async (boot) => {
       const names = [...serving, 'asker'];
       const ports = Object.fromEntries(
         await Promise.all(names.map(async (name) => [name, await freePort()])),
       );
-      const configOf = (name) => ({ ...SETTINGS, nodeName: name, port: ports[name] });
+      const configOf = (name) => ({ ...SETTINGS, links, nodeName: name, port: ports[name] });
       const nodes = {};
       const start = async (name, release = {}) => {
         nodes[name] = boot(name, PROGRAM);
@@ -60,7 +70,7 @@ export async function withService({ store = 'postgres', lossRate = 0, serving = 
       await orders.started;
       const interruptStore = () => (server ? crash(server) : lockFile(options.sqlite));
       const effects = () => readFileSync(options.ledger, 'utf8').trim().split('\n').map(JSON.parse);
-      await work({ nodes, start, server, interruptStore, orders, customers, effects });
+      await work({ nodes, serving, start, server, interruptStore, orders, customers, effects });
     });
   } finally {
     await cluster.stop();

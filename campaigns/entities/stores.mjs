@@ -6,6 +6,11 @@ export function storeOf({ postgres, sqlite }) {
   return sqlite === undefined ? postgresStore(new pg.Pool(postgres)) : sqliteStore(sqlite);
 }
 
+/** While `isBlocked` holds, TCP dials get no answer, as behind a firewall. */
+export function withoutTcp(network, isBlocked) {
+  return { ...network, dial: (to, done) => (isBlocked() ? () => {} : network.dial(to, done)) };
+}
+
 /** Loses the replies to some reads and writes, and can stop the process right after a write. */
 export class FaultyStore {
   /** The process stands still after the next write of the entity with this key. */

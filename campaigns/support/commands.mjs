@@ -37,6 +37,7 @@ export const COMMANDS = {
     durable: 'bench/durable/run.mjs',
     growth: 'bench/membership/growth.mjs',
     idle: 'bench/messaging/idle.mjs',
+    links: 'bench/durable/links.mjs',
     lists: 'bench/durable/lists.mjs',
     membership: 'bench/membership/run.mjs',
     messaging: 'bench/messaging/run.mjs',

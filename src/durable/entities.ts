@@ -1,4 +1,7 @@
-/** Machines by key, whose state outlives every process. */
+/**
+ * The public API of entities: machines that are addressed by key, and whose state is stored so that
+ * it outlives every process.
+ */
 import type {
   AnyActorLogic,
   AnyStateMachine,
@@ -52,7 +55,10 @@ export interface EntityCluster {
   roundTrip(target: string, options?: { readonly timeoutMs?: number }): Promise<number>;
 }
 
-/** The stored state of an entity. An object with the `id` stands for each of its own actors. */
+/**
+ * The stored state of an entity. A reference to one of the entity's own actors appears in it as
+ * `{ id }`.
+ */
 export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readonly<
   Pick<
     SnapshotFrom<TMachine>,
@@ -62,7 +68,10 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
   OpenWork & {
     /** Why the entity is halted or unreadable. Missing while it works. */
     readonly halted?: string;
-    /** As in XState. The method is not enumerable, so a copy of the state lacks it. */
+    /**
+     * Like XState's `snapshot.matches`. The method is not enumerable, so a copy of the state lacks
+     * it.
+     */
     matches(
       state: TMachine extends AnyStateMachine ? StateValueFrom<TMachine> : StateValue,
     ): boolean;
@@ -73,7 +82,10 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
     DeadLetterCalls {
   /** Resolves when this node knows which nodes serve which entities. */
   readonly started: Promise<void>;
-  /** Starts nothing: an entity starts with its first event. */
+  /**
+   * Returns a reference to the entity with this key. The call itself starts nothing: an entity
+   * starts with its first event.
+   */
   get(key: string): EntityRef<MessageOf<TMachine>, EntityState<TMachine>, OutputFrom<TMachine>>;
   /** Hands the entities of this node to the remaining nodes, like `Cluster.stop()`. */
   stop(): Promise<void>;
@@ -81,7 +93,9 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
 
 /** The stored state of an entity of a kind. */
 export type StateOf<TKind extends AnyKind> = EntityState<TKind['machine']> & {
-  /** Grows with each new record, within one life of the key. */
+  /**
+   * Increases with each stored change. It starts again if the entity is deleted and created anew.
+   */
   readonly revision: number;
 };
 
@@ -97,13 +111,15 @@ export interface Entity<TKind extends AnyKind>
     options?: EntityAskOptions,
   ): Promise<Answer<EventOf<TKind>, { readonly type: TType }>>;
   /**
-   * Resolves when the event is stored. It runs later, once; if it is refused, it is a dead letter.
+   * Stores an event in the entity's inbox, and resolves when it is stored. The event runs later,
+   * exactly once. If the entity refuses it, it becomes a dead letter.
    *
    * @throws EntityError, TransactionError
    */
   post(event: Question<EventOf<TKind>>, options?: PostOptions): Promise<void>;
   /**
-   * A page of the steps, oldest first. The last page is empty. Does not start the entity.
+   * Reads a page of the entity's transitions, oldest first. An empty page marks the end. The entity
+   * is not woken.
    *
    * @throws InvalidEntityOptionError for a kind without `history`; EntityError
    */
@@ -117,47 +133,54 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
 
 export interface PostOptions extends CreateOptions, EntityAskOptions {}
 
-/** Of `node:sqlite`, `better-sqlite3` or `libsql`. */
+/** An open database of `node:sqlite`, `better-sqlite3` or `libsql`. */
 interface SqliteDatabase {
   prepare(sql: string): unknown;
 }
 
-/** All given conditions must hold. */
+/** The conditions of `list` and `count`. An entity matches if it meets all that are given. */
 export interface Filter<TKind extends AnyKind> {
-  /** A state with its children, or any of several states. */
+  /** Only entities in this state, or in any of these states. A state includes its child states. */
   readonly in?: StatePath<TKind['machine']> | readonly StatePath<TKind['machine']>[];
-  /** Equal values of `index`. `undefined` is refused: it must not list all customers. */
+  /**
+   * Only entities whose `index` values equal these. `undefined` is refused as a value, so that a
+   * missing customer id, for example, cannot list the entities of all customers.
+   */
   readonly where?: [keyof IndexOf<TKind>] extends [never] ? never : Partial<IndexOf<TKind>>;
-  /** `halted` includes unreadable entities. */
+  /** Only entities with this status. `halted` includes unreadable entities. */
   readonly status?: 'active' | 'done' | 'halted';
-  /** The state has not changed for this time. */
+  /** Only entities that have been in their current state for at least this long. */
   readonly olderThanMs?: number;
 }
 
 export interface Page<TPosition> {
-  /** The `key` or `seq` of the last item of the page before. */
+  /** Starts after this item: the `key` or `seq` of the last item on the previous page. */
   readonly after?: TPosition | undefined;
-  /** Default: 100. At most 1,000. */
+  /** The maximum number of items on the page. Default: 100. At most 1,000. */
   readonly limit?: number | undefined;
 }
 
 export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
   readonly key: string;
-  /** When `value` last changed. */
+  /** When the entity entered its current state. */
   readonly since: Date;
 };
 
-/** A step with nothing hidden, and the context that was stored with it. */
+/**
+ * A transition as a feed's handler gets it: with no field redacted, and with the context that was
+ * stored with it.
+ */
 export type FeedEntry<TKind extends AnyKind> = HistoryEntry<TKind> & {
   readonly context: SnapshotFrom<TKind['machine']> extends { context: infer T } ? T : never;
 };
 
 export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'> {
-  /** Starts nothing. */
+  /** Returns a reference to the entity with this key. It neither creates nor wakes the entity. */
   get(key: string): Entity<TKind>;
   /**
-   * Resolves when the first state is stored. A repetition with an equal input does nothing.
-   * With `tx` it resolves when the creation is stored, and a refusal is a dead letter.
+   * Creates an entity, and resolves when its first state is stored. Repeating the call with an
+   * equal input does nothing. With `tx`, it resolves once the request is inserted in that
+   * transaction, and a later refusal becomes a dead letter.
    *
    * @throws EntityError, with the reason `exists` for another input
    */
@@ -168,17 +191,23 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
       : [input: InputFrom<TKind['machine']>, options?: CreateOptions]
   ): Promise<Entity<TKind>>;
   /**
-   * A page of stored entities, by the UTF-8 bytes of their keys. Only the last page is short. It
-   * has each answered event, and wakes no entity.
+   * Lists a page of stored entities, ordered by the UTF-8 bytes of their keys. Only the last page
+   * is shorter than `limit`. The result reflects every event that has been answered, and no entity
+   * is woken.
    *
    * @throws InvalidEntityOptionError; EntityError, `outdated` where old records could be missed
    */
   list(query?: Filter<TKind> & Page<string>, options?: AskOptions): Promise<Listed<TKind>[]>;
-  /** The number of entities on all pages of `list`. @throws the errors of `list` */
+  /**
+   * Counts the entities that match the filter.
+   *
+   * @throws the errors of `list`
+   */
   count(filter?: Filter<TKind>, options?: AskOptions): Promise<number>;
   /**
-   * Passes each step to `handle`, in order for each entity. `tx` also removes the step, so what
-   * `handle` writes there is written once. A step that throws is tried again.
+   * Passes each transition to `handle`, in order for each entity. The transaction `tx` also removes
+   * the transition from the feed, so what `handle` writes in it is written exactly once. If
+   * `handle` throws, the transition is retried.
    *
    * @throws InvalidEntityOptionError for a name that is not in `feeds`
    */
@@ -188,7 +217,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
     options?: FeedOptions,
   ): Feed;
   /**
-   * Ends a feed that the kind no longer declares, and resolves to the number of removed steps.
+   * Deletes a feed that the kind no longer declares, and resolves to the number of waiting
+   * transitions that were removed.
    *
    * @throws InvalidEntityOptionError, EntityError
    */
@@ -199,7 +229,8 @@ const services = new WeakMap<Actors, EntityService>();
 
 /**
  * Serves a kind, in the store of `Cluster.start` or in its own `store`. Each entity runs on exactly
- * one node, and gets events from any node, by its key. A guest only asks.
+ * one node, and gets events from any node, by its key. On a guest, the call serves nothing, and
+ * only gives access to the entities of other nodes.
  *
  * @throws InvalidEntityOptionError
  */
@@ -208,12 +239,15 @@ export function entities<TKind extends AnyKind>(
   kind: 0 extends 1 & TKind ? never : TKind & { readonly store?: never },
   options?: ServeOptions,
 ): EntitiesOf<TKind>;
-/** Only asks, and needs only the type: `entities<typeof orderKind>(c, { name: 'orders' })`. */
+/**
+ * Gives access to a kind that other nodes serve. It needs only the kind's type: `entities<typeof
+ * orderKind>(c, { name: 'orders' })`.
+ */
 export function entities<TKind extends AnyKind = never>(
   cluster: EntityCluster,
   options: [TKind] extends [never] ? never : { readonly name: TKind['name']; store?: never },
 ): Omit<EntitiesOf<TKind>, 'feed'>;
-/** Only asks, with the types of a machine or without types. */
+/** Gives access to entities that other nodes serve, typed by their machine or untyped. */
 export function entities<TMachine extends AnyActorLogic>(
   cluster: EntityCluster,
   options: { readonly name: string; machine?: undefined; store?: undefined } & NoKind,
@@ -240,7 +274,8 @@ export function entities(
   if (!isKind(given)) checkEntityOptions(given, isGuest);
   const service = serviceOf(cluster);
   const started = serve(service, given, serving);
-  // Without an `await`, the first event reports the failure.
+  // Avoid an unhandled rejection if the application never awaits `started`. Its first event then
+  // fails with the same error.
   started.catch(() => {});
   const { name } = given;
   // With `ifServed: 'keep'`, the node may serve an earlier definition.

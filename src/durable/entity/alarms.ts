@@ -10,10 +10,11 @@ import type { Waking } from './waking.ts';
 
 /** The interval between polls for due entities. Each poll looks two intervals ahead. */
 const POLL_MS = 60_000;
-/** The most entities that one statement of a poll returns. */
+/** The maximum number of due entities that one statement of a poll returns. */
 const PAGE = 5_000;
 /**
- * Limits the timers, about 300 bytes each. Beyond it, the next poll runs when the last one fires.
+ * Maximum number of timers that one poll sets, at about 300 bytes each. If more entities are due,
+ * the next poll runs when the last timer fires.
  */
 const MAX_TIMERS = 10_000;
 /** The delay before polling again after a failure, or when some entities had to be left out. */
@@ -47,7 +48,10 @@ export class Alarms {
     this.#nextPoll = new Alarm(clock, () => this.look());
   }
 
-  /** Starts watching a shard that this node has acquired, or keeps after all. */
+  /**
+   * Starts watching a shard for due entities: after this node has acquired it, or after its
+   * hand-over was cancelled.
+   */
   add(kind: string, shard: number): void {
     const id = idOf(kind, shard);
     this.#shards.set(id, { kind, shard });
@@ -67,7 +71,7 @@ export class Alarms {
   /** Sets a timer that wakes the entity at `due`, in milliseconds since 1970. */
   set(kind: string, shard: number, key: string, due: number): void {
     const waitMs = Math.max(0, due - this.#clock.wallNow());
-    // A later poll finds due times that are further away.
+    // Set no timer for a due time that is far away, since a later poll finds it.
     if (waitMs > 2 * POLL_MS || !this.#shards.has(idOf(kind, shard))) return;
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const fire = () => {

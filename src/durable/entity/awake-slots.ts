@@ -1,12 +1,15 @@
 /**
  * Enforces `maxAwake` for one kind. It tracks which entities hold a slot, which wait for one, and
- * which are idle and could be passivated to free theirs.
+ * which are idle and could be unloaded to free theirs.
  */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
 import type { Entity } from './entity.ts';
 
-/** A longer wait for a slot is reported. Short waits are the purpose of `maxAwake`. */
+/**
+ * An entity that waits longer than this for a slot is reported. Short waits are normal under
+ * `maxAwake`.
+ */
 const REPORT_AFTER_MS = 60_000;
 
 export class AwakeSlots {
@@ -22,8 +25,8 @@ export class AwakeSlots {
 
   /**
    * `report` is called for the first entity that waits too long, and not again until the queue has
-   * emptied. Such a wait is otherwise invisible: in the store, a waiting entity's unfinished work
-   * looks like running work, and hides its delays.
+   * emptied. Such a wait shows up nowhere else: in the store, a waiting entity with unfinished work
+   * looks like a running one, and its overdue delays are not visible.
    */
   constructor(max: number, clock: Clock, report: (entity: Entity) => void) {
     this.#max = max;

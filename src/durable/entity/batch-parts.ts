@@ -22,12 +22,17 @@ export class BatchParts implements Parts {
   readonly refusedCalls: RefusedCall[] = [];
   /** The dead letters to report once the write has succeeded. */
   readonly deadLetters: { readonly event: unknown; readonly refusal: Refusal }[] = [];
-  /** The hash of the input, if this batch creates the entity. It is stored in the `Envelope`. */
+  /**
+   * The hash of the input, if this batch creates the entity. It is stored with the record, to
+   * recognise a repeated `create`.
+   */
   inputPrint: string | null = null;
   /** Maps the row id of an entry in `refused` to its request id, if it has one. */
   #refusedIds: Map<number, string> | null = null;
 
-  /** Adds a persistent receipt. Its expiry is set when it is stored. */
+  /**
+   * Adds a receipt (a stored reply) that outlasts its call. Its expiry is set when it is stored.
+   */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
   }

@@ -21,16 +21,22 @@ import type { Settlement } from './settlement.ts';
 import type { Parts, StoredEntity } from './stored-entity.ts';
 
 export class Batch implements Settlement {
-  /** One for each entry, in the order of the queue. */
+  /** What each entry's caller gets after the write, in the order of the queue. */
   readonly verdicts: Verdict[] = [];
   readonly parts = new BatchParts();
   readonly dispatcher: Dispatcher;
   readonly entity: string;
   readonly kind: Settlement['kind'];
   readonly host: EntityHost;
-  /** The traces of messages, and whether each message was refused. They end with the write. */
+  /**
+   * The trace span of each inbox message, and whether the message was refused. The spans end when
+   * the write has succeeded.
+   */
   readonly #traces: (readonly [Work, boolean])[] = [];
-  /** True if so many refused calls have piled up in memory that they get a write of their own. */
+  /**
+   * True if so many refusals of calls wait in memory that they must be written, even if the record
+   * is unchanged.
+   */
   readonly #storesRefusals: boolean;
 
   constructor(
@@ -47,7 +53,7 @@ export class Batch implements Settlement {
     this.#storesRefusals = host.refusals.needWrite(record.id);
   }
 
-  /** Null while the entity does not exist. */
+  /** The entity's running machine. Null while the entity does not exist. */
   get execution(): Execution | null {
     return this.dispatcher.execution;
   }
@@ -59,7 +65,9 @@ export class Batch implements Settlement {
     return ran.length + refused.length + receipts.length > 0;
   }
 
-  /** Runs the next entry. If that makes the execution invalid, the batch must be discarded. */
+  /**
+   * Runs the next entry. If the machine throws and is left invalid, the batch must be discarded.
+   */
   add(entry: Entry): void {
     const { request } = entry;
     if (request.type === 'event') return void this.verdicts.push(this.#addCall(entry, request));
@@ -117,8 +125,8 @@ export class Batch implements Settlement {
   }
 
   /**
-   * The batch is stored: its entries leave the queue, and their callers get their outcomes. Returns
-   * the entries that still wait for a reply.
+   * Called once the batch is stored. Removes its entries from the queue, and gives their callers
+   * their outcomes. Returns the entries that still wait for the machine's reply.
    */
   commit(queue: Queue, written: Written | null): readonly Entry[] {
     const entries = queue.take(this.verdicts.length);
@@ -132,13 +140,16 @@ export class Batch implements Settlement {
     this.reportDeadLetters('no');
     for (const [work, hasFailed] of this.#traces) work.end(hasFailed);
     if (written === null) this.#notify(waiting);
-    // Without a write, the refusals of calls stay in memory until the entity's next one.
+    // If nothing was written, keep the refusals of calls in memory until the entity's next write.
     const unstored = written === null && !this.hasParts ? this.parts.refusedCalls : [];
     for (const call of unstored) this.host.refusals.add(this.entity, call);
     return waiting;
   }
 
-  /** `delivered` is `maybe` if the write is in doubt. If it was lost, the messages run again. */
+  /**
+   * Reports the batch's dead letters. `delivered` is `maybe` if it is unknown whether the write
+   * succeeded. If it did not, the messages run again.
+   */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
     for (const { event, refusal } of this.parts.deadLetters) {
@@ -153,7 +164,10 @@ export class Batch implements Settlement {
     this.#notify(waiting);
   }
 
-  /** Gives waiting callers the explanation that they will report if they time out. */
+  /**
+   * Tells each caller that still waits for a reply where the machine keeps its `replyTo`. If the
+   * call times out, its error includes this explanation.
+   */
   #notify(waiting: readonly Entry[]): void {
     let paths: ReadonlyMap<string, string> | undefined;
     for (const { request, caller } of waiting) {

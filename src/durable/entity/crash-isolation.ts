@@ -1,7 +1,8 @@
 /**
- * Crash-loop isolation: finds the entity whose work kills its process. An external kill looks the
- * same, and some invocations are always running, so every entity with recovered work is a suspect.
- * A node runs its suspects in ever smaller groups, until only one can be the cause.
+ * Crash-loop isolation: finds the entity whose work kills its process. A crash looks the same as a
+ * kill from outside, and some invocations are always running. So every entity whose work a dead
+ * process left unfinished is a suspect. After each further crash, a node runs its suspects in
+ * smaller groups, until only one can be the cause.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
@@ -9,10 +10,16 @@ import { Deferred } from '../support/deferred.ts';
 /** How many suspects may run together, indexed by the number of attempts that each has had. */
 const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
-/** After this many attempts, the work has killed its process twice while no other suspect ran. */
+/**
+ * An entity is quarantined after this many attempts. By then its work has killed a process twice
+ * while no other suspect was running.
+ */
 export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
-/** A suspect is cleared if its process survives this long. Queued suspects wait until then. */
+/**
+ * A suspect is cleared if the process survives this long after starting its work. Queued suspects
+ * wait until then.
+ */
 const SURVIVAL_MS = 3_000;
 
 interface Slot {
@@ -24,7 +31,10 @@ interface Slot {
 export class CrashIsolation {
   /** The suspects that wait to run, in arrival order. */
   readonly #waiting = new Set<Slot>();
-  /** The capacity in use, from 0 to 1. The shares are powers of two, so the sum is exact. */
+  /**
+   * The capacity in use, from 0 to 1. Each suspect takes 1 divided by its group size. These shares
+   * are powers of two, so the sum is exact.
+   */
   #taken = 0;
 
   /**
@@ -60,28 +70,32 @@ interface Activity {
   readonly isFinished: boolean;
 }
 
-/** Matches any code. It is used when the names were lost because the entity was unloaded. */
+/**
+ * Stands for any invoked code in `#awaited`. It is used when the real names are unknown, because
+ * the entity was unloaded in between.
+ */
 const ANY_CODE = '';
 
 /**
- * Counts one entity's attempts at work that another process left unfinished. A timeout or a step's
- * concurrency limit may keep that work from running. The count is then suspended, and stored as a
- * negative number, until the work starts.
+ * Counts one entity's attempts at work that another process left unfinished. That work may be
+ * postponed: a timeout may stop it, or a step's concurrency limit may keep it waiting. The count is
+ * then suspended, and stored as a negative number, until the work starts.
  */
 export class Suspect {
-  /** True until the entity has checked whether it has recovered work. */
+  /** True until the entity has checked whether an earlier process left work unfinished. */
   isUntried = true;
   /** The number of attempts, including the current one; 0 while no attempt is running. */
   attempts = 0;
-  /** The attempts during which the process died; 0 if the entity is not a suspect. */
+  /** The number of attempts during which the process died; 0 if the entity is not a suspect. */
   deaths = 0;
   readonly #isolation: CrashIsolation;
   readonly #clock: Clock;
   readonly #passed: () => void;
-  /** The names of the postponed code whose start resumes the count. */
+  /** The names of the invoked code that has been postponed. When one starts, the count resumes. */
   #awaited: readonly string[] = [];
   /**
-   * The current attempt has started postponed code. If that code stops, the process survived it.
+   * True if the current attempt has started postponed code. If that code ends, the process has
+   * survived it.
    */
   #isRetry = false;
   #slot: Slot | null = null;
@@ -95,13 +109,17 @@ export class Suspect {
   }
 
   /**
-   * True if no other suspect runs. Each event then gets its own write, to show how far work got.
+   * True if no other suspect may run beside this one. Each event then gets its own write, so that
+   * the store shows which one was running in a crash.
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;
   }
 
-  /** Sets the count to the one that the first read found in the store. */
+  /**
+   * Sets the count of attempts to the one that was read from the store. A negative count is one
+   * that was suspended.
+   */
   found(count: number): void {
     this.deaths = Math.abs(count);
     this.#awaited = count < 0 ? [ANY_CODE] : [];
@@ -109,8 +127,8 @@ export class Suspect {
   }
 
   /**
-   * Waits for a slot, then calls `count` to store the attempt. `crashes` must be below
-   * `MAX_ATTEMPTS`. `onFirstWaiter` is passed to `CrashIsolation.enter`.
+   * Begins an attempt: waits for a slot, then calls `count` to store the new number of attempts.
+   * `deaths` must be below `MAX_ATTEMPTS`. `onFirstWaiter` is passed to `CrashIsolation.enter`.
    */
   async begin(
     count: (attempts: number) => Promise<void>,
@@ -130,7 +148,7 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
-    // Recovered work proves that a process died, even if no attempt was counted for it.
+    // Unfinished work proves that at least one process died, even if no attempt was counted for it.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
@@ -138,7 +156,10 @@ export class Suspect {
     }, SURVIVAL_MS);
   }
 
-  /** Whether `starting` includes postponed code, whose start counts as a new attempt. */
+  /**
+   * Whether any of the code that is `starting` had been postponed. Its start counts as a new
+   * attempt.
+   */
   retries(activity: Activity, starting: readonly string[]): boolean {
     this.#await(activity);
     const isStarting = (name: string) =>
@@ -155,15 +176,19 @@ export class Suspect {
   }
 
   /**
-   * Lowers the count because messages have run, so they did not cause the earlier crashes. An
-   * entity that runs alone stays alone, since the fatal message may be one of the next.
+   * Lowers the count of attempts after inbox messages have run, since those cannot have caused the
+   * earlier crashes. An entity that runs alone stays alone, because the fatal message may be one of
+   * the next.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
     this.attempts = this.isAlone ? MAX_ATTEMPTS - 1 : 1;
   }
 
-  /** The count for the next write. `hasRows` is true if more inbox rows wait behind that write. */
+  /**
+   * The count of attempts to store in the next write. `hasRows` is true if more inbox rows wait
+   * behind that write.
+   */
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;
     if (activity) this.#await(activity);
@@ -171,7 +196,7 @@ export class Suspect {
     return this.#awaited.length > 0 && activity?.isFinished === false ? -this.deaths : 0;
   }
 
-  /** Called after a write has stored this count. */
+  /** Called after a write has stored `count`. Unless the count is positive, the attempt is over. */
   stored(count: number): void {
     if (count > 0) return;
     this.clear();

@@ -1,8 +1,8 @@
 import type { ReplyTo } from '../../actors/association/reply-to.ts';
 
 /**
- * The requests that an entity has delegated to ordinary actors. Their `replyTo` references point to
- * this process, so the entity stays loaded until each is answered or has expired.
+ * Tracks the requests whose `replyTo` an entity has passed to an ordinary actor. Those references
+ * point to this process, so the entity stays loaded until each request is answered or has expired.
  */
 export class DelegatedRequests {
   /**

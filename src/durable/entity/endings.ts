@@ -1,6 +1,7 @@
 /**
- * The last rows of entities that have just finished, for kinds that forget them at once. A call of
- * `result()` may be between two requests at that moment, or on its way to a new owner.
+ * Keeps the last rows of entities that have just finished, for kinds with a very short
+ * `forgetAfterMs`. A caller of `result()` may be between two polls when the entity is deleted, or
+ * on its way to a new owner, and would otherwise miss the output.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
@@ -36,7 +37,7 @@ export class Endings {
     return ending && this.#clock.now() < ending.until ? ending : undefined;
   }
 
-  /** A call of `forget` erases the output, too. */
+  /** Removes an entity's entry. Called for `forget`, which must erase the output, too. */
   erase(kind: string, key: string): void {
     this.#rows.delete(`${kind}/${key}`);
   }

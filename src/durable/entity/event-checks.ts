@@ -45,7 +45,8 @@ export function passSchema(schema: StandardSchema, event: EventObject): EventObj
  * on purpose, so it returns an error only if the type looks like a typo of a `known` one.
  */
 export function misspeltFirst(type: string, known: readonly string[]): NotDurableError | null {
-  // The type is untrusted input, and comparing takes longer with its length, so bound the length.
+  // Compare only with known types that are at least half as long. The type is untrusted input, and
+  // the time for a comparison grows with its length.
   const alike = known.filter((each) => type.length <= 2 * each.length);
   const letters = (word: string) => [...word].sort().join('');
   const meant = nearest(type, alike) ?? alike.find((each) => letters(each) === letters(type));

@@ -22,7 +22,10 @@ export interface Expected {
   readonly wholeContext?: unknown;
 }
 
-/** `false` never matches, so the caller can only get the stored reply for its idempotency key. */
+/**
+ * A precondition for an event. `false` never matches, so the event cannot run, and the caller can
+ * only get the reply that is stored for its idempotency key.
+ */
 export type Expectation = Expected | false;
 
 /** Whether the entity matches `expected`. `execution` is null if the entity does not exist. */

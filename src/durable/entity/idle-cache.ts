@@ -1,16 +1,22 @@
 /**
- * The idle entities of a node, which stay loaded only to save a read. Beyond the byte budget the
- * least recently used ones are passivated. No call ever waits for that.
+ * Tracks the idle entities of a node, which stay in memory only to save a read. Beyond the byte
+ * budget, the least recently used ones are unloaded. No call ever waits for that.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
 
 interface Idle {
-  /** Passivates the entity, unless it has work again. It is then added anew when it is idle. */
+  /**
+   * Unloads the entity, unless it has work again. In that case it is added to the cache again when
+   * it is next idle.
+   */
   trySleep(): boolean;
 }
 
-/** A simulation has no heap limit, so that its runs do not depend on the machine. */
+/**
+ * The default size of the cache in bytes. A simulation passes no heap limit, so that its runs do
+ * not depend on the computer.
+ */
 export function defaultBudget(heapLimitBytes = Number.POSITIVE_INFINITY): number {
   return Math.min(DURABLE.idleCacheBytes, Math.floor(heapLimitBytes * DURABLE.idleCacheShare));
 }

@@ -18,9 +18,15 @@ import type { Waking } from './waking.ts';
 /** The poll interval doubles from the minimum to the maximum, so an idle node rarely queries. */
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
-/** Polls take at most this share of the time. They are slow while a backup holds a snapshot. */
+/**
+ * Polls may take at most this fraction of the time. They can be slow while a database backup holds
+ * an old snapshot.
+ */
 const POLLING_SHARE = 1 / 5;
-/** The interval between polls of parked rows, whose entity a `retry` may have resumed meanwhile. */
+/**
+ * The interval between polls that include parked rows: the messages of halted entities, which other
+ * polls skip. A `retry` may have resumed their entity meanwhile.
+ */
 const SWEEP_MS = 60_000;
 /** The most keys that one statement returns. */
 const PAGE = 1_000;
@@ -49,8 +55,8 @@ export class InboxPoll {
   #cooldownUntil = 0;
   #sweepsAt = 0;
   /**
-   * Set after acquiring shards: this node's machine may read records that the last owner's could
-   * not.
+   * True after this node has acquired shards. The next poll then also wakes unreadable entities,
+   * because this node's machine may read records that the last owner's could not.
    */
   #isFresh = false;
   /** The kinds whose poll resumes once their wake queue has room again. */
@@ -71,7 +77,9 @@ export class InboxPoll {
     if (!this.#isPolling) this.#schedule(COALESCE_MS);
   }
 
-  /** Polls soon, including the parked rows, because this node has acquired a shard. */
+  /**
+   * Polls soon, including the messages of halted entities, because this node has acquired a shard.
+   */
   gained(): void {
     this.#isFresh = true;
     this.soon();
@@ -102,7 +110,7 @@ export class InboxPoll {
       if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))], packed);
       this.#intervalMs = Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
     } catch {
-      // The store's health monitor reports a lasting failure.
+      // Just poll again soon. The store's health monitor reports a lasting failure.
       this.#isFresh ||= isFresh;
       this.#intervalMs = MIN_INTERVAL_MS;
     }
@@ -141,7 +149,10 @@ export class InboxPoll {
     this.soon();
   }
 
-  /** Parks the messages of halted entities, so that only the infrequent sweep reads them. */
+  /**
+   * Marks the messages of halted entities as parked, so that only one poll per `SWEEP_MS` reads
+   * them.
+   */
   async #park(kind: string, cursors: readonly InboxPosition[]): Promise<void> {
     let parked: number = cursors.length === 0 ? 0 : DURABLE.maxCleaned;
     while (parked >= DURABLE.maxCleaned && !this.#isStopped) {

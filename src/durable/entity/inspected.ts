@@ -1,6 +1,7 @@
 /**
- * What an XState inspector gets of an entity: copies without secrets. An inspector sends what it
- * gets to another process, and must not reach the actors, which run only through their queue.
+ * What an XState inspector gets of an entity: copies of its events and actors, with secrets
+ * redacted. Inspectors send what they get to another process. They must not reach the real actors
+ * either, because those may run only through the entity's queue.
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -30,7 +31,10 @@ class Redactor {
     this.#isSecret = isSecret;
   }
 
-  /** Copies only known fields, since a later XState may add fields that hold secrets. */
+  /**
+   * Copies an inspection event. Only known fields are copied, since a later XState may add fields
+   * that hold secrets.
+   */
   inspectionEvent(original: InspectionEvent): InspectionEvent {
     const { type, rootId, actorRef } = original;
     const copy = {
@@ -63,7 +67,8 @@ class Redactor {
     if (known) return known;
     const real = actor as AnyActorRef;
     const definition = () => this.#definition(logicOf(real)?.config);
-    // XState announces an actor before it has its snapshot, and the executor may then rename it.
+    // Read the id and snapshot lazily. XState announces an actor before it has its snapshot, and
+    // the executor may change its id afterwards.
     const copy = {
       sessionId: real.sessionId,
       get id() {
@@ -83,7 +88,10 @@ class Redactor {
     return copy;
   }
 
-  /** State names are not redacted, even if they look like the names of secrets. */
+  /**
+   * Copies a snapshot with its data redacted. State names are kept, even if they look like the
+   * names of secrets.
+   */
   #snapshot(snapshot: unknown): unknown {
     if (snapshot === undefined) return undefined;
     const { status, value, tags, context, input, output, error, step } = fieldsOf(snapshot);

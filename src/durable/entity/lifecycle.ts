@@ -25,11 +25,11 @@ export const LIFECYCLE = {
     failed: 'backingOff',
   },
   /**
-   * Crash-loop isolation: the store counts an attempt before another process's unfinished work
-   * runs.
+   * Waits for crash-loop isolation, and stores an attempt count, before running work that another
+   * process left unfinished.
    */
   isolating: { admitted: 'running', mustHalt: 'halting', failed: 'backingOff' },
-  /** Runs the machine's own work and the first requests of the queue, in memory. */
+  /** Runs the machine's due work and the first requests of the queue, in memory. */
   running: {
     mustRead: 'reading',
     recovered: 'isolating',
@@ -57,7 +57,7 @@ export const LIFECYCLE = {
   },
   haltedIdle: { woken: 'reading' },
   backingOff: { elapsed: 'reading' },
-  /** The entity is passivated, or another node serves it. Any state may end here at once. */
+  /** The entity is unloaded, or another node serves it. Every state can go here directly. */
   gone: {},
 } as const;
 

@@ -13,42 +13,50 @@ export interface RunFacts {
   readonly record: 'missing' | 'present' | 'expired';
   /** The key is in `keepAwake`, and its machine has not failed to start. */
   readonly startsByItself: boolean;
-  /** The delays that were due before the first entry have been run in this pass. */
+  /** True once this pass has fired the delays that were due before the first queued entry. */
   readonly hasRunDelays: boolean;
-  /** Crash-loop isolation wants a write for each event. */
+  /** True if the entity runs alone in crash-loop isolation, where each event gets its own write. */
   readonly isIsolated: boolean;
-  /** Null while the machine is not in memory. */
+  /** Facts about the running machine. Null while it is not in memory. */
   readonly machine: MachineFacts | null;
   /** The head of the queue; null if it is empty. */
   readonly first: EntryFacts | null;
 }
 
 export interface MachineFacts {
-  /** It has thrown, or has produced a value that cannot be stored. */
+  /** The machine has thrown, or has produced a value that cannot be stored. */
   readonly isInvalid: boolean;
-  /** It takes no more input, because `retry` is about to restart it. */
+  /** The machine takes no more input, because `retry` is about to restart it. */
   readonly isRestarting: boolean;
-  /** Its state has changed, or effects have run, since the last write. */
+  /** The machine's state has changed, or effects have run, since the last write. */
   readonly hasUnstoredWork: boolean;
-  /** One of its writes has succeeded, so its effects have started. */
+  /** A write of this machine has succeeded since it was loaded, so its effects have started. */
   readonly hasActed: boolean;
-  /** The record that it was restored from has actions that have yet to run. */
+  /** The record from which the machine was restored has actions that have yet to run. */
   readonly hasRecoveredActions: boolean;
-  /** More delays were due before the first entry than one write takes. */
+  /**
+   * Some delays that were due before the first entry have yet to fire, because one write takes only
+   * a limited number.
+   */
   readonly hasDueDelays: boolean;
 }
 
 export interface EntryFacts {
   readonly type: Request['type'];
-  /** It stands for unread inbox rows, or may have a receipt that has not been looked up. */
+  /**
+   * The entry needs a read of the store first: it is a placeholder for unread inbox rows, or it may
+   * have a stored reply that has not been looked up.
+   */
   readonly needsRead: boolean;
-  /** It may be the reason why a write was refused. */
+  /** The entry may be the reason why a write was refused, so it must run alone. */
   readonly isSuspect: boolean;
-  /** The machine's own work has already been stored for its sake. */
+  /**
+   * The machine's pending changes have already been written once, so that this entry can run alone.
+   */
   readonly hasWaited: boolean;
 }
 
-/** These prepare the machine. */
+/** The actions that only prepare the machine. Another action is chosen after each of them. */
 type Preparation = 'restore' | 'start' | 'runDelays';
 
 export type RunAction =
@@ -59,12 +67,12 @@ export type RunAction =
   | 'reload'
   | 'read'
   | 'forget'
-  /** Halt, since the machine's own work has failed. */
+  /** Halt the entity, because the machine has failed in work that no queued event caused. */
   | 'halt'
   | 'restart'
-  /** Store what the machine has done by itself, if anything. */
+  /** Store what the machine has done without an event from the queue, if anything. */
   | 'storeOwnWork'
-  /** The same, so that the first entry gets a write of its own afterwards. */
+  /** Store the machine's pending changes now, so that the first entry gets a write of its own. */
   | 'flush'
   | 'finishRetry'
   | 'runOne'
@@ -73,7 +81,8 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // The caller of a `retry` has given up. The work must not continue without its repair.
+  // The record is still halted, so the caller of a `retry` has given up. Drop the machine, which
+  // must not continue without that caller's repair.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -90,9 +99,13 @@ export function nextAction(facts: RunFacts): RunAction {
   return runsAlone || facts.isIsolated ? 'runOne' : 'runBatch';
 }
 
-/** An entry waits for one write only, since a machine may produce new work without end. */
+/**
+ * Whether the machine's pending changes must be written before this entry runs. An entry normally
+ * waits for one such write only, since a machine may produce new work without end.
+ */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // If that write failed, a `retry` has started no work, and a `forget` would drop stored actions.
+  // Wait again if that write failed. Otherwise a `retry` would finish without having started any
+  // work, and a `forget` would drop stored actions that have not run.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

@@ -38,15 +38,16 @@ export interface EventRequest {
   /** Who caused the event, for the history. */
   readonly by?: string | undefined;
   /**
-   * The state that a web request expects. With it the machine also gets `by` in the event, and a
-   * finished entity refuses the request.
+   * The state that a web request expects the entity to have. If this is set, the machine also gets
+   * `by` in the event, and a finished entity refuses the request.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
   /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
   /**
-   * The ids of earlier requests whose replies the caller has received, so their receipts can go.
+   * The ids of earlier requests whose replies the caller has received. Their stored replies
+   * (receipts) can be deleted.
    */
   readonly acknowledged: readonly string[];
 }
@@ -54,7 +55,7 @@ export interface EventRequest {
 /** An administrative command for an entity, from the application or an operator. */
 export type AdminCommand =
   | { readonly type: 'forget' }
-  /** The reply says whether the retry had an effect. */
+  /** Resumes a halted entity. The reply says whether the retry had an effect. */
   | {
       readonly type: 'retry';
       /** Running invocations are aborted and started again. */
@@ -90,7 +91,10 @@ export interface Caller {
 
 export class Entry {
   readonly request: Request;
-  /** Null for the entity's own entries, and once the caller has its outcome. */
+  /**
+   * The caller that waits for this entry. Null for entries without one, such as inbox rows, and
+   * once the caller has its outcome.
+   */
   caller: Caller | null;
   /** A copy of `Caller.isRepeated`, which is still needed after the caller has its outcome. */
   readonly isRepeated: boolean;
@@ -99,12 +103,18 @@ export class Entry {
   /** Whether the store has the event. */
   delivered: Delivered = 'no';
   /**
-   * Set if the entry has made an execution invalid. It is then not run again on the same record.
+   * Set if the machine threw on this entry. The entry is then refused instead of being run again on
+   * the same record.
    */
   refusal: Refusal | null = null;
-  /** The entry or the entity's own work has made a write fail, so each gets a write of its own. */
+  /**
+   * True if a write failed that held both this entry and other changes of the machine. Each then
+   * gets a write of its own, to find the cause.
+   */
   isSuspect = false;
-  /** The entity's own work was stored first, for an entry that runs alone. */
+  /**
+   * True once the machine's pending changes were written first, so that this entry can run alone.
+   */
   hasWaited = false;
   /** True once the entity has started to carry out this `retry`. */
   hasBegun = false;
@@ -133,7 +143,10 @@ const INBOX: Request = { type: 'inbox' };
 export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
-  /** Starts with an inbox placeholder, since a newly loaded entity reads its inbox first. */
+  /**
+   * The queued entries. The first is a placeholder for the inbox, which a newly loaded entity reads
+   * before anything else.
+   */
   #entries: Entry[] = [new Entry(INBOX, null, 0)];
   /** The requests whose events are stored and that wait for the machine's reply, by request id. */
   #open = new ExpiringMap<string, Entry[]>();
@@ -181,7 +194,10 @@ export class Queue {
     return this.#entries.splice(0, count);
   }
 
-  /** Called when the write in progress has failed. `isInDoubt`: the store may have it anyway. */
+  /**
+   * Called when the write in progress has failed. `isInDoubt` is true if the store may have applied
+   * it anyway.
+   */
   abort(isInDoubt: boolean): void {
     for (const entry of isInDoubt ? this.#entries.slice(0, this.inFlight) : []) {
       if (entry.delivered === 'no') entry.delivered = 'maybe';
@@ -197,7 +213,10 @@ export class Queue {
     this.#expectsRows = true;
   }
 
-  /** Whether the next read includes the inbox. If so, rows that arrive later need another read. */
+  /**
+   * Called before a read of the store. Returns true if that read must include the inbox, and then
+   * notes that rows which arrive later need another read.
+   */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
     if (isNext) this.#expectsRows = false;
@@ -211,7 +230,10 @@ export class Queue {
     if (hasMore) this.expectRows();
   }
 
-  /** Drops the queued rows, which stay in the inbox. With `isFirst` they are read again first. */
+  /**
+   * Removes the queued inbox rows from the queue; they stay in the store. With `isFirst`, a new
+   * read of the inbox is put at the head of the queue.
+   */
   dropRows(isFirst: boolean): void {
     this.#entries = this.#entries.filter((entry) => !isInboxEntry(entry));
     if (isFirst) this.#entries.unshift(new Entry(INBOX, null, 0));
@@ -241,8 +263,8 @@ export class Queue {
   }
 
   /**
-   * Requeues all requests when the store has a different record, which may have other inbox rows,
-   * receipts and refusals.
+   * Requeues all requests after a read has found a different record in the store. That record may
+   * come with other inbox rows, stored replies and refusals, so everything is decided again.
    */
   outdate(): void {
     for (const entry of this.#entries) {
@@ -263,7 +285,8 @@ export class Queue {
   // ---- ending requests without a write ----------------------------------------------------------
 
   /**
-   * Ends the queued requests that have a caller, and returns them. The entity's own entries stay.
+   * Ends the queued requests that have a caller, and returns them. Other entries, such as inbox
+   * rows, stay.
    */
   refuse(outcome: Outcome): readonly Entry[] {
     const refused = this.#entries.filter(({ caller }) => caller !== null);
@@ -287,7 +310,10 @@ export class Queue {
     this.refuse(outcome);
   }
 
-  /** Ends the requests whose callers have given up. `cause`: what the others wait for, if known. */
+  /**
+   * Ends the requests whose callers have given up. `cause` is what the requests are waiting for, if
+   * known; the remaining callers are notified of it.
+   */
   expire(now: number, cause: unknown): void {
     const isKept = (entry: Entry) => {
       if (!isGivenUp(entry, now)) return true;

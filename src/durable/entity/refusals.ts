@@ -1,7 +1,7 @@
 /**
- * Keeps refused calls in memory until their entity's next write stores them, so a refusal needs no
- * write of its own. It must be remembered, though: its reply may get lost while later calls change
- * the state, and the retried call must not then run after those.
+ * Keeps refused calls in memory until their entity's next write stores them, so that a refusal
+ * needs no write of its own. A refusal must be remembered because its reply may get lost. The
+ * caller then retries, and the call must not run after later calls have changed the state.
  */
 import { LRUCache } from 'lru-cache';
 import type { EntityErrorReason } from '../../errors/durable.ts';
@@ -10,10 +10,14 @@ import type { Refusal } from '../executor/execution.ts';
 import { isPersistent } from '../record/request-id.ts';
 import type { Entry } from './queue.ts';
 
-/** The limit per node, at about 200 bytes each. The next call usually acknowledges a refusal. */
+/**
+ * Maximum number of refusals in memory, at about 200 bytes each. Few are needed, because a caller's
+ * next call usually acknowledges its last refusal.
+ */
 const MAX_REFUSALS = 100_000;
 /**
- * The limit per entity, since one write carries them all. Only one that cannot write reaches it.
+ * Maximum number of refusals for one entity, since one write stores them all. Only an entity that
+ * cannot write reaches this limit.
  */
 const MAX_PER_ENTITY = 10_000;
 /** Once an entity has this many unstored refusals, they get a write of their own. */
@@ -27,7 +31,10 @@ export interface RefusedCall {
   readonly cause: string;
 }
 
-/** All entities of a store share one instance, since an entity may sleep between two calls. */
+/**
+ * The unstored refusals of all entities of a store. They are kept outside the entities, because an
+ * entity may be unloaded between two calls.
+ */
 export class Refusals {
   /** Keyed by `kind/key`, and then by call id. The cache is created on the first refusal. */
   #entities: LRUCache<string, Map<string, RefusedCall>> | null = null;
@@ -69,7 +76,8 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // A format 1 node resends its messages on purpose, so they are not refused from memory.
+    // Leave out the messages of a node of storage format 1. It resends a refused message on
+    // purpose, so the message must be decided again.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

@@ -1,5 +1,6 @@
 /**
- * Builds the replies and receipts of an entity's removal, so no caller hangs and no event repeats.
+ * Builds the replies and receipts that are written when an entity is deleted, so that no caller
+ * waits forever and no event runs twice.
  */
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -23,7 +24,10 @@ import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts'
 
 const EMPTY = new Uint8Array();
 
-/** `isErased` is true for `forget`, which also erases the stored replies, and false for expiry. */
+/**
+ * Builds what the write that deletes an entity must store. `isErased` is true for `forget`, which
+ * also erases the stored replies, and false for a deletion through `forgetAfterMs`.
+ */
 export function removalOf(
   assignment: EntityPlace,
   stored: StoredEntity,

@@ -23,7 +23,8 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // The receipt of an ask to a finished entity lacks the output, which the entity still has.
+      // A repeated ask to a finished entity must get the entity's output. The stored reply lacks
+      // it, so apply the ask again: the entity still has the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -36,11 +37,13 @@ export function settleCall(
     case 'forgotten':
       return failed('forgotten', 'yes', undefined);
     case 'created':
-      // With this receipt, a late copy of the request does not undo a `forget`.
+      // Record the request, so that a late duplicate of it does not create the entity again after a
+      // `forget`.
       decision.execution.asks.begin({ id, print, until, back: null });
       return id;
     case 'exists':
-      // A call with an idempotency key may be repeated after a `forget`, which it must not undo.
+      // Store a receipt for a call with an idempotency key. It may be repeated after a `forget`,
+      // and must not create the entity again.
       if (isPersistent(id)) parts.addReceipt(id, print, host.form.nothing);
       return DONE;
     case 'taken':
@@ -65,7 +68,8 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // This ask has created the entity. With a receipt, its retry does not create another one.
+  // This ask has created the entity, which finished at once. Store its reply, so that a retry does
+  // not create another entity.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -73,7 +77,8 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // A node of format 1 resends its message until it has stored the outcome.
+  // Store the refusal for a node of storage format 1, which resends its message until it has
+  // recorded the outcome.
   if (!isCreation && print === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -90,8 +95,9 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // A `forget` erases the answers of receipts. Where only the node has repeated the call, its
-  // caller would mistake that for the reply `undefined`. For a refusal, `print` has the reason.
+  // An empty reply was erased by a `forget`. If the caller's node retried the call by itself, the
+  // caller would mistake that for the reply `undefined`, so fail instead. For a refusal, `print`
+  // holds the reason.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);
@@ -106,7 +112,7 @@ function storedOutcome(
 ): Outcome {
   try {
     const { answer } = host.form.readReply(bytes);
-    // The node that stored this receipt may have died before it reported the dead letter.
+    // Report the dead letter again: the node that stored this reply may have died before it did so.
     if ('value' in answer && answer.isUnrun) {
       parts.deadLetters.push({ event, refusal: { reason: 'finished', cause: undefined } });
     }
@@ -116,7 +122,10 @@ function storedOutcome(
   }
 }
 
-/** A web request is refused by a finished entity, whatever the policy of its kind. */
+/**
+ * Whether a finished entity answers this ask with its output. It never does for a web request,
+ * which has `expect`, whatever the policy of its kind.
+ */
 function answersWithOutput({ kind }: Settlement, { expect }: EventRequest): boolean {
   return kind.policies.finishedEntity === 'answers_with_output' && expect === undefined;
 }

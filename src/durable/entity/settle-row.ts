@@ -26,7 +26,8 @@ export function settleRow(
   const { row, back } = received;
   if (decision.type === 'refused') {
     if (back) execution?.asks.drop(idOf(back));
-    // A node of format 1 resends its message until it has stored the outcome.
+    // Store the refusal for a node of storage format 1, which resends its message until it has
+    // recorded the outcome.
     if (id !== null && hash === null) {
       parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
     }
@@ -42,7 +43,8 @@ export function settleRow(
   const ask = execution?.asks.get(id);
   if (answer !== null) parts.messages.push(answerTo(back, answer));
   else if (ask) {
-    // The request is still open, and its reply goes to the sender of this copy.
+    // This is a duplicate of a request that still waits for its reply. Send that reply to the
+    // sender of the duplicate.
     ask.back = back;
     execution?.touch();
   }
@@ -72,8 +74,8 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
 }
 
 /**
- * The return addresses of `askEntity` in other fields of the event than `replyTo`. Without a reply
- * to the refusal, they could wait forever.
+ * The return addresses of the `askEntity` calls that the event carries in fields other than
+ * `replyTo`. They must be told of the refusal too, or they could wait forever.
  */
 function nestedInvocationsOf(
   { host }: Settlement,
@@ -91,7 +93,7 @@ function nestedInvocationsOf(
       host.form.readEvent(message.event, { placeOf: () => null, replyTo });
     }
   } catch {
-    // The row is being refused because it cannot be read.
+    // An unreadable row has no addresses to find. It is being refused for that very reason.
   }
   return found;
 }

@@ -1,4 +1,4 @@
-/** What settling a call and settling an inbox row have in common. */
+/** The state that `settle-call.ts` and `settle-row.ts` share while they handle one batch. */
 import { textOf } from '../../errors/short-text.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';

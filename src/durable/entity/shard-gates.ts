@@ -1,10 +1,13 @@
-/** The attempt gates of this node's shards. The gates of a kind that is stopping stay closed. */
+/**
+ * The `AttemptGate` of each of this node's shards, which decides whether attempts of steps may
+ * start there. The gates of a kind that is stopping stay closed.
+ */
 import type { Clock } from '../../ports.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
 
 export class ShardGates {
   readonly #clock: Clock;
-  /** By kind and shard. */
+  /** The gates, by kind and shard. */
   readonly #gates = new Map<string, Map<number, AttemptGate>>();
   readonly #stopping = new Set<string>();
 
@@ -22,23 +25,25 @@ export class ShardGates {
     return gate;
   }
 
-  /** The shard has another owner. */
+  /** Removes the gate of a shard that now has another owner. */
   remove(kind: string, shard: number): void {
     this.#gates.get(kind)?.delete(shard);
   }
 
-  /** The shard stays on this node after all. */
+  /** Opens the gate of a shard whose hand-over was cancelled, unless its kind is stopping. */
   reopen(kind: string, shard: number): void {
     if (!this.#stopping.has(kind)) this.#gates.get(kind)?.get(shard)?.open();
   }
 
-  /** No attempt of the kind starts on this node until `start`. */
+  /**
+   * Closes all gates of the kind, so that no attempt starts on this node until `start` is called.
+   */
   stop(kind: string): void {
     this.#stopping.add(kind);
     for (const gate of this.#gates.get(kind)?.values() ?? []) gate.close();
   }
 
-  /** The caller then reopens each of the kind's shards. */
+  /** Undoes `stop`. The caller must then call `reopen` for each of the kind's shards. */
   start(kind: string): void {
     this.#stopping.delete(kind);
   }

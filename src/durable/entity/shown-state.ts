@@ -9,10 +9,16 @@ import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
 import type { Row } from './stored-entity.ts';
 
-/** Limits the delayed events that each state for a reader lists. An entity may have thousands. */
+/**
+ * Maximum number of delayed events that a state lists for its readers. An entity may have
+ * thousands.
+ */
 const MAX_SHOWN_EVENTS = 32;
 
-/** An `after` of the entity's own machine by its name, or a delayed event by its id. */
+/**
+ * A pending delay: an `after` of the root machine, named by its delay, or a delayed event, named by
+ * its id.
+ */
 export interface ShownDelay {
   readonly name: string;
   /** When the delay fires, in milliseconds since 1970. */
@@ -24,11 +30,14 @@ export interface ShownState {
   readonly type: 'state';
   /** The row's compare-and-swap tag; null if the store has no row. */
   readonly tag: Tag | null;
-  /** Undefined for an entity that does not exist. */
+  /** The entity's snapshot. Undefined for an entity that does not exist. */
   readonly state: unknown;
   /** The generation id, which differs from that of an earlier entity with the key. Null if none. */
   readonly life: string | null;
-  /** Increases within a generation. 0 if there is no entity, or the record or node has format 1. */
+  /**
+   * Increases with each write of the entity. It is 0 if there is no entity, or if the record or the
+   * replying node has storage format 1.
+   */
   readonly revision: number;
   /**
    * The machine version that `state` conforms to. 0 if there is no entity, or from a format 1 node.
@@ -46,7 +55,10 @@ export function noState(tag: Tag | null): ShownState {
   return { type: 'state', tag, ...none };
 }
 
-/** Fails as `unreadable` for bytes that this release cannot read. */
+/**
+ * Decodes a row into the state that readers get. Returns an `unreadable` failure for bytes that
+ * this release cannot read.
+ */
 export function shownState(...given: Parameters<typeof readState>): ShownState | Outcome {
   try {
     return readState(...given);
@@ -63,7 +75,8 @@ function readState(
   if (!row?.body) return noState(tag);
   const { record, version } = envelopes.read(row.body);
   const stored = form.read(record);
-  // A record keeps its old version until the next write, but callers expect the current one.
+  // Migrate the record in memory. It keeps its old version until the next write, but callers expect
+  // the current one.
   const reconciled = version === kind.version ? null : reconcileRecord(stored, version, kind);
   const { root, delays } = reconciled?.record ?? stored;
   // Show an incompatible record anyway, so monitors keep working and operators see what to migrate.

@@ -41,7 +41,10 @@ export interface StepRows {
   readonly fed: readonly Outgoing[];
 }
 
-/** `version` is that of the machine whose state names the transitions use. */
+/**
+ * Numbers a write's transitions, starting after `before`, and builds their history and feed rows.
+ * `version` is that of the machine whose state names the transitions use.
+ */
 export function rowsOfSteps(
   { kind, key }: Pick<EntityPlace, 'kind' | 'key'>,
   { list, context }: Steps,

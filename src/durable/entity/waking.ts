@@ -7,14 +7,20 @@ import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
 import type { Entity } from './entity.ts';
 
-/** The most woken entities that work at once. It is enough to fill the store's batches. */
+/**
+ * Maximum number of entities that were woken through this queue and are working at once. It is
+ * enough to fill the store's batches.
+ */
 const MAX_ACTIVE = 1_000;
 /**
- * After this time a busy entity gives up its slot, since its promise may be waiting for an entity
- * that has yet to wake.
+ * After this time, a busy entity no longer counts against `MAX_ACTIVE`. Its promise may be waiting
+ * for another entity that has yet to be woken.
  */
 const SLOT_TIMEOUT_MS = 1_000;
-/** Limits the queued keys, about 200 bytes each. The next poll finds the rest in the store. */
+/**
+ * Maximum number of queued keys, at about 200 bytes each. The next poll finds the rest in the
+ * store.
+ */
 const MAX_WAITING = 20_000;
 
 /** Wakes the entity. Null when this node does not serve it. */
@@ -94,8 +100,8 @@ export class Waking {
   }
 
   /**
-   * Frees the slots of slow entities, except those that wait for the store or for `maxAwake`:
-   * further entities would only wait too.
+   * Frees the slots of entities that have been busy for too long. Those that wait for the store or
+   * for `maxAwake` keep theirs, since further entities would only wait too.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;

@@ -31,7 +31,9 @@ export class Watchers {
     this.endings = new Endings(clock);
   }
 
-  /** The watch skips the records for which `isWanted` returns false. */
+  /**
+   * Waits for the entity's next stored state, skipping records for which `isWanted` returns false.
+   */
   watch(
     kind: string,
     shard: number,
@@ -54,7 +56,10 @@ export class Watchers {
     return { next, cancel: () => end(null) };
   }
 
-  /** `read` is called only when somebody watches, and once for all of them. */
+  /**
+   * Passes a newly stored state to the entity's watchers. `read` decodes it, and is called at most
+   * once, and only if a watcher wants the state.
+   */
   changed(assignment: EntityPlace, record: StoredEntity, read: () => Next): void {
     this.endings.changed(assignment, record);
     const watchers = this.#waiting.get(assignment.kind.name, assignment.shard, assignment.key);

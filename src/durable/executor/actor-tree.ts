@@ -9,7 +9,10 @@ import { type ActorPlaceholder, endedActor, keptStateOf, withActors } from './lo
 /** The actors of one entity: its root machine and all descendants. */
 export class ActorTree {
   readonly root: AnyActorRef;
-  /** Stubs of ended actors, by placeholder identity. Null until needed: most entities have none. */
+  /**
+   * The stubs that stand in for ended actors, by placeholder identity. Null until needed, since
+   * most entities have none.
+   */
   #standIns: Map<string, AnyActorRef> | null = null;
 
   constructor(root: AnyActorRef) {
@@ -22,7 +25,10 @@ export class ActorTree {
     return actor;
   }
 
-  /** Resolves a placeholder. An actor that has ended gets a stub, which drops events. */
+  /**
+   * Returns the actor that a placeholder from a record stands for. An actor that has ended gets a
+   * stub, which drops events.
+   */
   readonly at = (place: ActorPlaceholder): AnyActorRef =>
     (place.path && this.find(place.path)) ?? this.#standIn(place);
 
@@ -48,14 +54,17 @@ export class ActorTree {
     const path: string[] = [];
     let each = actor;
     for (let parent = parentOf(each); parent !== undefined; parent = parentOf(each)) {
-      // XState lets an id be a number.
+      // Convert the id, because XState allows it to be a number.
       path.unshift(String(each.id));
       each = parent;
     }
     return each === this.root && this.find(path) === actor ? path : null;
   }
 
-  /** How a record refers to the actor: `path` is null if it has ended. Null for a foreign actor. */
+  /**
+   * How a record refers to the actor: by its `path`, which is null if the actor has ended. Returns
+   * null for an actor that does not belong to this entity.
+   */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);
     const isOwn =

@@ -1,7 +1,7 @@
 /**
- * Tracks the requests to an entity: the pending ones, and receipts for those that a caller may
- * retry. A caller retries when a connection breaks or the entity moves, and the receipt keeps the
- * event from running twice.
+ * Tracks the requests to an entity: the pending ones, and the stored replies (receipts) of those
+ * that a caller may retry. A caller retries when a connection breaks or the entity moves, and the
+ * receipt keeps the event from running twice.
  */
 
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
@@ -9,21 +9,30 @@ import { isPersistent } from '../record/request-id.ts';
 import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
- * Maximum of receipts in a record. Callers acknowledge theirs with their next event, so only a
- * burst exceeds it. The oldest receipts then spill into the table of answers, which costs a read
+ * Maximum number of receipts in a record. Callers acknowledge theirs with their next event, so only
+ * a burst exceeds it. The oldest receipts then move to the table of answers, which costs a read
  * before each write until they expire.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
-/** Expired receipts above this size justify an extra write to remove them before a sleep. */
+/**
+ * If expired receipts take more bytes than this, the entity makes an extra write to remove them
+ * before it is unloaded.
+ */
 const UNTIDY_BYTES = 200;
 /** The size of a receipt without its reply. */
 const RECEIPT_BYTES = 4;
 
-/** Bit flags for the parts of a record that hold a `replyTo`. Both may hold the same one. */
+/**
+ * Bit flags that say which parts of a record hold a request's `replyTo`: its state, its effects, or
+ * both.
+ */
 export const HOLDER = { state: 1, effects: 2 } as const;
 
-/** The `HOLDER` flags by request id. A request that is listed here can still get a reply. */
+/**
+ * The `HOLDER` flags by request id. A listed request can still get a reply, because the record
+ * holds its `replyTo`.
+ */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
 /** A reply together with its encoded form. */
@@ -63,9 +72,9 @@ export class Asks {
   #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time from the last write until this node got the shard. Receipts are extended
-   * by it, because a caller's node may have been paused as long and will retry afterwards.
-   * `nothing` is the reply `undefined`.
+   * `pausedMs` is the time from the last write until this node got the shard. Receipts expire that
+   * much later, because a caller's node may have been paused as long, and will retry afterwards.
+   * `nothing` is the encoded reply `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -118,16 +127,17 @@ export class Asks {
     }
   }
 
-  /** Whether expired receipts take so much room that the next record would be much smaller. */
+  /** Whether expired receipts take so much room that removing them is worth a write. */
   areUntidy(now: number): boolean {
     const old = this.#asks.values().filter(({ answer, until }) => answer !== null && until <= now);
     return bytesOf(old) + old.length * RECEIPT_BYTES > UNTIDY_BYTES;
   }
 
   /**
-   * Returns the requests for the next record. A request gets the reply `undefined` when nothing
-   * holds its `replyTo`, and `output` when a finished machine holds it. A delegated request that
-   * expired by `delegatedUntil` is abandoned, even if it has an idempotency key.
+   * Returns the requests to store in the next record, and replies to those that the machine no
+   * longer can. A request gets `undefined` when nothing holds its `replyTo`, and `output` when a
+   * finished machine holds it. A request that was passed on to another actor, and that expired by
+   * `delegatedUntil`, is abandoned even if it has an idempotency key.
    */
   store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
@@ -179,8 +189,9 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep a pending request. One with an idempotency key or from another entity does not
- * expire unless it is delegated: its first reply counts, however late the machine sends it.
+ * Whether to keep a pending request. One with an idempotency key, or from another entity, does not
+ * expire, because its first reply counts however late the machine sends it. It does expire once it
+ * has been passed on to another actor.
  */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;
@@ -191,7 +202,9 @@ function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {
   return asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
 }
 
-/** The oldest receipts, which must spill so that the others fit into a record. */
+/**
+ * The oldest receipts, which must move to the table of answers so that the others fit in a record.
+ */
 function overflowOf(receipts: readonly Receipt[]): readonly Receipt[] {
   let bytes = bytesOf(receipts);
   let count = 0;

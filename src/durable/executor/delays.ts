@@ -6,17 +6,20 @@ import { isAfter } from '../../xstate/ids.ts';
 export interface Delay {
   readonly id: string | undefined;
   readonly from: AnyActorRef;
-  /** An actor of the entity, or a reference to something outside it. */
+  /** The receiver: an actor of the entity, or a reference to something outside it. */
   readonly to: object;
   readonly event: EventObject;
-  /** Milliseconds since 1970. */
+  /** When the event is due, in milliseconds since 1970. */
   readonly due: number;
 }
 
 interface Waiting extends Delay {
-  /** The deadline by the monotonic clock, so that a wall-clock change moves no running delay. */
+  /** The deadline by the monotonic clock, so that a change of the wall clock does not affect it. */
   readonly at: number;
-  /** Set only by a timer or a restore, so that a loop of 0 ms delays yields to other work. */
+  /**
+   * True once the delay is due. Only a timer or a restore sets it, never `add`, so that a loop of 0
+   * ms delays yields to other work.
+   */
   hasRung: boolean;
 }
 
@@ -55,7 +58,9 @@ export class Delays {
     return this.areDue && (this.#list[0]?.due ?? date) <= date;
   }
 
-  /** As with `setTimeout`, a negative or NaN delay is due immediately. */
+  /**
+   * Schedules a delayed event. As with `setTimeout`, a negative or NaN delay is due immediately.
+   */
   add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
     const ms = delayMs > 0 ? Math.min(delayMs, DURABLE.maxKeptMs) : 0;
     const at = this.#clock.now() + ms;

@@ -6,9 +6,9 @@ const NONE: Effect[] = [];
 
 /** Holds effects in order, from the transition that causes them until their record is stored. */
 export class EffectQueue {
-  /** The traced work to which newly held effects belong; null outside a trace. */
+  /** The trace span to which newly held effects belong; null outside a trace. */
   work: Work | null = null;
-  /** The traced work of each effect. Null until an event belongs to a trace. */
+  /** The trace span of each effect. Null until an event belongs to a trace. */
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
   #held = NONE;
@@ -29,7 +29,8 @@ export class EffectQueue {
       this.#works ??= new WeakMap();
       this.#works.set(effect, this.work);
     }
-    // There is usually one effect, and `push` on an empty array would allocate room for many.
+    // Start with an array of one. There is usually one effect, and `push` on an empty array would
+    // allocate room for many.
     if (this.#held === NONE) this.#held = [effect];
     else this.#held.push(effect);
   }

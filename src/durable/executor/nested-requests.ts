@@ -1,7 +1,7 @@
 /**
- * Tracks `askEntity` requests that arrived nested inside a message, not as its `replyTo`. They get
- * no automatic reply, since other entities may hold them too, and their callers may have no
- * timeout. An entity therefore warns when it drops one.
+ * Tracks `askEntity` requests that arrived in some other field of a message than its `replyTo`.
+ * They get no automatic reply, since other entities may hold them too. Their callers may have no
+ * timeout, so an entity warns when it drops one.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
@@ -43,7 +43,10 @@ export class NestedRequests {
     return this.#answered?.has(question) === true;
   }
 
-  /** Returns the pending requests for a record, and warns of those that nothing here can answer. */
+  /**
+   * Returns the pending nested requests to store in a record. It drops, with a warning, those that
+   * the entity can no longer answer.
+   */
   store(held: Held, isFinished: boolean, warn: (error: unknown) => void): EntityRecord['carried'] {
     if (this.#askers === null) return undefined;
     for (const [id, asker] of this.#askers) {

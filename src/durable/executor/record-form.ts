@@ -31,7 +31,10 @@ const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
 
 /** Resolves the references of one entity: its actors and its `replyTo` objects. */
 export interface Places {
-  /** The actor's path, which is null if it has ended. Null for an actor of another system. */
+  /**
+   * How a record refers to the actor: by its `path`, which is null if the actor has ended. Returns
+   * null for an actor that does not belong to this entity.
+   */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
   replyTo(question: StoredQuestion): object;
 }
@@ -41,7 +44,10 @@ const NO_PLACES: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) }
 
 export interface Unwritten
   extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'carried' | 'messages'> {
-  /** Called last. `held` lists the requests whose `replyTo` was found in the other fields. */
+  /**
+   * Returns the requests to store. It is called after the other fields are encoded, and `held`
+   * lists the requests whose `replyTo` was found in them.
+   */
   asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'carried'>;
 }
 
@@ -74,9 +80,12 @@ interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'
   readonly asks: readonly (Omit<StoredAsk, 'answer' | 'back'> & { answer: Answer | null })[];
 }
 
-/** All entities of a node share one instance, since each instance allocates its own buffers. */
+/**
+ * The codec for records. All entities of a node share one instance, since each instance allocates
+ * its own buffers.
+ */
 export class RecordForm {
-  /** The reply `undefined`. */
+  /** The reply `undefined`, encoded once for all entities. */
   readonly nothing: Reply;
   /** The codec for values that leave their entity, and so contain none of its actors. */
   readonly outside: RecordCodec;
@@ -104,8 +113,8 @@ export class RecordForm {
 
   /**
    * Encodes a record. The result shares its memory with other records, and is only meant to be put
-   * into the envelope. `storedBytes` is the size of the previous record: a state that an earlier
-   * release stored above the size limit may keep that size.
+   * into the envelope. `storedBytes` is the size of the previous record. If an earlier release
+   * stored a state above the size limit, the new record may be that large, too.
    *
    * @throws NotStorableError if no record can hold the state
    */
@@ -197,7 +206,8 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Completed requests with a payload hash are already in the table of answers.
+      // Drop completed requests that have an idempotency key (and so a `print`). Their replies are
+      // already in the table of answers.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
@@ -211,7 +221,11 @@ export class RecordForm {
     return { ...Object.fromEntries(parts), ...openWorkOf(root) };
   }
 
-  /** Converts a value of a running entity as `state` would. @throws NotStorableError */
+  /**
+   * Converts a value of a running entity to the form that readers get, with each actor as `{ id }`.
+   *
+   * @throws NotStorableError
+   */
   shown(value: unknown, places: Places): unknown {
     this.#places = places;
     this.#met = (question) => question;

@@ -4,7 +4,10 @@ import { isPlain } from '../../fields.ts';
 import { join, stepTo } from '../../wire/payload/payload-fault.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 
-/** The search runs after each write that leaves a request pending, so it must stay short. */
+/**
+ * Maximum number of values to search. The search runs after each write that leaves a request
+ * pending, so it must stay short.
+ */
 const MAX_VALUES = 2_000;
 
 /** Returns a path per request id, such as `context.asker` or `children.work.input.replyTo`. */

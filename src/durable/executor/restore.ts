@@ -31,8 +31,9 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
-    // The actor has ended. XState persists its internal snapshot rather than this view, so the
-    // marker stays in later records.
+    // The actor has ended, and its result was stored only in part. Give the application a view that
+    // warns when it is read. XState persists its internal snapshot, so later records keep the
+    // marker.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -111,7 +112,7 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // In format 1, an invocation that has ended has the path of the root.
+  // A record of storage format 1 has the root's path for an invocation that has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {

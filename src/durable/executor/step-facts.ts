@@ -18,9 +18,12 @@ export interface WrittenFacts extends Pick<Facts, 'omitted'> {
   readonly bytes: Uint8Array;
 }
 
-/** Replaces a function, a class instance or a cycle. */
+/** The placeholder that an entry has in place of a function, a class instance or a cycle. */
 const NO_DATA = '[no data]';
-/** Oversized events are reduced to their types. These limit the number and length of the types. */
+/**
+ * If events are too large for an entry, only their types are stored. These constants limit the
+ * number and length of those types.
+ */
 const MAX_TYPES = 50;
 const MAX_TYPE_LENGTH = 200;
 
@@ -50,8 +53,8 @@ function withoutReplyTo(event: EventObject): unknown {
 }
 
 /**
- * Copies and encodes the events. If that fails, it omits the fields of the event, then those of the
- * emitted events instead, and finally both.
+ * Copies and encodes the events. If that fails, it tries without the fields of `event`, then
+ * without those of the `emitted` events, and finally without both.
  */
 function copiedFacts(
   event: unknown,
@@ -110,7 +113,7 @@ class Copier {
   constructor(isSecret: IsSecret | null, maxBytes: number) {
     this.#isSecret = isSecret;
     this.#walk = new Walk({
-      // The entry, its list of events and a reference each add a level.
+      // Leave three levels of nesting free: for the entry, its list of events, and a reference.
       maxDepth: MAX_PAYLOAD_DEPTH - 3,
       // Each value takes at least one byte. Without this limit, shared parts could expand a small
       // object into a huge copy.

@@ -1,6 +1,7 @@
 /**
  * Collects the root machine's transitions since the last record, for the history and the feeds.
- * They are numbered only when written, since an invalid execution is discarded with its log.
+ * They get their sequence numbers only when they are written, since an invalid execution is
+ * discarded together with its log.
  */
 import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -21,12 +22,15 @@ export interface StepReaders {
 }
 
 export interface Step {
-  /** Milliseconds since 1970. */
+  /** When the transition happened, in milliseconds since 1970. */
   readonly at: number;
   readonly by: string | null;
   readonly from: StateValue | null;
   readonly to: StateValue;
-  /** The encoded events, redacted for the history and whole for feeds. Null if not needed. */
+  /**
+   * The encoded events: `hidden` is redacted, for the history, and `open` is whole, for the feeds.
+   * Each is null if the entity has no such reader.
+   */
   readonly hidden: Uint8Array | null;
   readonly open: Uint8Array | null;
 }
@@ -51,7 +55,8 @@ export class StepLog implements StepWatch {
   #steps: Step[] = [];
   #bytes = 0;
   /**
-   * XState emits events after the transition returns, so the last one stays open until the next.
+   * The latest transition, not yet encoded. It stays open until the next one begins, because XState
+   * emits events after the transition has returned.
    */
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
@@ -107,7 +112,7 @@ export class StepLog implements StepWatch {
   }
 
   /**
-   * Removes the transitions for the next record.
+   * Removes and returns the transitions to write with the next record.
    *
    * @throws NotStorableError if they exceed a write
    */
@@ -144,7 +149,10 @@ export class StepLog implements StepWatch {
 
 const NO_READERS: StepReaders = { isSecret: null, feeds: 0 };
 
-/** Encodes a draft. `warn` is called if a feed loses data, since the application may need it. */
+/**
+ * Encodes a transition for the history and the feeds. `warn` is called if a feed's entry has to
+ * omit data, since the application may need it.
+ */
 export function stepOf(
   { event, emitted, ...step }: Draft,
   { isSecret, feeds }: StepReaders,
@@ -159,7 +167,7 @@ export function stepOf(
   return { ...step, hidden, open: open?.bytes ?? null };
 }
 
-/** Logic of `fromTransition` has no states, only a status. */
+/** The state value of a snapshot, or its status for `fromTransition` logic, which has no states. */
 export function stateOf({ value, status }: RootState): StateValue {
   return (value as StateValue | undefined) ?? status;
 }

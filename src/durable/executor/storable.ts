@@ -1,8 +1,8 @@
 /**
- * Handles values that a record cannot hold. State is stored whole or refused: contexts, inputs,
- * delayed events and the entity's output. The results of children and the events of actions are
- * seldom read again, and must not halt an entity. They are stored without their unstorable parts
- * and with a marker, so that reading one later causes a warning.
+ * Handles values that a record cannot hold. Contexts, inputs, delayed events and the entity's
+ * output are stored whole or refused. The results of children and the events of actions are seldom
+ * read again, and must not halt an entity. So they are trimmed: stored without their unstorable
+ * parts, and with a marker that causes a warning if they are read later.
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -19,9 +19,12 @@ import { isActor } from './logic/outward.ts';
 import { type EndedState, keptStateOf } from './logic/places.ts';
 import { marked, withMarks } from './logic/trimmed.ts';
 
-/** Maximum of values in a trimmed copy. A connection or a subscription can reach very many. */
+/**
+ * Maximum number of values in a trimmed copy. An object such as a connection or a subscription can
+ * lead to very many.
+ */
 const MAX_VALUES = 10_000;
-/** This many characters or bytes count as one value. */
+/** For `MAX_VALUES`, this many characters of a string or bytes of a buffer count as one value. */
 const BYTES_PER_VALUE = 100;
 const MAX_DEPTH = 32;
 
@@ -33,7 +36,7 @@ export interface Storage {
   isKnown(value: object): boolean;
 }
 
-/** Returns the actor with the outputs and errors of all its descendants trimmed. */
+/** Returns the actor with the unstorable parts removed from its descendants' outputs and errors. */
 export function trimmedChildren(actor: StoredActor, storage: Storage): StoredActor {
   const children = Object.entries(actor.children ?? {}).map(([id, child]) => {
     const snapshot = trimmedChildren(child.snapshot, storage);
@@ -43,7 +46,10 @@ export function trimmedChildren(actor: StoredActor, storage: Storage): StoredAct
   return actor.children ? { ...actor, children: Object.fromEntries(children) } : actor;
 }
 
-/** Trims the stored form of an effect. Only a rerun after a crash sees the trimmed values. */
+/**
+ * Removes the unstorable parts from the stored form of an effect. The effect itself runs with its
+ * whole values; only a rerun after a crash sees the trimmed ones.
+ */
 export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEffect {
   const fields = Object.entries(effect);
   const faults = fields.map(([key, value]) => storage.faultOf({ [key]: value }));
@@ -57,7 +63,10 @@ export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEff
 
 const PLAIN_CODEC = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
 const ENDED_LIMITS = { maxValues: MAX_VALUES, maxBytes: MAX_VALUES * BYTES_PER_VALUE };
-/** Ended actors are stored without references, so they form no cycle and hold no `replyTo`. */
+/**
+ * The storage rules for ended actors: no references, so that they form no cycle and hold no
+ * `replyTo`.
+ */
 const PLAIN_DATA: Storage = {
   faultOf: (value) => PLAIN_CODEC.faultOf(value, ENDED_LIMITS),
   isKnown: () => false,
@@ -125,7 +134,7 @@ function partsOfError(error: Error): object {
   return { message, cause, ...Object.fromEntries(plainFieldsOf(error)) };
 }
 
-/** `parts` is the copy of `partsOfError(original)`. */
+/** Rebuilds an error from `parts`, the trimmed copy of `partsOfError(original)`. */
 function errorFrom(original: Error, parts: unknown): Error {
   const { message = '', cause, ...fields } = fieldsOf(parts);
   const { name, code } = errorFields(original);

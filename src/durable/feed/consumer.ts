@@ -20,11 +20,14 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `MAX_BACKOFF_MS`. */
 const MIN_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
-/** How often the consumer polls for transitions that have failed on other nodes. */
+/**
+ * How often the consumer polls for failed transitions, including those that failed on other nodes.
+ */
 const RETRY_POLL_MS = 5_000;
 /**
- * After an empty scan the consumer waits this many times as long as the scan took, so such scans
- * use at most a fifth of the time. They are slow while a backup holds a snapshot.
+ * After an empty scan the consumer waits this many times as long as the scan took, so that empty
+ * scans use at most a fifth of the time. They can be slow while a database backup holds an old
+ * snapshot.
  */
 const COOLDOWN_FACTOR = 4;
 const MAX_COOLDOWN_MS = 15_000;
@@ -44,7 +47,10 @@ export class Consumer {
   readonly #fresh: ScanLoop;
   readonly #retries: ScanLoop;
   #backoffMs = MIN_BACKOFF_MS;
-  /** When each scan began to fail, keyed by its `isParked`. Infinity once that is reported. */
+  /**
+   * When each of the two scans began to fail: `true` is the scan for retries, `false` the other
+   * one. Infinity once the failure has been reported.
+   */
   readonly #failingSince = new Map<boolean, number>();
   #reports = { until: 0, count: 0 };
   #exclusiveUntil = 0;
@@ -66,7 +72,10 @@ export class Consumer {
     };
   }
 
-  /** Scans soon, as this node has written transitions. The next poll finds those of other nodes. */
+  /**
+   * Scans soon, because this node has written new transitions. Those that other nodes write are
+   * found by the next regular scan.
+   */
   nudge(): void {
     this.#backoffMs = MIN_BACKOFF_MS;
     this.#fresh.soon();
@@ -128,7 +137,8 @@ export class Consumer {
       }
     }
     if (!isParked && held.size > 0) {
-      // Park these entities, or every scan would read their later transitions again.
+      // These entities have a failed transition that awaits its retry. Park their rows, which moves
+      // them to the retry scan. Otherwise every regular scan would read them again.
       await store.park(
         queue,
         cursors.filter(({ key }) => held.has(key)),
@@ -149,14 +159,15 @@ export class Consumer {
   }
 
   /**
-   * Limits the rate of reports: if the handler's table is missing, every entity fails. The feed's
-   * lag still counts all of them.
+   * Reports a failed transition, at a limited rate. If the handler's table is missing, for example,
+   * every entity fails. The feed's lag statistics still count all of them.
    */
   #report(key: string, error: FeedError): void {
     const now = this.#host.clock.now();
     if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.reportWindowMs, count: 0 };
     this.#reports.count += 1;
-    // A late query is always reported, because it is lost and shows up nowhere else.
+    // `late_query` is always reported: a handler ran a statement after its transaction had ended,
+    // so that statement is lost and shows up nowhere else.
     const isLimited = error.reason !== 'late_query';
     if (!isLimited || this.#reports.count <= FEEDS.maxReported) this.#host.troubled(key, error);
   }
@@ -203,7 +214,8 @@ class ScanLoop {
   }
 
   /**
-   * Waits at least 1 ms, so that a virtual clock advances while a handler posts to its own entity.
+   * Schedules the next scan, at least 1 ms ahead. Otherwise a handler that keeps posting to its own
+   * entity would stop a virtual clock from advancing.
    */
   #schedule(ms: number): void {
     if (this.#isStopped) return;

@@ -41,7 +41,10 @@ export class Delivery {
   /** True if the delivery has ended because it is another consumer's turn. */
   hasYielded = false;
 
-  /** `steps` must be grouped by entity, and each group must start at the oldest waiting one. */
+  /**
+   * `steps` are the transitions to deliver. They must be grouped by entity, and each group must
+   * start with the entity's oldest waiting transition.
+   */
   constructor(host: DeliveryHost, steps: readonly WaitingStep[]) {
     this.#host = host;
     this.#remaining = [...steps];
@@ -85,15 +88,16 @@ export class Delivery {
       // A transition that has failed before may abort the whole transaction, so it gets its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
       const body = await transaction.take(step);
-      // Remove it only after `take` has succeeded. Otherwise the entity's next transition would
-      // move to the front, out of order.
+      // Remove the transition from the list only after `take` has succeeded. If `take` threw, the
+      // entity's next transition would otherwise be delivered out of order.
       this.#remaining.shift();
       const failure = body && (await this.#handle(step, body, transaction));
       if (transaction.hasConflict) return this.#giveWay(step, transaction, taken);
       if (body) taken.set(step, failure);
       if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
       const isLate = clock.now() >= until;
-      // An entity whose handler is slow is skipped too, so that it does not starve the others.
+      // Skip the entity's later transitions if this one was not completed here. Also skip them if
+      // the time is up, so that one entity with a slow handler does not starve the others.
       if (!body || failure || isLate) this.#skip(step.key);
       if (isLate || (body && step.note !== null)) return;
     }
@@ -171,7 +175,10 @@ export class Delivery {
   }
 }
 
-/** A short outage or a deadlock between two nodes' transactions, which needs no operator. */
+/**
+ * Whether the error goes away without an operator: a short outage of the store, or a deadlock
+ * between the transactions of two nodes.
+ */
 function isTransient(cause: unknown): boolean {
   return (StoreError.is(cause) && cause.retryable) || fieldsOf(cause).code === '40P01';
 }

@@ -74,7 +74,10 @@ export class Feeds {
     return { stop };
   }
 
-  /** Reports every handler as an error: they were registered before the node started as a guest. */
+  /**
+   * Reports an error for each registered handler. Called when the node starts as a guest, which
+   * cannot run feeds.
+   */
   refuse(troubled: FeedsHost['troubled']): void {
     for (const queue of this.wanted.keys()) {
       troubled(feedOfQueue(queue)?.kind ?? queue, new FeedError(queue, 'guest'));
@@ -100,16 +103,22 @@ export interface FeedsHost {
   troubled(entity: string, error: unknown): void;
 }
 
-/** Runs the handlers for the kinds that a node serves from one store, and watches their feeds. */
+/**
+ * Runs the feed handlers for the kinds that a node serves from one store. It also reports feeds
+ * that no node consumes.
+ */
 export class StoreFeeds {
   readonly #feeds: Feeds;
   readonly #host: FeedsHost;
   readonly #kinds = new Map<string, EntityKind>();
   /** Keyed by queue name, which is `kind/feed`. */
   readonly #consumers = new Map<string, Consumer>();
-  /** The pending `stop()` of each consumer whose handlers are still running, with its queue. */
+  /**
+   * The pending `stop()` of each consumer whose handlers are still running, mapped to its queue
+   * name.
+   */
   readonly #stopping = new Map<Promise<void>, string>();
-  /** The queues that have already been reported as piling up. */
+  /** The queues that have already been reported as having no consumer. */
   #reported = new Set<string>();
   #nextCheckAt: number;
 
@@ -202,7 +211,8 @@ export class StoreFeeds {
       const isDeclared = this.#kinds.get(kind)?.feeds.includes(feed);
       if (isDeclared === undefined || !unconsumed.includes(queue) || this.#reported.has(queue))
         continue;
-      // Failing transitions are reported by the consumer on the node where they fail.
+      // Skip a feed with a recent backlog. Also skip one with failed transitions: it has a
+      // consumer, which reports the failures on its own node.
       if (oldestMs < FEEDS.untakenMs || (isDeclared && heldUp > 0)) continue;
       this.#reported.add(queue);
       const detail = `${waiting} wait, the oldest for ${Math.round(oldestMs / 1_000)} s`;

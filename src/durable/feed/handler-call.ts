@@ -30,7 +30,10 @@ export class HandlerCall {
   readonly #transaction: FeedTransaction;
   /** Resolves when the latest statement has ended, and never rejects. Statements run in order. */
   #statements: Promise<unknown> = Promise.resolve();
-  /** The first failed statement. As in PostgreSQL, only a rollback to a savepoint clears it. */
+  /**
+   * The first statement that failed, or null. As in PostgreSQL, only a rollback to a savepoint
+   * clears the failure.
+   */
   #failed: Failure | null = null;
   #state: 'running' | 'done' | 'failed' = 'running';
 
@@ -40,7 +43,8 @@ export class HandlerCall {
   }
 
   /**
-   * Resolves to null on success, and never rejects. No statement of the handler runs afterwards.
+   * Calls the handler, and resolves to its failure, or to null on success. It never rejects. No
+   * statement of the handler runs after it has resolved.
    */
   async run(handle: (tx: HandlerTransaction) => unknown): Promise<Failure | null> {
     const { clock, limitMs } = this.#host;
@@ -65,7 +69,7 @@ export class HandlerCall {
     } catch (cause) {
       return { reason: 'threw', cause };
     }
-    // The handler may not have awaited its statements and its posts.
+    // Wait for the statements and posts that the handler started but did not await.
     for (let awaited: unknown; awaited !== this.#statements || calls.size > 0; await awaited) {
       if (calls.size > 0) await Promise.all(calls);
       awaited = this.#statements;
@@ -76,7 +80,8 @@ export class HandlerCall {
 
   #query(query: unknown, values?: unknown[]): ReturnType<Transaction['query']> {
     const result = this.#statements.then(() => this.#send(query, values));
-    // The catch also prevents an unhandled rejection. `run` still returns the failure.
+    // The catch also prevents an unhandled rejection if the handler ignores the result. `run` still
+    // returns the failure.
     this.#statements = result.catch(() => {});
     return result;
   }
@@ -93,7 +98,8 @@ export class HandlerCall {
       const words = text.replace(GAPS, ' ');
       if (!TO_SAVEPOINT.test(words)) {
         if (BEGINS_OR_ENDS.test(words)) throw new FeedError(queue, 'own_transaction');
-        // SQLite may have ended the transaction, and would commit this statement by itself.
+        // Refuse statements after a failed one. SQLite may have rolled back the transaction, and
+        // would then commit this statement on its own.
         if (this.#failed !== null) throw this.#failed.cause;
       }
       const result = await this.#transaction.query(text, values ?? own, options);

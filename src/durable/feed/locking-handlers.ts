@@ -9,7 +9,10 @@ interface Locking {
 const context = new AsyncLocalStorage<Locking>();
 const running = new Set<Locking>();
 
-/** Runs `work`, which must settle, as such a handler. Code that outlives it is not affected. */
+/**
+ * Runs `work` as a handler that holds the store's lock, so that `checkMayWait` throws inside it.
+ * `work` must settle. Code that is still running afterwards is not affected.
+ */
 export async function whileLocking<Result>(
   queue: string,
   work: () => Promise<Result>,
@@ -26,7 +29,8 @@ export async function whileLocking<Result>(
 }
 
 /**
- * Guards calls that wait for the store, which would deadlock while a handler holds its lock.
+ * Throws if the caller runs inside a feed handler that holds the store's lock. A call that waits
+ * for the store would deadlock there.
  *
  * @throws FeedError inside such a handler
  */

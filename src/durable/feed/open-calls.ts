@@ -14,7 +14,10 @@ export function watchCalls(tx: Transaction): ReadonlySet<Promise<void>> {
   return calls;
 }
 
-/** Tracks `call`. The result settles like `call`, and the caller must still handle a rejection. */
+/**
+ * If `tx` belongs to a feed handler, makes its commit wait for `call`. The returned promise settles
+ * like `call`, and the caller must still handle a rejection.
+ */
 export function withinStep(tx: Transaction, call: Promise<void>): Promise<void> {
   const calls = openCalls.get(tx);
   if (calls === undefined) return call;

@@ -5,14 +5,17 @@
 import { FEEDS } from '../../limits.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
 
-/** The note of a transition that was rolled back with others. It is retried at once, and alone. */
+/**
+ * The retry note for a transition that was rolled back together with others, and may not be at
+ * fault. It is retried at once, in a transaction of its own.
+ */
 export const BLAMELESS = '0 0';
 
 export function failuresOf({ note }: WaitingStep): number {
   return numbersIn(note)[0];
 }
 
-/** The note after one more failure. */
+/** The retry note after one more failure, with the next attempt at twice the previous backoff. */
 export function nextNote(step: WaitingStep, wallNow: number): string {
   const failures = failuresOf(step);
   const backoffMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);

@@ -42,11 +42,17 @@ export interface StepProgress {
   readonly progress?: unknown;
 }
 
-/** Releases that do not know these fields drop them, and then count every attempt. */
+/**
+ * The stored retry state of a step. Earlier releases drop the two fields below, and then count
+ * every attempt against `retries`.
+ */
 export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
   readonly uncounted?: number;
-  /** The latest attempt has changed `progress`, so its interruption does not count. */
+  /**
+   * True if the latest attempt has changed `progress`. If such an attempt is interrupted, it does
+   * not count against `retries`.
+   */
   readonly hasAdvanced?: boolean;
 }
 
@@ -73,7 +79,10 @@ export interface StoredDelay {
   readonly due: number;
 }
 
-/** An `after` that has fired without leaving its state. Unless recorded, it would look new. */
+/**
+ * An `after` delay that has fired while the machine stayed in the same state. It is recorded so
+ * that a restore does not mistake it for a newly added delay, and schedule it again.
+ */
 export interface SpentDelay {
   readonly id: string;
   readonly from: ActorPath;
@@ -96,7 +105,10 @@ export interface StoredAction {
   readonly step: number;
   readonly event: EventObject;
   readonly params: unknown;
-  /** The path of the action's actor. Null if that has stopped; a stub then gets its `id`. */
+  /**
+   * The path of the actor that ran the action. Null if that actor has stopped; the action then gets
+   * a stub actor with the `id` below.
+   */
   readonly at: ActorPath | null;
   readonly id: string;
   /** The context that the action sees. Null means the one in the actor's snapshot. */
@@ -148,9 +160,10 @@ export interface StoredQuestion {
 }
 
 /**
- * The reply to a request. `refused` says why there is no value; without a `reason`, the value could
- * not be stored. `isUnrun` means that the event had no effect, and a `value` is then the output of
- * a finished entity. `by` names the entity that refused an `askEntity`.
+ * The reply to a request: a `value`, or `refused` with a message that says why there is none. A
+ * refusal without a `reason` means that the value could not be stored. `isUnrun` means that the
+ * event had no effect; a `value` is then the output of a finished entity. `by` names the entity
+ * that refused an `askEntity`.
  */
 export type Answer =
   | { readonly value: unknown; readonly isUnrun?: boolean }
@@ -164,7 +177,10 @@ export type Answer =
 /** A request that is pending, or the receipt of one that its caller may still retry. */
 export interface StoredAsk {
   readonly id: string;
-  /** The payload hash, if the request has an idempotency key. Another payload is then refused. */
+  /**
+   * A hash of the event, if the request has an idempotency key. A different event with the same key
+   * is refused.
+   */
   readonly print: string | null;
   /** The encoded `Answer`; null while the request is pending. */
   readonly answer: Uint8Array | null;
@@ -176,7 +192,7 @@ export interface StoredAsk {
 }
 
 export interface EntityRecord {
-  /** The generation id, which distinguishes the entity from a forgotten one with the same key. */
+  /** The generation id, which distinguishes the entity from a deleted one with the same key. */
   readonly life: string;
   /** When the record was written, in milliseconds since 1970. */
   readonly at: number;
@@ -195,7 +211,10 @@ export interface EntityRecord {
   readonly spent: readonly SpentDelay[] | null;
   readonly effects: readonly StoredEffect[];
   readonly asks: readonly StoredAsk[];
-  /** Until this time, the table of answers may hold receipts that did not fit in the record. */
+  /**
+   * Receipts (stored replies) that do not fit in the record go to the table of answers. Until this
+   * time, that table may hold some for this entity.
+   */
   readonly spilledUntil: number;
   readonly messages: readonly OldMessage[];
 }

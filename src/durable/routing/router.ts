@@ -94,7 +94,12 @@ export class Router implements EntityRouter {
 
   // ---- what references do -----------------------------------------------------------------------
 
-  /** Rejects with EntityError or NotSerializableError. @throws InvalidEntityOptionError */
+  /**
+   * Sends an event, and resolves to the entity's reply. Rejects with EntityError or
+   * NotSerializableError.
+   *
+   * @throws InvalidEntityOptionError
+   */
   ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
     return this.#ask(kind, key, event, options, undefined, valueIn);
   }
@@ -241,13 +246,19 @@ export class Router implements EntityRouter {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
   }
 
-  /** Rejects with EntityError, InvalidEntityOptionError or UnreadableRecordError. */
+  /**
+   * Reads a page of an entity's history. Rejects with EntityError, InvalidEntityOptionError or
+   * UnreadableRecordError.
+   */
   async history(kind: string, key: string, page: unknown): Promise<HistoryEntry[]> {
     const bodies = await this.query(kind, 'history', { key, page: checkHistoryPage(page) });
     return bodies.map((body) => readEntry(key, body));
   }
 
-  /** Rejects with EntityError, InvalidEntityOptionError or NotSerializableError. */
+  /**
+   * Runs a query on a node that serves the kind. Rejects with EntityError, InvalidEntityOptionError
+   * or NotSerializableError.
+   */
   async query<TName extends QueryName>(
     kind: string,
     name: TName,
@@ -367,7 +378,8 @@ export class Router implements EntityRouter {
         timedOut: (delivered, cause) =>
           fail(this.#noReplyReason(kind), delivered, cause ?? this.#problemOf(kind, key)),
         answered: (answer, hasCopy) => {
-          // Acknowledge only if no duplicate can arrive, since the entity then drops the receipt.
+          // An acknowledgement lets the entity delete the stored reply that deduplicates this
+          // request. So acknowledge only if no duplicate can still arrive.
           if (request.type === 'ask' && !hasCopy) this.#acknowledgements.add(about, request.callId);
           if (answer.type === 'failed') {
             return refused(errorOf(about, answer, { isRepeatable, subject }));
@@ -379,7 +391,11 @@ export class Router implements EntityRouter {
     });
   }
 
-  /** Writes share one ordered channel. Reads have their own, as they bounce if the store fails. */
+  /**
+   * The channel for a request. All writes to an entity share one channel, which keeps their order.
+   * Reads have separate channels: they come back to be resent when the store fails, and that would
+   * hold up the writes.
+   */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
     // The key comes last, because only the key can contain a slash.
     const lane = READS.includes(type) ? type : 'events';

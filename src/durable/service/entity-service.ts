@@ -1,4 +1,4 @@
-/** The entities of a Cluster object, through all stops and starts of its node. */
+/** Manages the entities of a `Cluster` object. It outlives the stops and restarts of the node. */
 import type { Actors, Life } from '../../actors/actors.ts';
 import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
 import { idleCopyProblem } from '../../errors/copies.ts';
@@ -15,7 +15,10 @@ import { isDatabase } from '../store/sqlite/driver.ts';
 import { atMost } from '../support/timers.ts';
 import { EntitySession } from './entity-session.ts';
 
-/** How long a stop waits for the events of `send`. The rest are dead letters. */
+/**
+ * How long a stopping node waits for pending `send` calls. Events that are still undelivered then
+ * become dead letters.
+ */
 const SENDS_MS = 1_000;
 
 export interface ServiceHost {
@@ -23,7 +26,7 @@ export interface ServiceHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;
-  /** The store of `Cluster.start`. */
+  /** The store that was passed to `Cluster.start`, if any. */
   store(): ClusterStore | null;
   /** Whether the address of a node still answers. */
   probe(node: string): Promise<boolean>;
@@ -31,7 +34,10 @@ export interface ServiceHost {
 
 interface Served {
   readonly kind: EntityKind;
-  /** Null: the store of the node, which may be another one after its next start. */
+  /**
+   * The store that was given for this kind. Null means the store passed to `Cluster.start`, which
+   * is looked up on each start, because a restart may pass a different one.
+   */
   readonly store: EntityStore | null;
 }
 
@@ -40,15 +46,18 @@ export class EntityService {
   readonly #host: ServiceHost;
   readonly #feeds = new Feeds();
   readonly #served = new Map<string, Served>();
-  /** The last stop of each kind. */
+  /** The promise of the latest `stop` call for each kind. */
   readonly #stops = new Map<string, Promise<void>>();
   #session: EntitySession | null = null;
   #poster: Poster | null = null;
   readonly #earlyPosts: EarlyPosts;
-  /** The present life of the node, or the last one. */
+  /** The current run of the node, or the last one while the node is stopped. */
   #life: Life | null = null;
   readonly #waiting: ((session: EntitySession) => void)[] = [];
-  /** Kinds that wait until this node is a member of its store's cluster. */
+  /**
+   * Callbacks that resume the start of a kind, once this node has joined the other nodes of its
+   * store.
+   */
   readonly #heldBack: (() => void)[] = [];
 
   constructor(host: ServiceHost) {
@@ -81,7 +90,8 @@ export class EntityService {
   }
 
   /**
-   * Resolves when this node knows who serves what, once it runs.
+   * Starts serving a kind. Resolves once the node is running, and knows which nodes serve which
+   * kinds.
    *
    * @throws InvalidEntityOptionError when the node serves another machine of this name
    */
@@ -136,8 +146,9 @@ export class EntityService {
   }
 
   /**
-   * A node without a link to the others of its store takes no shard, since their events would not
-   * reach it. With the id of one of them it would even end that node's life.
+   * True while this node has no link to the other nodes of its store. It then takes no shards,
+   * since their events could not reach it. If it had the same node id as one of them, it would even
+   * end that node's lease.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -162,11 +173,16 @@ export class EntityService {
     for (const resume of this.#heldBack.splice(0)) resume();
   }
 
-  /** Null on a guest, which only asks. @throws InvalidEntityOptionError */
+  /**
+   * The store from which to serve a kind. Null on a guest, which serves no kinds.
+   *
+   * @throws InvalidEntityOptionError
+   */
   #storeOf({ kind, store }: Served): EntityStore | null {
     if (this.#life?.isGuest) return null;
     if (store !== null) return store;
-    // The core knows less of a store than this layer, which makes all stores.
+    // The cast is safe: lower layers know a store only as a `ClusterStore`, but every store is
+    // created in this layer, as an `EntityStore`.
     const ofNode = this.#host.store() as EntityStore | null;
     if (ofNode !== null) return ofNode;
     throw new InvalidEntityOptionError(
@@ -187,13 +203,20 @@ export class EntityService {
     return stopped;
   }
 
-  /** A `stop` for the kind as it is served now. It leaves alone what is served after a stop. */
+  /**
+   * Returns a function that stops the kind. If the kind has been stopped in the meantime, the
+   * function only waits for that stop, so that it cannot stop a kind that was served again.
+   */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
     return async () => (this.#stops.get(name) === before ? this.stop(name) : this.#stops.get(name));
   }
 
-  /** See `Poster`. It throws only where a transaction of SQLite may not wait for a rejection. */
+  /**
+   * Posts an event through the `Poster`. Errors reject the promise, unless `tx` is a SQLite
+   * database. They are then thrown, because a synchronous transaction could commit before it saw a
+   * rejection.
+   */
   post(
     type: EventMessage['type'],
     kind: string,
@@ -205,7 +228,8 @@ export class EntityService {
       if (this.#poster) return this.#poster.post(type, kind, key, event, options ?? {});
       const refusal = this.idleCopyError();
       if (refusal) throw refusal;
-      // A transaction does not wait for the start: it holds locks, and may end in the meantime.
+      // The node is not running. A post in a transaction fails instead of waiting for the start,
+      // because the transaction holds locks, and may end in the meantime.
       if (options?.tx !== undefined) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
       return this.#earlyPosts.hold(`${kind}/${key}`, options ?? {}, (remaining) =>
         this.post(type, kind, key, event, remaining),
@@ -237,7 +261,10 @@ export class EntityService {
     return new EntityRef(this.#host.actors, kind, key);
   }
 
-  /** Nobody waits for a `send`, so the stop does: also for those of the entities' last actions. */
+  /**
+   * Hands the entities over before the node stops. No caller awaits a `send`, so this waits for
+   * pending sends: before the hand-over, and again for those of the entities' last actions.
+   */
   async #leave(): Promise<void> {
     this.#session?.stopAttempts();
     const sent = this.router.sent(SENDS_MS);

@@ -35,7 +35,7 @@ interface Waiting<Item, Answer> {
   readonly reject: (error: unknown) => void;
 }
 
-/** A large item is sent in a statement of its own. */
+/** Whether an item is so large that it is sent in a statement of its own. */
 export function isLarge(bytes: number, rows: number): boolean {
   return bytes > DURABLE.largeWriteBytes || rows > DURABLE.largeWriteRows;
 }
@@ -70,8 +70,8 @@ class Lane<Item, Answer> {
   readonly #limiter = new PendingLimiter();
   #items: (Waiting<Item, Answer> | undefined)[] = [];
   /**
-   * The index of the first queued item. Taken items leave holes until they make up half of the
-   * array, because `shift` would move all other items each time.
+   * The index of the first queued item. Taken items leave empty slots, which are removed only once
+   * they make up half of the array. `shift` would move all other items each time.
    */
   #head = 0;
 

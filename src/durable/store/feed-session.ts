@@ -36,9 +36,9 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Removes the feed from the column `feeds` of a page of entities with keys after `after`. Those
-   * records get the new `tag`, so that no node can write the old value back. Returns the next
-   * `after`, or null on the last page.
+   * Removes the feed from the column `feeds` of one page of entities, whose keys follow `after`.
+   * Those rows get the new compare-and-swap `tag`, so that no node can write the old value back.
+   * Returns the next `after`, or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
   /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
@@ -72,7 +72,10 @@ export interface FeedTransaction {
    * handled it. The caller must then skip the entity's later transitions, to preserve their order.
    */
   take(step: WaitingStep): Promise<Uint8Array | null>;
-  /** Rolls back the latest `take` and all queries since, and parks the transition with the note. */
+  /**
+   * Rolls back the latest `take` and all queries since. It stores the retry note in the
+   * transition's row, and parks the row so that only the scan for retries reads it.
+   */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;
   /** Rolls back the whole transaction. It never rejects, and does nothing after the end. */

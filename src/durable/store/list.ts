@@ -20,7 +20,8 @@ export async function listByFind(
     after,
     limit,
   });
-  // `find` selects states by exclusion. Each further call excludes at least one more state.
+  // `find` can only exclude states. If the page has states that were not asked for, exclude those
+  // too and search again. Each round excludes at least one more state, so this ends.
   const others = rows
     .map(({ state }) => state)
     .filter((state) => states?.includes(state) === false);

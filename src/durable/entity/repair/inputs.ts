@@ -25,14 +25,18 @@ export interface Work {
   /** All keys of `inputs` that refer to this item. */
   readonly names: readonly string[];
   /**
-   * The part that changes. A child machine or reducer has consumed its input, so it is `context`.
+   * The part of this work that the repair changes. For a child machine or a reducer it is
+   * `context`, because those have already consumed their input.
    */
   readonly part: 'input' | 'context' | 'params' | 'fields' | 'output';
   readonly from: unknown;
   readonly to: unknown;
-  /** An action also counts as changed when the context that it sees changes. */
+  /**
+   * Whether the repair changes this work. An action also counts as changed when the context that it
+   * sees changes.
+   */
   readonly isChanged: boolean;
-  /** Null if the new value is certain, or the operator has decided it. */
+  /** Why the new value is uncertain. Null if it is certain, or if the operator has decided it. */
   readonly doubt: Doubt | null;
   /** The idempotency key. Only invoked code and actions have one; null for the rest. */
   readonly key: { readonly value: string; readonly isNew: boolean } | null;
@@ -44,7 +48,10 @@ export interface Work {
   readonly receiver?: unknown;
 }
 
-/** The operator's decisions. `number` is a fresh counter value, the suffix of each new key. */
+/**
+ * The operator's decisions. `number` is a fresh value of the record's counter, which is appended to
+ * each idempotency key in `newKeys`.
+ */
 export interface Decisions extends Pick<Repair, 'inputs' | 'newKeys'> {
   readonly number: number;
 }
@@ -78,7 +85,8 @@ export function withContext(
     const name = prefix + (uses.get(src) === 1 ? src : id);
     const given = names.find((each) => Object.hasOwn(inputs, each));
     const key = keyOf(snapshot, names, decisions);
-    // With its old key, a request that was sent would get the reply to its old input.
+    // An `askEntity` whose request was already sent cannot change its input under its old
+    // idempotency key, because it would get the reply to the old input.
     const { asked, ...unasked } = snapshot;
     const isSent = asked !== undefined && !key?.isNew;
     const to =
@@ -156,7 +164,8 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // A child machine's context is known to be still valid only if its input does not change.
+    // For invoked code, the old context must reproduce the stored input. A child machine has no
+    // stored input, so its context is known to be valid only if the input does not change.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {

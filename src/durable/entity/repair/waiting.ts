@@ -17,7 +17,10 @@ import { type Decisions, type Doubt, decided, followed, keyOf, type Work } from 
 
 type Naming = Pick<Work, 'name' | 'names'>;
 
-/** `root` and `invocations` are the result of `withContext` for this record. */
+/**
+ * Applies a repair to the record's waiting actions, events and output. The second argument is the
+ * result of `withContext` for this record.
+ */
 export function withWaiting(
   before: EntityRecord,
   { actor: root, work: invocations }: { actor: StoredActor; work: readonly Work[] },
@@ -58,7 +61,8 @@ export function withWaiting(
   const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
     const { type, ...fields } = event;
     const from = Object.keys(fields).length > 0 ? fields : undefined;
-    // The receiver may have come from the context, too.
+    // An event without fields is in doubt too if it has a receiver, which may have been computed
+    // from the old context.
     const doubt = doubtOf(from ?? receiver);
     const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
     const changed = isPlain(each.to) ? { type, ...each.to } : null;
@@ -126,7 +130,10 @@ function contextAt(root: StoredActor, path: ActorPath | null): unknown {
   return path?.reduce(step, root)?.context;
 }
 
-/** Whether the copy has the old value, or already the new one, wherever the context changes. */
+/**
+ * Whether a repair can be applied to an action's `copy` of the context without doubt. That is so
+ * if, wherever the context changes from `was` to `is`, the copy has one of those two values.
+ */
 function canFollow(copy: unknown, was: unknown, is: unknown): boolean {
   const isSame = isDeepStrictEqual;
   if (isSame(was, is) || isSame(copy, was) || isSame(copy, is)) return true;

@@ -24,7 +24,7 @@ import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from '.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
-/** Prefix of the request ids of `askEntity`. No other request id starts with it. */
+/** The prefix of the request ids of `askEntity`. No other request id starts with it. */
 const ID_PREFIX = '?';
 
 const wrapped = new WeakSet<AnyActorLogic>();
@@ -40,7 +40,8 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     const to = new EntityRef({ entities: null }, kind, String(key));
     const host = hostOf(scope);
     host.ask(to, { ...fieldsOf(payload), type }, questionOf(state));
-    // A repair sends the request again, and the first request's timeout may still be scheduled.
+    // Cancel any earlier timeout: a repair sends the request again, and the first request's timeout
+    // may still be scheduled.
     host.cancel(scope.self, DEADLINE_ID);
     if (timeoutMs !== undefined) {
       const refused = `${to.id} has not answered within ${timeoutMs} ms, and may still run the event`;
@@ -57,7 +58,8 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // The record had a promise under this id, or a migration has added the invocation.
+      // A restored invocation has not sent its request if the record had a promise under this id,
+      // or if a migration has added it. Send it once the restore is over.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -84,15 +86,18 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // A refusal by anyone but the receiver means that the receiver accepted the event, and then
-  // failed to reply or forwarded it.
+  // The event was not delivered only if the receiver itself refused it. A refusal by anyone else
+  // means that the receiver accepted the event, and then forwarded it or failed to reply.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);
   return { error: new EntityError(asked, reason, delivered, { cause }) };
 }
 
-/** Derives the request id from the number that ends the key, which is unique per generation. */
+/**
+ * The id of the invocation's request. It is built from the counter at the end of the idempotency
+ * key, which is unique within the entity's lifetime.
+ */
 function questionOf({ key }: CodeState): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);
 }

@@ -2,7 +2,10 @@
 import { Writer } from '../../../wire/payload/writer.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
-/** Larger contexts are not checked, since each transition and action would encode them twice. */
+/**
+ * The size limit for the check. A larger context is skipped, since each transition and action would
+ * encode it twice.
+ */
 const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
 
 const writer = new Writer(ANY_REFERENCE, true);

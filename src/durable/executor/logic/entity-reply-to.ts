@@ -3,7 +3,10 @@ import type { StoredQuestion } from '../../record/entity-record.ts';
 
 /** Receives the replies that are sent to an entity's `replyTo` objects. */
 export interface AnswerHost {
-  /** `isDelegated`: the reply may come from an actor outside the entity. */
+  /**
+   * Receives a reply. `isLent` is true if the `replyTo` was passed to an actor outside the entity,
+   * from which the reply may come.
+   */
   answer(question: StoredQuestion, value: unknown, isLent: boolean): void;
   /** Delegates the request to an outside actor. False if the request already has a reply. */
   lend(replyTo: EntityReplyTo): boolean;

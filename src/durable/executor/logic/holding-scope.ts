@@ -40,7 +40,10 @@ export class HoldingScope {
   /** The machine's name, for error messages. */
   readonly #name: string;
   readonly #names: ActionNames;
-  /** Null if the chart does not show which events the actor handles (wrapped or other logic). */
+  /**
+   * The machine whose chart shows which events the actor handles. Null for other logic, and for a
+   * machine whose transition function the application has wrapped.
+   */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
   #step = 0;
@@ -48,7 +51,10 @@ export class HoldingScope {
   #unnamed: AnyActorRef[] = [];
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
-  /** The calls buffered by a transition that may be refused. Null during other transitions. */
+  /**
+   * The scope calls that the current transition has made, buffered so that they can be dropped if
+   * its event is refused. Null during a transition that cannot be refused.
+   */
   #waiting: (() => void)[] | null = null;
 
   constructor(
@@ -75,7 +81,10 @@ export class HoldingScope {
     };
   }
 
-  /** Starts a transition. With `mayBeRefused`, all its calls are buffered until `release`. */
+  /**
+   * Starts a transition, and returns the scope to run it in. With `mayBeRefused`, the calls on that
+   * scope are buffered until `release`.
+   */
   begin(mayBeRefused: boolean): AnyActorScope {
     this.#step = this.hosted.host.step;
     this.#waiting = mayBeRefused ? [] : null;
@@ -105,7 +114,7 @@ export class HoldingScope {
 
   /**
    * Warns about children that still run but are missing from `children`. XState keeps them running,
-   * but a record stores only the listed ones. `made`: all children that the transition created.
+   * but a record stores only the listed ones. `made` has all children that the transition created.
    */
   warnOfLost(
     before: AnyMachineSnapshot | null,
@@ -147,7 +156,7 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
-    // The stub of an ended child has no parent, so XState would refuse to stop it.
+    // Skip the stub that stands in for an ended child. It has no parent, so XState would throw.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
@@ -202,7 +211,8 @@ export class HoldingScope {
     if (this.#machine === null || !ignoresEverywhere(this.#machine, type)) return;
     const what = `sendTo in '${this.#name}' sends ${preview(type)} to the machine itself, as it does when its target is undefined, and no state takes that event`;
     this.#defer(() => {
-      // Any event can trigger an `always` transition, so this one may be intended.
+      // Do not warn if the state has an `always` transition. Any event can trigger that, so this
+      // one may be intended.
       const next = getNextTransitions(this.#scope.self.getSnapshot());
       if (next.some(({ eventType }) => eventType === '')) return;
       this.hosted.host.warn(new NotDurableError(what, 'Give it a target, or add a transition.'));

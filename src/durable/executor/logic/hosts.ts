@@ -15,7 +15,10 @@ import type { EffectHost } from './effects.ts';
 /** Actor logic that only computes transitions: a machine, or a `fromTransition` function. */
 export interface Computing {
   readonly name: string;
-  /** False for logic without microsteps, and for a machine with a `maxIterations` of its own. */
+  /**
+   * True if this logic's microsteps are counted to detect endless loops. False for logic without
+   * microsteps, and for a machine with a `maxIterations` of its own.
+   */
   readonly countsMicrosteps: boolean;
   /** Wraps the logic of a child that XState is creating. */
   adopt(child: AnyActorRef): void;
@@ -28,7 +31,10 @@ export class HostedSystem {
   #logic: Computing | null = null;
   /** Collects the children that XState creates for `#self`. */
   #made: AnyActorRef[] | null = null;
-  /** Above 0, events are caused by another event rather than a caller, a delay or running code. */
+  /**
+   * The nesting depth of `follow`. Above 0, an event was caused by another event, and not by a
+   * caller, a delay or running code.
+   */
   #depth = 0;
   /** The transitions since the last external event, counted to detect endless loops. */
   #steps = 0;
@@ -40,13 +46,17 @@ export class HostedSystem {
       this.#hear(told);
       tell?.(told);
     });
-    // XState calls this when an actor ends, after its last transition and the deferred work.
+    // Cancel an actor's delays when it ends. XState calls `cancelAll` then, after the actor's last
+    // transition and its deferred work.
     system.scheduler.cancelAll = (actor) => {
       if (!host.isRestoring) host.cancelAll(actor);
     };
   }
 
-  /** True for an event from `send` until it has created an actor or caused another event. */
+  /**
+   * Whether the event came from `send`, and has had no effect yet: it has neither created an actor
+   * nor caused another event.
+   */
   isUntouched(event: EventObject): boolean {
     return this.#untouched === event;
   }
@@ -73,7 +83,10 @@ export class HostedSystem {
     }
   }
 
-  /** Runs a consequence of a transition, such as its `sendTo`, so its events count as internal. */
+  /**
+   * Runs a consequence of a transition, such as its `sendTo`. Events that are sent meanwhile count
+   * as internal, so they do not reset the count that detects endless loops.
+   */
   follow<T>(run: () => T): T {
     this.#depth += 1;
     try {
@@ -83,7 +96,11 @@ export class HostedSystem {
     }
   }
 
-  /** @throws EndlessLoopError */
+  /**
+   * Counts a transition, and throws if one external event has caused too many.
+   *
+   * @throws EndlessLoopError
+   */
   countStep({ name }: Computing, { type }: EventObject): void {
     this.#steps += 1;
     if (this.#steps <= DURABLE.maxSteps || type === STOP_EVENT) return;
@@ -101,7 +118,8 @@ export class HostedSystem {
       if (isFirst) this.#steps = 0;
       this.#untouched = isFirst && told.sourceRef === undefined ? told.event : null;
     } else if (told.type === '@xstate.actor' && parentOf(told.actorRef) === this.#self) {
-      // Adopt first: a child that `adopt` refuses must not count as an effect.
+      // Wrap the child's logic before noting an effect. If `adopt` throws, the event can still be
+      // refused.
       const child = told.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);
@@ -111,7 +129,10 @@ export class HostedSystem {
 }
 
 const systems = new WeakMap<System, HostedSystem>();
-/** The host of the root actor being created. Its logic runs before its system is registered. */
+/**
+ * The host of the root actor that `createRoot` is creating. XState runs the actor's logic before
+ * its system can be registered in `systems`.
+ */
 let opening: EffectHost | null = null;
 
 export function createRoot(host: EffectHost, create: () => AnyActorRef): AnyActorRef {

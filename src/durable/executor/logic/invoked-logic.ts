@@ -44,7 +44,8 @@ export function isInvokedPromise(actor: AnyActorRef): boolean {
 type Early = (() => void)[];
 
 export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
-  // Detect the type by features that are the same in every copy and build of XState 5.
+  // Detect the type of logic by its features, which are the same in every copy and build of XState
+  // 5.
   const isCallback = hasReceivers(logic);
   const isPromise = !isCallback && endsByValue(logic);
   if (!isCallback && !isPromise && !endsByCompletion(logic)) {
@@ -61,7 +62,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
     // The actor may have ended before its start was stored.
     if (state.status !== 'active') return;
     keepListeners(scope);
-    // XState cannot accept events from an observable before `start` has returned.
+    // Buffer the events that the code sends while it starts. XState cannot accept events from an
+    // observable before `start` has returned.
     let early: Early | null = [];
     const host = hostOf(scope);
     const inside = {

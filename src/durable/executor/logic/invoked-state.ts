@@ -5,7 +5,10 @@ import type { StoredActor } from '../../record/entity-record.ts';
 import { hostOf, nameActor } from './hosts.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
-/** Starts the actor, or resumes it after a backoff. External events cannot have this prefix. */
+/**
+ * The event that starts a step or an `askEntity`, or resumes it after a backoff. External events
+ * cannot have the prefix `xstate.`.
+ */
 export const GO_ON = 'xstate.step.next';
 
 export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked'> & {
@@ -30,7 +33,10 @@ export function ended(
   return { status, output: undefined, error: undefined, input: undefined, key, ...result };
 }
 
-/** Removes the fields of other logic: a new version may have changed a stored actor's logic. */
+/**
+ * Removes the given fields from a stored snapshot. They belong to another type of logic, which the
+ * actor may have had in an earlier version of the machine.
+ */
 export function without(stored: object, ...fields: readonly ('step' | 'asked')[]): object {
   const isKept = (name: string) => !fields.some((field) => field === name);
   return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
@@ -40,7 +46,10 @@ export function sendToSelf({ self, system }: AnyActorScope, event: AnyEventObjec
   relay(system, self, self, event);
 }
 
-/** A step in backoff and a pending request need no process: the store wakes their entity. */
+/**
+ * Whether the actor can wait without its entity being in memory. That holds for a step in backoff
+ * and for a sent `askEntity`, since a due time or a reply in the store wakes the entity.
+ */
 export function needsNoProcess({ step, asked }: Pick<StoredActor, 'step' | 'asked'>): boolean {
   return step?.status === 'paused' || asked !== undefined;
 }

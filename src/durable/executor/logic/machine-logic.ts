@@ -35,11 +35,17 @@ import { withoutKeptReplyTo } from './whole-events.ts';
 /** The state shared by all actor logic of one kind. */
 export interface Kind {
   readonly actions: ActionNames;
-  /** `name` is used only the first time that the logic is wrapped. */
+  /**
+   * Wraps actor logic so that its effects are held. The result is cached, so `name` is used only
+   * the first time.
+   */
   wrap(logic: AnyActorLogic, name: string): AnyActorLogic;
 }
 
-/** Replaces the context while XState persists and restores snapshots. Records have the real one. */
+/**
+ * A placeholder for the context while XState persists or restores a snapshot. The executor stores
+ * and restores the real context itself.
+ */
 const NO_CONTEXT = {};
 
 const adopted = new WeakSet<AnyActorLogic>();
@@ -111,7 +117,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       host.moved();
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
-    // XState returns the same snapshot object when an event changes nothing.
+    // Request a write unless the event changed nothing, in which case a machine returns the same
+    // snapshot object.
     if (snapshot !== before || machine === null || isStep) host.touch();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -137,7 +144,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     },
     transition: (snapshot, event, scope) => {
       const { host } = hostedOf(scope);
-      // A restored child sends its snapshot to its parent again, which has already processed it.
+      // Ignore events during a restore. A restored child sends its snapshot to its parent again,
+      // although the parent has already processed it.
       if (host.isRestoring) return snapshot;
       throwIfFailed(event);
       const invoke = invokerOf(event);
@@ -147,15 +155,19 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
   };
 }
 
-/** False for the execution's own events, which stop a machine or start what a migration adds. */
+/**
+ * Whether the event is one for the machine's chart. False for the executor's own events, which stop
+ * a machine or start the work that a migration adds.
+ */
 function isForMachine(event: EventObject): boolean {
   return event.type !== STOP_EVENT && invokerOf(event) === null;
 }
 
 /**
- * Hides the `askEntity` children from the first start. XState starts the children of the initial
- * state twice: before the `sendTo` actions of its entry, and again in the proper order. A request
- * waits for the second start, so that it does not overtake those messages.
+ * Returns the snapshot without its `askEntity` children, so that they do not start yet. XState
+ * starts the children of the initial state twice: before the `sendTo` actions of its entry, and
+ * again in the proper order. A request must wait for the second start, or it would overtake those
+ * messages.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});
@@ -164,7 +176,10 @@ function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   return Object.assign({}, snapshot, { children: Object.fromEntries(others) });
 }
 
-/** Wraps a child as XState creates it, so a machine may spawn itself or call `spawn(logic)`. */
+/**
+ * Wraps a child's logic when XState creates the child. Wrapping it this late lets a machine spawn
+ * itself, or call `spawn(logic)`.
+ */
 function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string, kind: Kind): void {
   const logic = logicOf(child);
   if (logic === undefined) throw unsupported('an actor without logic');

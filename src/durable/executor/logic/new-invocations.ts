@@ -19,7 +19,10 @@ export interface NewInvocation {
   readonly syncSnapshot: boolean;
 }
 
-/** The events created by `invoking`. Matching by identity stops forged events. */
+/**
+ * The events that `invoking` has created. They are matched by identity, so that another event of
+ * the same type starts nothing.
+ */
 const invocations = new WeakMap<EventObject, readonly NewInvocation[]>();
 
 /** Creates the event that makes a machine of an entity start these invocations. */

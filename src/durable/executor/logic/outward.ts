@@ -1,4 +1,7 @@
-/** Prepares messages and replies to leave an entity, whose actors have no external addresses. */
+/**
+ * Prepares messages and replies that leave an entity. They cannot contain the entity's actors,
+ * which have no address outside it.
+ */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { NotStorableError } from '../../../errors/durable.ts';

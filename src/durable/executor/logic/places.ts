@@ -17,7 +17,10 @@ export interface EndedState {
   readonly status: string;
   readonly value?: StateValue;
   readonly tags?: ReadonlySet<string>;
-  /** Machines only: the `src` of each actor on the path from the root. Not part of the snapshot. */
+  /**
+   * For a machine: the `src` of each actor on the path from the root, by which its logic can be
+   * found again. It is not part of the snapshot.
+   */
   readonly sources?: readonly string[];
 }
 
@@ -58,7 +61,7 @@ export function endedPlaceholder([id, state, number]: readonly unknown[]):
   | undefined {
   if (!isActorId(id)) return undefined;
   const isState = typeof state === 'object' && state !== null && 'status' in state;
-  // In format 1, only the id distinguishes ended actors.
+  // A record of storage format 1 has only the id of an ended actor, so that is its identity.
   if (!isState) return new ActorPlaceholder(null, id, STOPPED, `id ${id}`);
   const identity = typeof number === 'number' ? `number ${number}` : null;
   return new ActorPlaceholder(null, id, state as EndedState, identity);
@@ -75,13 +78,16 @@ export function endedActor(place: ActorPlaceholder, root: AnyActorRef, warn: War
   actor.stop();
   const { sources = [], ...fields } = state;
   const { value, tags } = state;
-  /** Resolves the snapshot with the current code. Undefined if the machine or state is gone. */
+  /**
+   * Rebuilds a full snapshot for the state value with the current machine. Warns and returns
+   * undefined if the machine or the state no longer exists.
+   */
   const resolved = (method: string, value: StateValue): AnyMachineSnapshot | undefined => {
     try {
       const machine = machineAt(root.getSnapshot().machine, sources);
       if (machine) return machine.resolveState({ value, context: actor.getSnapshot().context });
     } catch {
-      // XState throws for a state that the machine lacks.
+      // XState throws for a state that the machine lacks. The warning below covers that case.
     }
     const what = `${method}() of the ended child '${id}' finds nothing, since its machine or its last state is gone`;
     warn(new NotDurableError(what, 'Look at its `status` first.'));

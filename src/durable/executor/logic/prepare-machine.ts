@@ -39,8 +39,9 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     const wrapped = isCode ? wrapCode(logic, place) : wrapComputing(logic, place, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
-    // A getter may return a new machine on every read, so this recursion would never end. Its logic
-    // is wrapped when the first child is created.
+    // Skip logic that `setup` provides through a getter. A getter may return a new machine on every
+    // read, so this recursion would never end. Such logic is wrapped when its first child is
+    // created.
     for (const { step, isGetter, read } of childrenOf(logic)) {
       if (!isGetter) kind.wrap(read(), place + step);
     }

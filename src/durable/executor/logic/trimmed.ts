@@ -1,4 +1,7 @@
-/** Marks values that were stored without their unstorable parts, and warns when one is read. */
+/**
+ * Some values are stored without their unstorable parts. This module marks them, and warns when the
+ * application reads one.
+ */
 import { NotDurableError } from '../../../errors/machines.ts';
 import { leftOutFields } from '../../../wire/payload/error-fields.ts';
 
@@ -28,7 +31,10 @@ export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
 }
 
-/** Returns a view for application code, in which a marked field warns and returns its value. */
+/**
+ * Returns a view of the snapshot for application code. Reading a field that was stored only in part
+ * causes a warning, and returns that part.
+ */
 export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn): T {
   const view = { ...snapshot };
   for (const [key, field] of Object.entries(snapshot)) {
@@ -55,7 +61,10 @@ export function watchLeftOut(error: Error, warn: Warn): void {
   if (error.cause instanceof Error) watchLeftOut(error.cause, warn);
 }
 
-/** The warning for an effect that runs again with trimmed values. `fault` says why they were. */
+/**
+ * The warning for an effect that runs again after a crash, with values that were stored only in
+ * part. `fault` says why they could not be stored whole.
+ */
 export function repeatedWithout(effect: string, fault: string): NotDurableError {
   const what = `${effect} is repeated after a crash, but only a part of its values was stored (${fault})`;
   return new NotDurableError(what, REMEDY);

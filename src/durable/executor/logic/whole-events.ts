@@ -1,8 +1,8 @@
 /**
  * Distinguishes a machine that deliberately keeps a `replyTo` from one that keeps a whole event, as
- * `input: ({ event }) => event` does. The event gets a marker that object spread copies. In
- * contexts and inputs, marked objects lose their `replyTo`, so only a `replyTo` that was copied by
- * name keeps its request pending.
+ * `input: ({ event }) => event` does. Each event gets a marker, which object spread copies too. In
+ * contexts and inputs, marked objects lose their `replyTo`. So a request stays pending only if the
+ * machine has copied its `replyTo` by name.
  */
 import type { EventObject } from 'xstate';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -10,7 +10,10 @@ import { FIXED } from '../../../limits.ts';
 import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
-/** The marker. Its value is the original `replyTo`, since a copy may overwrite that field. */
+/**
+ * The key of the marker. Its value is the event's original `replyTo`, which shows whether a copy
+ * has overwritten that field.
+ */
 const WHOLE = Symbol('event');
 
 type Fields = Readonly<Record<PropertyKey, unknown>>;
@@ -21,14 +24,18 @@ export function markedAsWhole(event: EventObject): EventObject {
 }
 
 /**
- * Returns the value without markers and their `replyTo`, or the same object if it has none.
- * `before` is known to have none, so parts shared with it are not searched.
+ * Returns the value with the marker and the `replyTo` removed from each whole event in it, or the
+ * same object if it has none. `before` is an earlier value that has none, so parts shared with it
+ * are not searched.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;
 }
 
-/** A forwarded event keeps its own `replyTo`, but whole events nested in it lose theirs. */
+/**
+ * Prepares an event for forwarding. It keeps its own `replyTo`, but whole events nested in it lose
+ * theirs.
+ */
 export function withoutInnerReplyTo(event: EventObject): EventObject {
   if (!isPlain(event)) return event;
   return withoutKeptReplyTo(Object.assign({}, event, { [WHOLE]: null }));
@@ -36,9 +43,9 @@ export function withoutInnerReplyTo(event: EventObject): EventObject {
 
 const WALK = {
   maxDepth: FIXED.maxDecodeDepth + 1,
-  // `Search` enters each object only once.
+  // No limit is needed, because `Search` enters each object only once.
   maxValues: Number.POSITIVE_INFINITY,
-  // The write refuses a cycle or a deeper value, and reports its path.
+  // Leave a cycle or a value that is too deep as it is. The write refuses it, and reports its path.
   cut: (container: object) => container,
   keepsUnchanged: true,
 };

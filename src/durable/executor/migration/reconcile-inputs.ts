@@ -26,7 +26,8 @@ export function givesInput(
   if (actor.status !== 'active' || actor.key === undefined) return null;
   if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
   if (state === undefined) return null;
-  // The event that entered the state is not stored, so a function that reads it proves nothing.
+  // Make `event` and `self` throw when read. The event that entered the state is not stored, so the
+  // result of a function that reads it would prove nothing.
   const unknown = { get: unknowable };
   const args = Object.defineProperties({ ...state }, { event: unknown, self: unknown });
   try {

@@ -36,8 +36,9 @@ export class DeadLetters {
   readonly #indexes = [this.#byAddressee, this.#oldestFirst, this.#newestOfKind];
 
   /**
-   * Keeps the idempotency key only if the user supplied it. The key of a format 1 message has a
-   * stored refusal, which would reject the message again if it were resent.
+   * Stores a refused message as a dead letter. Its deduplication id is kept only if it is the
+   * user's idempotency key. For a message of storage format 1, the refusal is stored under that id,
+   * and would reject the message again if it were resent.
    */
   add({ kind, key, once, body, event, bytes }: Message, refusal: RefusedRow): void {
     const kept = body === null || once?.startsWith('=') ? once : null;
@@ -92,8 +93,8 @@ export class DeadLetters {
   }
 
   /**
-   * Removes an entity's dead letters whose idempotency key has since been processed. Plain SQL
-   * inserts that key without the `=` prefix.
+   * Removes an entity's dead letters whose idempotency key has since been processed. `ids` have the
+   * prefix `=`, which a message inserted with plain SQL lacks.
    */
   removeProcessed(kind: string, key: string, ids: readonly string[]): void {
     const hasRun = ({ once, body }: DeadLetter) =>

@@ -41,7 +41,10 @@ export class Inbox {
   readonly #outgoing = new Map<string, RelayBatch>();
   /** The number of the latest batch received, by kind and source store. */
   readonly #arrived = new ByKind<string, number>();
-  /** The highest row id that the current round of batches includes, by kind. */
+  /**
+   * By kind: the highest row id of the current round of relay batches. A round takes only the rows
+   * that existed at its start (see `StoreSession.pack`).
+   */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
 
@@ -72,7 +75,7 @@ export class Inbox {
     );
   }
 
-  /** The first rows of a kind, the parked ones last. */
+  /** The first rows of a kind. Parked rows, which the regular poll skips, come last. */
   firstOf(kind: string, limit: number): readonly Message[] {
     return this.#byPosition.range(
       (each) => compareStrings(each.kind, kind) >= 0,
@@ -81,7 +84,10 @@ export class Inbox {
     );
   }
 
-  /** Parks a feed's transition, and stores the note about its failures. */
+  /**
+   * Marks a feed's transition as failed, so that the regular scan skips it, and stores its retry
+   * note.
+   */
   hold(kind: string, key: string, id: number, note: string): void {
     const message = this.find(kind, key, id);
     if (message === null) return;

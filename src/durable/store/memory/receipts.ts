@@ -25,7 +25,10 @@ class ReceiptRow {
   }
 }
 
-/** The receipts of events with an idempotency key. `entity` is a string made of kind and key. */
+/**
+ * The receipts (stored replies) of events with an idempotency key. In all methods, `entity` is a
+ * string made of kind and key.
+ */
 export class ReceiptTable {
   /** The receipts by entity, then by idempotency key. */
   readonly #entities = new Map<string, Map<string, ReceiptRow>>();
@@ -47,8 +50,9 @@ export class ReceiptTable {
   }
 
   /**
-   * Empties the replies in receipts of generation `born` or without a generation; null selects all
-   * receipts. Returns how many were emptied.
+   * Erases the replies in an entity's receipts, but keeps their ids. It affects the receipts of
+   * generation `born` and those without a generation, or all receipts if `born` is null. Returns
+   * how many were emptied.
    */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;

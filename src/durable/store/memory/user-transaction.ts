@@ -1,5 +1,6 @@
 /**
- * Posts a message within a transaction. The memory store's only one is the `tx` of a feed handler.
+ * Posts a message within a transaction. In the memory store, the only transactions are the `tx`
+ * objects of feed handlers.
  */
 import { TransactionError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -7,7 +8,8 @@ import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * A probe query that is harmless in a real database. The memory store replies with a `Receiver`.
+ * A query that finds out whether a `tx` belongs to the memory store, which replies with a
+ * `Receiver`. It is harmless in a real database.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

@@ -25,7 +25,7 @@ const REASONS: Readonly<Record<string, StoreErrorReason>> = {
 export function stateOf(error: unknown): string | null {
   if (!(error instanceof Error) || !('code' in error)) return null;
   const { code } = error;
-  // Node.js error codes do not match: they are longer, or have no digit (`EPIPE`).
+  // The pattern excludes Node.js error codes, which are longer or have no digit (`EPIPE`).
   return typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : null;
 }
 

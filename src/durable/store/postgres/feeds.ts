@@ -46,9 +46,9 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 ) i order by k.n, i.id`;
 
 /**
- * Removes a feed from one page of entities. $3 is the feed, $4 the last key of the previous page,
- * and $5 the new compare-and-swap tag. The update misses a row that its node writes concurrently;
- * the statement then returns $4, so that the caller retries the page.
+ * Removes a feed's name from the column `feeds` of one page of entities. $3 is the feed, $4 the
+ * last key of the previous page, and $5 the new compare-and-swap tag. The update misses a row that
+ * its node writes concurrently; the statement then returns $4, so that the caller retries the page.
  */
 export const END_FEED = `
 with page as (
@@ -186,8 +186,9 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * In an aborted transaction, `commit` rolls back silently. The `select` raises an error first.
-   * It comes last, so that neither the server's settings nor the handler can weaken the commit.
+   * Commits. The `select` makes the commit wait for the disk, and runs last, so that neither the
+   * server's settings nor the handler can undo that. It also raises an error in an aborted
+   * transaction, which `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
     // Deferred constraints get the full lock timeout again.

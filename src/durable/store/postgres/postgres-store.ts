@@ -120,9 +120,10 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 }
 
 /**
- * Releases with storage format 1 did not call the pool's `connect` listeners. If a listener selects
- * a different schema than the one such a release used, this returns the old schema, so that the
- * existing entities are not started again from scratch. Otherwise it returns null.
+ * Finds entities that an earlier release stored in another schema. Releases with storage format 1
+ * did not call the pool's `connect` listeners, and a listener may select a different schema. In
+ * that case this returns the old schema, so that the existing entities do not start again from
+ * scratch. Otherwise it returns null.
  */
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;

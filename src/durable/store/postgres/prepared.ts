@@ -2,7 +2,10 @@
  * The prepared statement cache of one connection. Planning a write takes longer than running it.
  */
 
-/** Caps the cache: reads and writes have dozens of variants, and each plan uses server memory. */
+/**
+ * Maximum number of prepared statements per connection. Reads and writes have dozens of variants,
+ * and each plan uses server memory.
+ */
 const MAX_PREPARED = 32;
 
 export interface Prepared {

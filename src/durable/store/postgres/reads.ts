@@ -1,8 +1,8 @@
 /**
- * Batched reads of records, with their receipts and inbox messages. Their size is not known in
- * advance, so the first statement has a small byte budget, and returns only the size of anything
- * that exceeds it. Such a read is retried in full, in a queue for reads of similar size and with a
- * timeout to match.
+ * Reads records in batches, together with their receipts and inbox messages. The size of a result
+ * is not known in advance. So the first statement has a small byte budget, and for anything larger
+ * it returns only the size. Such a read is then retried, in a queue for reads of similar size and
+ * with a timeout to match.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
@@ -49,7 +49,8 @@ export class Reads {
       return Math.min(largeReadBytes, Math.ceil(firstReadBytes / pieces));
     });
     this.#medium = queue(maxBatchBytes / largeReadBytes, run, () => largeReadBytes);
-    // The budget at least doubles with each attempt, so it soon overtakes even a growing record.
+    // Allow twice the size that the last attempt reported, so that the read soon succeeds even if
+    // the record keeps growing.
     this.#large = queue(1, runSlow, (attempts) => 2 * sum(attempts, ({ bytes }) => bytes));
   }
 

@@ -8,7 +8,10 @@ import { timeoutForSizeMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
 import { checkUsable, find } from './tables.ts';
 
-/** Each page is a separate statement, so that no long-lived snapshot blocks vacuum. */
+/**
+ * Builds the query for one page of records. Each page is a separate statement, so that no
+ * long-lived snapshot blocks vacuum.
+ */
 const pageWith = (fields: string) => `
 select key, encode(body, 'base64'), fields from (
   select *, sum(length(body)) over (order by key) - length(body) before from (

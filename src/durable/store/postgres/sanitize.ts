@@ -24,8 +24,9 @@ function escaped(text: string): string {
 }
 
 /**
- * Another store may hold an event that the PostgreSQL inbox would reject. In that case the JSON
- * string is moved to the message body, which the receiver cannot decode and keeps as a dead letter.
+ * Makes a message that is relayed from another store acceptable to the PostgreSQL inbox. If `jsonb`
+ * cannot store its event, the JSON string is moved to the message body. The receiver cannot decode
+ * that body, and keeps the message as a dead letter.
  */
 export function storableRelayRow(row: RelayRow): RelayRow {
   if (row.event === null || isEvent(row.event)) return row;

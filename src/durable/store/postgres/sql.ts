@@ -104,8 +104,8 @@ export const CLAIM = hand(`and not exists (
   )`);
 
 /**
- * Hands shards over to a lease. The epoch is the fencing token: only the current owner passes the
- * current epoch.
+ * Hands shards over to a lease. No owner check is needed: a shard moves only if the caller passes
+ * its current epoch (the fencing token), which a former owner does not have.
  */
 export const GIVE = hand('');
 
@@ -173,7 +173,10 @@ select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
 )}) end
 from walk where step > 0 order by step`;
 
-/** Parks the messages of the given keys. It skips locked rows, so it never waits for a write. */
+/**
+ * Marks the messages of the given keys as parked, so that the regular poll skips them. It skips
+ * locked rows, so it never waits for a write.
+ */
 export const PARK = `
 with parked as (
   update chartmesh_inbox set parked = true where id = any (array(
@@ -192,17 +195,18 @@ export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a batch, which distinguishes these tables from any copy of them, even a
- * copy of the whole server. The origin changes when the server restarts. That is harmless: the
- * receiving store just gets one more relay row for the kind.
+ * SQL for the origin of a relay batch: a string that distinguishes these tables from any copy of
+ * them, even a copy of the whole server. The origin changes when the server restarts. That is
+ * harmless: the receiving store just gets one more relay row for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
 
 /**
- * Moves the next inbox rows into a relay batch. $3 is the number of the batch that has arrived, $4
- * the minimum number for the next batch, and $5 the store id. The batch, in the `cargo` column,
- * also records the last inbox id of its round (see `StoreSession.pack`).
+ * Moves the next inbox rows into a relay batch for another store. $3 is the number of the last
+ * batch that has arrived there, $4 the minimum number for the next batch, and $5 the store id. The
+ * batch is stored in the `cargo` column, with the last inbox id of its round (see
+ * `StoreSession.pack`).
  */
 export const CREATE_BATCH = `
 with relay as (
@@ -266,7 +270,8 @@ select state from found where state is not null`;
 
 /**
  * Counts entities per state; the row with a null state counts the halted ones. The state index
- * suffices except for `forgotten`, where `body` shows whether the entity was deleted.
+ * suffices, except for the state `forgotten`. Deleted entities have that state, but a machine may
+ * have one of that name, too, so `body` must be checked.
  */
 export const COUNT = `
 select state, count(*), min(since) from chartmesh_entity
@@ -312,8 +317,8 @@ select (select count(*) from forgotten) + (select count(*) from answers)
   + (select count(*) from dead)`;
 
 /**
- * SQL condition: the history row belongs to a generation that no longer exists. `forgetAfterMs`
- * leaves such rows behind.
+ * SQL condition: the history row belongs to an earlier, deleted entity with this key. Deletion
+ * through `forgetAfterMs` leaves such rows behind.
  */
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 
@@ -347,8 +352,9 @@ export function erasing(limit: string, isOwn: string, spared = ''): string {
 }
 
 /**
- * Continues the erasures that writes left unfinished. The jobs are complete, and are deleted, once
- * no table reaches the limit of `maxCleaned` rows.
+ * Continues to erase the history and stored replies of deleted entities, where the deleting write
+ * left some behind. The jobs in `chartmesh_erase` are complete, and are deleted, once no table
+ * reaches the limit of `maxCleaned` rows.
  */
 export const ERASE = `
 with job as (

@@ -112,7 +112,8 @@ export async function find(connections: Connections): Promise<Found | null> {
 /** @throws StoreError, StoreSetupError */
 export async function checkUsable(connections: Connections): Promise<void> {
   const [[hidden] = []] = await query(connections, HIDDEN);
-  // With `row_security` off, the server rejects the query with an error that names the cause.
+  // Provoke an error that names the cause: with `row_security` off, the server rejects the query
+  // instead of returning no rows.
   if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);
   const [[format] = []] = await query(connections, FORMAT);
   if (Number(format ?? 0) <= POSTGRES_FORMAT) return;
@@ -126,7 +127,8 @@ export async function checkUsable(connections: Connections): Promise<void> {
 
 async function scriptFor(connections: Connections, schema: string | null): Promise<string> {
   if (schema === null) return POSTGRES_SCHEMA;
-  // `if not exists` needs the right to create schemas even when the schema exists.
+  // Check first: `create schema if not exists` needs the right to create schemas, even if the
+  // schema exists.
   const known = await query(connections, 'select from pg_namespace where nspname = $1', schema);
   if (known.length > 0) return POSTGRES_SCHEMA;
   return `create schema if not exists ${quoted(schema)};${POSTGRES_SCHEMA}`;

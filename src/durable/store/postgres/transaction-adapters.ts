@@ -6,10 +6,15 @@ import { TransactionError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import type { Transaction } from '../transaction.ts';
 
-/** One adapter per transaction, because posts keep their order only within one `tx` object. */
+/**
+ * Caches one adapter per transaction, because posts keep their order only within one `tx` object.
+ */
 const adapters = new WeakMap<object, Transaction>();
 
-/** Matches a parameter. Quoted names and strings match as a whole, since they may contain `$1`. */
+/**
+ * Matches a parameter such as `$1`. Quoted names and strings are matched as a whole, so that a `$1`
+ * inside them is skipped.
+ */
 const PARAMETER = /"[^"]*"|'[^']*'|\$(\d+)/g;
 
 /**
@@ -75,7 +80,10 @@ export function fromPostgresJs(tx: {
   return adapt(tx, 'unsafe', (text, values) => tx.unsafe(text, values as never[]));
 }
 
-/** `run` resolves to the rows, or to an object with `rows`, depending on the driver. */
+/**
+ * Wraps a library's transaction as a `tx`, after checking that it has `method`. `run` resolves to
+ * the rows, or to an object with `rows`, depending on the driver.
+ */
 function adapt(
   tx: object,
   method: string,

@@ -1,17 +1,25 @@
-/** The connection string of `postgresStore(url)`. No error repeats it: it may hold a password. */
+/**
+ * Parses the connection string of `postgresStore(url)`. No error message includes the string, since
+ * it may hold a password.
+ */
 import { MissingPackageError } from '../../../errors/sharding.ts';
 import { StoreSetupError } from '../../../errors/stores.ts';
 import type { PostgresPool } from './client.ts';
 
 /** Returns null for a string that is no PostgreSQL URL. */
 function parseUrl(text: string): URL | null {
-  // `postgres://ann@/shop?host=/run/postgresql` names a socket, and is no URL without a host.
+  // A socket URL such as `postgres://ann@/shop?host=/run/postgresql` has no host, which `URL`
+  // refuses. Insert one for parsing.
   const standard = text.replace(/^([^/]*\/\/[^/]*@)\//, '$1localhost/');
   const isUrl = /^postgres(ql)?:\/\//i.test(text) && !text.includes('#') && URL.canParse(standard);
   return isUrl ? new URL(standard) : null;
 }
 
-/** The parameter `schema`, which Prisma puts into a `DATABASE_URL`. @throws StoreSetupError */
+/**
+ * The URL's parameter `schema`, which Prisma puts into a `DATABASE_URL`.
+ *
+ * @throws StoreSetupError
+ */
 export function schemaInUrl(text: string): string | undefined {
   const url = parseUrl(text);
   if (url !== null) return url.searchParams.get('schema') ?? undefined;
@@ -21,7 +29,8 @@ export function schemaInUrl(text: string): string | undefined {
 }
 
 /**
- * The store takes no connection from the pool, so the pool needs no closing.
+ * Creates a `pg` pool for a connection string. The store uses only its options and takes no
+ * connection from it, so the pool needs no closing.
  *
  * @throws MissingPackageError
  */

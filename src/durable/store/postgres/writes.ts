@@ -1,8 +1,8 @@
 /**
- * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard
- * owner is read without a lock and may be stale, so the record's compare-and-swap tag decides.
- * Every other part of a write applies only if its tag is in the CTE `stored`; no further fencing is
- * needed.
+ * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard's
+ * owner is read without a lock and may be stale, so the final check is the compare-and-swap on the
+ * record's tag. The CTE `stored` lists the tags of the writes that passed it, and every other part
+ * of a write applies only if its tag is listed there.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { WriteRequest } from '../entity-store.ts';
@@ -142,7 +142,7 @@ history as (
 };
 
 /**
- * Deletes processed and refused messages from the inbox. Rows are found by id, because parking
+ * Deletes processed and refused messages from the inbox. Rows are found by id, because an update
  * changes their `ctid`. The entity must match too, because ids are reused after a database restore.
  */
 const taken: Part = (writes, to) => {

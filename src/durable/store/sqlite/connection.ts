@@ -19,7 +19,10 @@ export function blobOf(bytes: Uint8Array | null): Uint8Array | null {
 export class Connection {
   /** The schema name of the database file. Only pragmas and `create` statements need it. */
   readonly schema: string;
-  /** True if the application opened the database. It then also uses it and must close it. */
+  /**
+   * True if the application opened the database. The application then uses it too, and must close
+   * it.
+   */
   readonly isShared: boolean;
   readonly #database: SqliteDatabase;
   readonly #prepared = new LRUCache<string, SqliteStatement>({ max: MAX_PREPARED });
@@ -50,7 +53,7 @@ export class Connection {
 
   /**
    * Opens another connection to the same file, with the same driver and no busy timeout. An
-   * in-memory database cannot have a second connection, so it returns itself.
+   * in-memory database cannot have a second connection, so this connection is returned instead.
    */
   second(): Connection {
     const { file } = this;

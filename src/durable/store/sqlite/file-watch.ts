@@ -57,7 +57,10 @@ export class FileWatch {
     return commits;
   }
 
-  /** Increments the stored commit counter. Call it in every write transaction. */
+  /**
+   * Increments the stored commit counter, by which `count` detects lost commits. Call it in every
+   * write transaction.
+   */
   incrementCommits(): void {
     this.#connection.run('update chartmesh_store set commits = commits + 1');
   }

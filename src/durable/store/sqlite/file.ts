@@ -35,7 +35,10 @@ export function checkFolder(path: string): void {
   throw new StoreSetupError(NAME, 'file', problem, `Create it: mkdir -p ${JSON.stringify(folder)}`);
 }
 
-/** Throws if the file is missing. SQLite would create it, so a typo would look like no data. */
+/**
+ * Throws if the file is missing. SQLite would create an empty one, so a mistyped path would look
+ * like a store without data.
+ */
 export function checkFile(path: string): void {
   if (statSync(path, { throwIfNoEntry: false })) return;
   const hint = 'Name the file in which the nodes keep their entities.';

@@ -16,7 +16,10 @@ from chartmesh_entity where cluster = :cluster and kind = :kind and key > :after
   and body is not null
 order by key limit :limit`;
 
-/** Reads each page in its own transaction, so that no long reader makes the WAL grow. */
+/**
+ * Yields the records in pages. Each page is read in its own transaction, because a long read would
+ * make the write-ahead log grow.
+ */
 export async function* recordsIn(
   connection: Connection,
   name: { readonly cluster: string; readonly kind: string },

@@ -56,8 +56,8 @@ select kind, shard, epoch, life, not ${isLeaseActive('s.life')} as free,
 from chartmesh_shard s where cluster = :cluster`;
 
 /**
- * Hands a shard over to a lease. The epoch is the fencing token: only the current owner passes the
- * current epoch.
+ * Hands a shard over to a lease. No owner check is needed: the shard moves only if the caller
+ * passes its current epoch (the fencing token), which a former owner does not have.
  */
 export const GIVE = `
 update chartmesh_shard as s set life = :life, epoch = epoch + 1, marked = epoch + 1
@@ -209,8 +209,9 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state. The state index suffices except for `forgotten`, where `body` shows
- * whether the entity was deleted.
+ * Counts entities per state. The state index suffices, except for the state `forgotten`. Deleted
+ * entities have that state, but a machine may have one of that name, too, so `body` must be
+ * checked.
  */
 export const COUNT = `
 select state, count(*) as count, min(since) as since from chartmesh_entity
@@ -239,8 +240,8 @@ export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 const IS_OWN = 'coalesce(born = :born, true)';
 
 /**
- * SQL condition: the history row belongs to a generation that no longer exists. `forgetAfterMs`
- * leaves such rows behind.
+ * SQL condition: the history row belongs to an earlier, deleted entity with this key. Deletion
+ * through `forgetAfterMs` leaves such rows behind.
  */
 const IS_PAST = `born is not (select born from chartmesh_entity where ${OF_KEY} and body is not null)`;
 

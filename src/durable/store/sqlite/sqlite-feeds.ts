@@ -86,16 +86,16 @@ export interface FeedFile {
   readonly connection: Connection;
   readonly cluster: string;
   readonly clock: Clock;
-  /** @throws StoreError when the file is no longer the one on the disk */
+  /** Checks that the open database file has not been deleted or replaced. @throws StoreError */
   check(): void;
   /** Resolves when all commits so far are flushed to disk. */
   sync(): Promise<void>;
 }
 
 /**
- * Runs the feed transactions of a session one at a time. A feed transaction locks the whole file,
- * so each is followed by an idle period of the same length, and feeds retry the lock less often
- * than other writers. This leaves time for lease renewals, however slow the handlers are.
+ * Runs the feed transactions of a session one at a time. A feed transaction locks the whole file.
+ * So each is followed by a pause as long as the transaction took, and feeds retry the lock less
+ * often than other writers do. This leaves time for lease renewals, however slow the handlers are.
  *
  * The transactions use a second connection. On a shared connection, the application's own
  * statements would otherwise join a transaction that is waiting for a handler, and could be rolled

@@ -18,7 +18,10 @@ type RelayRow = RelayBatch['rows'][number];
 type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
-  /** The last inbox id of the batch's round (see `StoreSession.pack`). */
+  /**
+   * The highest inbox id that existed when the current round of batches began. A round takes only
+   * rows up to that id (see `StoreSession.pack`).
+   */
   readonly lastId?: number;
 };
 type Sized = { readonly id: number; readonly bytes: number };
@@ -44,7 +47,10 @@ export class SqliteInbox {
     this.#statements.run(sql.SEND, { kind, shard, key, once, event, body: blobOf(body) });
   }
 
-  /** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
+  /**
+   * Reads an entity's first messages. It reads their sizes first, so that bodies beyond the byte
+   * limit are never loaded.
+   */
   read(kind: string, key: string, limit: number): Pick<ReadResult, 'inbox' | 'hasMore'> {
     if (limit === 0) return { inbox: [], hasMore: false };
     const sizes = this.#statements.all<Sized>(sql.SIZES_OF_KEY, { kind, key, limit: limit + 1 });
@@ -131,8 +137,8 @@ export class SqliteInbox {
   }
 
   /**
-   * Returns the ids and sizes of the next rows in the round that ends at `lastId`. If none remain,
-   * it starts a new round.
+   * Returns the ids and sizes of the kind's next inbox rows with ids up to `lastId`. If none
+   * remain, it starts a new round, which extends to the newest row.
    */
   #round(kind: string, lastId: number | undefined) {
     const upTo = (id: number) => {

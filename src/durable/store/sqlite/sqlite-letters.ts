@@ -60,7 +60,10 @@ function pageOf({ from, at }: ReturnType<typeof deadLetterQuery>): string {
 
 export const DEAD_LETTERS = pageOf(deadLetterQuery('', undefined));
 
-/** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
+/**
+ * Reads a page of dead letters. It reads their sizes first, so that bodies beyond the byte limit
+ * are never loaded.
+ */
 export function deadLetters(
   statements: Statements,
   kind: string,

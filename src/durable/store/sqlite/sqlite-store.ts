@@ -54,7 +54,7 @@ async function connect(path: string, clock: Clock, isReading = false): Promise<C
   return retryWhileBusy(clock, () => Connection.open(driver, path), DURABLE.openTimeoutMs);
 }
 
-/** `label` names the file in errors. */
+/** Builds a store on the connections that `open` returns. `label` names the file in errors. */
 function storeOn(
   label: string,
   open: (clock: Clock, isReading?: boolean) => Promise<Connection>,

@@ -70,8 +70,8 @@ export class Transactions {
   /** Runs `work` with `busy_timeout` set to 0, then restores the application's value. */
   #withoutWaiting<Result>(work: () => Result): Result {
     if (!this.#connection.isShared) return work();
-    // If the database is closed, `exec` throws an error that says so; a prepared statement does
-    // not.
+    // Run an empty script first. If the application has closed the database, `exec` throws an error
+    // that says so, whereas a prepared statement does not.
     this.#connection.exec('');
     const waitMs = Number(this.#connection.pragma('busy_timeout'));
     if (waitMs === 0) return work();

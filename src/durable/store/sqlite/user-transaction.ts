@@ -70,8 +70,8 @@ function valuesOf({ id }: StoreAddress, { isSure, ...row }: TransactionRow) {
 }
 
 /**
- * Probes with `begin`, which takes no lock and fails inside a transaction. Not all drivers expose
- * the transaction state.
+ * Whether the connection has an open transaction. Not all drivers expose that, so this tries
+ * `begin`, which takes no lock and fails inside a transaction.
  */
 function isInTransaction(connection: Connection): boolean {
   try {

@@ -16,8 +16,8 @@ export class WalFile {
   #version: unknown;
   #commits = 0;
   /**
-   * The latest deadline that a write has asked for, in ms on the monotonic clock. Other callers
-   * wait until then too, because they may be queued behind a large write.
+   * The latest deadline that a write has requested for its fsync, in ms on the monotonic clock.
+   * Other callers wait until then too, because they may be queued behind a large write.
    */
   #deadlineMs = 0;
   /** True if this session may have read commits that have not been flushed to disk yet. */

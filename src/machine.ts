@@ -7,6 +7,7 @@ export { reply } from './actors/refs/reply.ts';
 export type * from './durable/machine/action-key.ts';
 export type { StepArgs } from './durable/machine/attempts.ts';
 export { cron } from './durable/machine/cron.ts';
+export { withDeferred } from './durable/machine/defer.ts';
 export { now } from './durable/machine/now.ts';
 export {
   type AskEntityOptions,

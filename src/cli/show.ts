@@ -120,6 +120,9 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
   for (const { event, due } of delays) {
     lines.push(`${planned}: ${nameOf(event)}, ${dueText(due, now)}`);
   }
+  for (const { event, at } of view.deferred ?? []) {
+    lines.push(`deferred: ${event}, for ${durationText(now - at)}`);
+  }
   const names = invocations.map(({ name }) => name).join(', ');
   if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
   const work = halted === null ? invocations.flatMap((each) => each.work ?? []) : [];

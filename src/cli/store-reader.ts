@@ -7,7 +7,7 @@ import type {
 } from '../api/inventory/reader.ts';
 import type { MachineTotal } from '../api/inventory/totals.ts';
 import { KindHealth } from '../durable/admin/kind-health.ts';
-import { delayIn, invocationsIn } from '../durable/admin/stored-kind.ts';
+import { deferredIn, delayIn, invocationsIn } from '../durable/admin/stored-kind.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
 import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
@@ -117,7 +117,7 @@ export class StoreReader implements Reader {
     if (kind === undefined) return [];
     const { body, columns } = await this.#store.read(readOf(kind, checkKey(key)));
     if (body === null || columns === null) return [];
-    const { root, delays, problem } = recordIn(body);
+    const { root, delays, deferred, problem } = recordIn(body);
     const machine = PREFIX + kind;
     const view = {
       key,
@@ -132,6 +132,7 @@ export class StoreReader implements Reader {
       states: {},
       context: shown(root.context, isSecretName),
       delays: delays.map(({ event, due }) => ({ event: event.type, due })),
+      ...deferredIn(deferred),
       invocations: invocationsIn(root, machine, key),
       events: [],
       steps: [],
@@ -143,12 +144,13 @@ export class StoreReader implements Reader {
 
 function recordIn(body: Uint8Array) {
   try {
-    const { root, delays } = form.read(envelopes.read(body).record);
-    return { root, delays, problem: null };
+    const { root, delays, deferred } = form.read(envelopes.read(body).record);
+    return { root, delays, deferred, problem: null };
   } catch (error) {
     return {
       root: { status: 'error', context: undefined },
       delays: [],
+      deferred: undefined,
       problem: thrownText(error),
     };
   }

@@ -179,6 +179,7 @@ const ENTITY_ADVICE = {
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
     overloaded: 'Send less at once, or wait for the answers of asks.',
     no_transition: 'See `cause`; ask again when the entity is in another state.',
+    too_many_deferred: 'Send it again when the entity has left the state that defers it.',
     once_conflict: 'Give each event an id of its own.',
     store: 'See `cause`.',
     not_allowed: 'Call it on a node, or start the nodes with `guestsMayManage`.',
@@ -191,7 +192,14 @@ const ENTITY_ADVICE = {
     cancelled: 'See `cause`.',
     stopped: 'Start the cluster, or ask from a node that runs.',
   },
-  retryable: ['timeout', 'not_served', 'stopped', 'no_transition', 'overloaded'],
+  retryable: [
+    'timeout',
+    'not_served',
+    'stopped',
+    'no_transition',
+    'overloaded',
+    'too_many_deferred',
+  ],
 } as const;
 
 export type EntityErrorReason = keyof typeof ENTITY_ADVICE.hints;
@@ -211,6 +219,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   too_large: 'the state is too large for a message',
   overloaded: 'too many events of this node wait',
   no_transition: 'the machine drops the event in its present state',
+  too_many_deferred: 'too many deferred events wait',
   once_conflict: 'another event ran with this `once`',
   store: 'the store refuses it',
   not_allowed: 'a guest of the cluster may not do this',

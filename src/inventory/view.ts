@@ -74,6 +74,8 @@ export interface InstanceView extends InstanceRow {
   readonly context: unknown;
   /** The next one first. */
   readonly delays: readonly Planned[];
+  /** The events that an entity has deferred, oldest first. Missing if there are none. */
+  readonly deferred?: readonly { readonly event: string; readonly at: number }[] | undefined;
   readonly invocations: readonly Invocation[];
   /** What it waits for: the events with an edge from the active states. */
   readonly events: readonly string[];

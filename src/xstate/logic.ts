@@ -1,5 +1,11 @@
 /** Marks of logic, actions and guards, where XState has no documented ones. */
-import type { AnyActorLogic, AnyActorScope, AnyMachineSnapshot, EventObject } from 'xstate';
+import type {
+  AnyActorLogic,
+  AnyActorScope,
+  AnyMachineSnapshot,
+  AnyStateNode,
+  EventObject,
+} from 'xstate';
 import { fieldsOf } from '../fields.ts';
 
 /** XState stops an actor that gets this event. `stop` does so for a root actor only. */
@@ -49,6 +55,18 @@ export function hasTransition(
   event: Parameters<AnyMachineSnapshot['can']>[0],
 ): boolean {
   return snapshot.machine.getTransitionData(snapshot, event).length > 0;
+}
+
+/** The states whose transitions the event would take. It runs their guards. */
+export function transitionSourcesOf(
+  snapshot: AnyMachineSnapshot,
+  event: EventObject,
+): readonly AnyStateNode[] {
+  const enabled: readonly { source: AnyStateNode }[] = snapshot.machine.getTransitionData(
+    snapshot,
+    event,
+  );
+  return enabled.map(({ source }) => source);
 }
 
 /** The child of a `spawnChild` action: a name, or the logic itself. Null for other actions. */

@@ -8,11 +8,16 @@ import {
 import { fieldsOf } from '../fields.ts';
 import { isActorId } from './actors.ts';
 import { escapedId } from './ids.ts';
-import { coreOf, statesOf } from './machines.ts';
+import { coreOf, type StateNode, statesOf } from './machines.ts';
 
 /** Fields that lead to the whole machine, or to the running subscription of an observable. */
 export function liveFieldsOf(snapshot: object): readonly string[] {
   return isMachineSnapshot(snapshot) ? ['machine', '_nodes'] : ['_subscription'];
+}
+
+/** All active states, including the root and the ancestors of the innermost ones. */
+export function activeStatesOf({ _nodes }: AnyMachineSnapshot): readonly StateNode[] {
+  return _nodes;
 }
 
 /** The type of XState for a snapshot that was stored as plain data. */

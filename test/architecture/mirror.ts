@@ -8,6 +8,7 @@ const OWN_FOLDERS = [
   ...['long', 'networks', 'package', 'readme', 'seeds', 'simulation', 'support', 'types'],
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
   'durable/store/format-2',
+  'durable/store/format-3',
 ];
 
 /**

@@ -117,5 +117,39 @@ describeRelease(OLD, 'the data of release', () => {
         await expectWorkToFinish(site, member, work);
       }
     }, 300_000);
+
+    test('is closed to a rollback only while deferred events wait, which then survive', async () => {
+      const site = await openSite();
+      let member = await site.startShop(OLD, 'first');
+      const deploy = async (build: Build) => {
+        await member.kill();
+        member = await site.startShop(build, build, member);
+        return ordersAt(member);
+      };
+      const keys = ['emptied', 'waiting'];
+      for (const key of keys) {
+        await ordersAt(member).create(key, 'ann');
+        await ordersAt(member).ask(key, { type: 'hold' });
+      }
+
+      let orders = await deploy('today');
+      for (const key of keys) {
+        for (const text of ['a', 'b']) await orders.post(key, { type: 'note', text }, text);
+      }
+      await expect.poll(() => site.query('select 1 from chartmesh_inbox')).toEqual([]);
+      await orders.ask('emptied', { type: 'resume' });
+
+      orders = await deploy(OLD);
+      expect(await orders.ask('emptied', { type: 'note', text: 'c' })).toBe(3);
+      await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('format 3');
+      await orders.post('waiting', { type: 'note', text: 'c' }, 'c');
+
+      orders = await deploy('today');
+      await orders.ask('waiting', { type: 'resume' });
+      await expect
+        .poll(async () => (await orders.snapshot('waiting'))?.context.log)
+        .toEqual(['a', 'b', 'c']);
+      expect(await deadLetters(member, 'waiting')).toEqual([]);
+    }, 120_000);
   });
 });

@@ -17,6 +17,7 @@ async function run(file: string, source: string, args: readonly string[] = [], e
   const cwd = mkdtempSync(`${root}.tmp/docs-`);
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(`${cwd}/subscription.mjs`, blockOf('docs/machines.md', '// subscription.mjs'));
+  writeFileSync(`${cwd}/payment.mjs`, blockOf('docs/machines.md', '// payment.mjs'));
   writeFileSync(`${cwd}/${file}`, source);
   const program = new Program([...args, file], { cwd, env: { ...process.env, ...env } });
   onTestFinished(() => program.dispose());
@@ -26,6 +27,10 @@ async function run(file: string, source: string, args: readonly string[] = [], e
 
 test('its test in plain XState passes', async () => {
   expect(await run('test.mjs', blockOf('docs/machines.md', 'SimulatedClock()'))).toBe('');
+});
+
+test('its early event is deferred in plain XState', async () => {
+  expect(await run('early.mjs', blockOf('docs/machines.md', 'withDeferred(payment)'))).toBe('');
 });
 
 test('its step repeats a status 503 under one key, and gives up at 402', async () => {

@@ -134,6 +134,7 @@ test('docs/durable.md has every reason of an EntityError', () => {
     no_transition: true,
     not_an_event: true,
     once_conflict: true,
+    too_many_deferred: true,
     store: true,
     forgotten: true,
     not_allowed: true,

@@ -149,6 +149,7 @@ const view = v.object({
   history: v.optional(
     v.object({ steps: v.array(v.object({ ...step, by: textOrNull })), earlier: v.number() }),
   ),
+  deferred: v.optional(v.array(v.object({ event: v.string(), at: v.number() }))),
   hasAllSteps: v.boolean(),
   isAwake: v.boolean(),
   isUnreadable: v.optional(v.boolean()),

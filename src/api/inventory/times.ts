@@ -65,6 +65,7 @@ export function rowLater<T extends InstanceRow>(row: T, offset: number): T {
 export function viewLater(view: InstanceView, offset: number): InstanceView {
   const later = <T extends PastStep>(step: T) => ({ ...step, at: step.at + offset });
   const history = view.history && { ...view.history, steps: view.history.steps.map(later) };
+  const deferred = view.deferred?.map(({ event, at }) => ({ event, at: at + offset }));
   const states = Object.entries(view.states).map(([id, since]) => [id, since + offset]);
   return {
     ...rowLater(view, offset),
@@ -73,6 +74,7 @@ export function viewLater(view: InstanceView, offset: number): InstanceView {
     invocations: view.invocations.map((each) => invocationLater(each, offset)),
     steps: view.steps.map(later),
     ...(history && { history }),
+    ...(deferred && { deferred }),
   };
 }
 

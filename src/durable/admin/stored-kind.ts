@@ -231,6 +231,7 @@ export class StoredKind implements StoredInstances {
       },
       context: shown(root.context, isSecret),
       delays: delays.map(({ event, due: at }) => ({ event: event.type, due: at })),
+      ...deferredIn(record?.deferred),
       invocations: invocationsIn(root, machine, key),
       events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
       steps: instance ? stepsOf(instance, offset) : [],
@@ -326,6 +327,12 @@ function cursorOf({ since, key }: { readonly since: number; readonly key: string
 function readCursor(text: string): { readonly since: number; readonly key: string } {
   const [since, key] = JSON.parse(text);
   return { since: Number(since), key: String(key) };
+}
+
+/** Lists deferred events by their types only, since their fields may be private. */
+export function deferredIn(stored: EntityRecord['deferred']): Pick<InstanceView, 'deferred'> {
+  const deferred = stored?.waiting.map(({ event, at }) => ({ event: event.type, at })) ?? [];
+  return deferred.length > 0 ? { deferred } : {};
 }
 
 export function invocationsIn(

@@ -99,7 +99,9 @@ export class Batch implements Settlement {
       }
       return void this.parts.ran.push(row.id);
     }
-    const { incoming, back } = content;
+    const { incoming, back, deferredId } = content;
+    const refusal = deferredId && this.execution?.deferred.takeRefusal(deferredId);
+    if (refusal) return refuseRow(this, { row, event: incoming.event, back }, refusal);
     const decision = this.dispatcher.decide(incoming);
     if ('work' in decision && decision.work) {
       this.#traces.push([decision.work, decision.type === 'refused']);
@@ -172,6 +174,10 @@ export class Batch implements Settlement {
     let paths: ReadonlyMap<string, string> | undefined;
     for (const { request, caller } of waiting) {
       if (caller === null || request.type !== 'event' || this.execution === null) continue;
+      if (this.execution.deferred.hasRequest(request.id)) {
+        caller.notify('yes', 'the event is stored, and runs when no state defers it');
+        continue;
+      }
       paths ??= replyToPaths(this.execution.root);
       const path = paths.get(request.id);
       const where =

@@ -4,7 +4,7 @@
  * refused. `settle-call.ts` and `settle-row.ts` turn the decision into outcomes and stored rows.
  */
 import type { EventObject } from 'xstate';
-import { OnceConflictError } from '../../errors/durable.ts';
+import { NotStorableError, OnceConflictError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
 import type { Ask, Reply } from '../executor/asks.ts';
@@ -119,7 +119,8 @@ export class Dispatcher {
   #earlierRunOf(id: string): Earlier | null {
     const { receipts } = this.#parts;
     const inBatch = isPersistent(id) ? receipts.find((each) => each.id === id) : undefined;
-    return this.execution?.asks.get(id) ?? inBatch ?? this.#record.answerTo(id) ?? null;
+    const open = this.execution?.asks.get(id) ?? this.execution?.deferred.receiptOf(id);
+    return open ?? inBatch ?? this.#record.answerTo(id) ?? null;
   }
 
   get #exists(): boolean {
@@ -187,9 +188,7 @@ export class Dispatcher {
       if (cause instanceof InvalidEventError) return { reason: 'invalid', cause };
       throw cause;
     }
-    if (policies.keptReplyTo === 'dropped') event = markedAsWhole(event);
-    execution.steps?.expect(event, by);
-    const refusal = wasFinished ? null : execution.take(event, work, this.mustGoOn);
+    const refusal = wasFinished ? null : this.#takeOrDefer(execution, event, incoming, work);
     if (execution.spoiled) entry.refusal = execution.spoiled;
     const onlyCreates = alwaysCreates && refusal?.reason === 'no_transition' && askId === null;
     if (refusal !== null && !onlyCreates) return refusal;
@@ -198,6 +197,37 @@ export class Dispatcher {
     execution.touch();
     const unused: Refusal | null = wasFinished ? { reason: 'finished', cause: undefined } : refusal;
     return unused && this.#unusedFirstEvent(execution, event, askId, unused);
+  }
+
+  #takeOrDefer(
+    execution: Execution,
+    event: EventObject,
+    incoming: Incoming,
+    work: Work | undefined,
+  ): Refusal | null {
+    if (execution.deferred.defers(event)) return this.#defer(execution, event, incoming);
+    const { keptReplyTo } = this.#assignment.kind.policies;
+    const taken = keptReplyTo === 'dropped' ? markedAsWhole(event) : event;
+    execution.steps?.expect(taken, incoming.by);
+    return execution.take(taken, work, this.mustGoOn);
+  }
+
+  #defer(execution: Execution, event: EventObject, incoming: Incoming): Refusal | null {
+    const { id, hash, expect } = incoming;
+    // The rules of a web request have judged the present state, so it must not run in a later one.
+    if (expect !== undefined) {
+      const cause = new TypeError(
+        `the state defers "${event.type}", and a web request cannot wait`,
+      );
+      return { reason: 'no_transition', cause };
+    }
+    try {
+      const once = id !== null && isPersistent(id) ? id : null;
+      return execution.deferred.add(event, { ...incoming.arrival(this.#host.form), once, hash });
+    } catch (cause) {
+      if (cause instanceof NotStorableError) return { reason: 'not_storable', cause };
+      throw cause;
+    }
   }
 
   /**

@@ -84,6 +84,7 @@ export class Entity {
   readonly #queue = new Queue();
   readonly #record: StoredEntity;
   readonly #delegated = new DelegatedRequests();
+  readonly #failedReleases = new Map<string, Refusal>();
   readonly #crashes: Suspect;
   /** Triggers the write that records finished effects, and the check whether to sleep. */
   readonly #alarm: Alarm;
@@ -532,7 +533,7 @@ export class Entity {
   #runLast(): Result<'running'> {
     const execution = this.#execution;
     if (execution?.spoiled && this.#record.exists)
-      return this.#requestHalt('halted', execution.spoiled.cause);
+      return this.#failOwnWork(execution.spoiled.cause);
     execution?.stopInput();
     execution?.handOverAttempts();
     if (execution?.isUnsettled) execution.touch();
@@ -583,6 +584,7 @@ export class Entity {
       if (entry.refusal !== null) failedEvents += 1;
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
+      this.#execution?.deferred.release();
       const spoiled = this.#execution?.spoiled;
       // A reply to an `askEntity` cannot be refused, so its failure counts as the entity's own.
       if (spoiled)
@@ -634,6 +636,7 @@ export class Entity {
 
   /** Halts, since the work would fail again. A singleton without a record has no row to mark. */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
+    if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
     if (this.#record.exists) return this.#requestHalt('halted', cause);
     this.#startFailure = { cause };
     if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
@@ -684,6 +687,7 @@ export class Entity {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
       gate: this.#gate,
+      failedReleases: this.#failedReleases,
       wake: this.#wake,
       lent: (replyTo, until) => this.#delegated.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {

@@ -7,7 +7,9 @@ import { fieldsOf } from '../../fields.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import type { Work } from '../../ports.ts';
 import type { Reply } from '../executor/asks.ts';
+import type { Arrival } from '../executor/deferred-events.ts';
 import { type Execution, idOf, type Refusal } from '../executor/execution.ts';
+import type { RecordForm } from '../executor/record-form.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { type EventMessage, readMessage } from '../record/message.ts';
@@ -36,6 +38,8 @@ export interface Incoming {
   readonly by: string | null;
   /** What a web request has read of the state, and needs to be unchanged. */
   readonly expect: Expectation | undefined;
+  /** What a state keeps if it defers the event. @throws NotStorableError */
+  arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
   /** The trace in which the event runs. Called at most once. */
   trace(): Work | undefined;
   /**
@@ -48,7 +52,12 @@ export interface Incoming {
 
 /** A row of the inbox holds an event, the reply to an `askEntity`, or something unusable. */
 export type RowContent =
-  | { readonly type: 'event'; readonly incoming: Incoming; readonly back: ReturnAddress | null }
+  | {
+      readonly type: 'event';
+      readonly incoming: Incoming;
+      readonly back: ReturnAddress | null;
+      readonly deferredId: string | undefined;
+    }
   | { readonly type: 'reply'; readonly life: string; readonly id: string; readonly reply: Reply }
   | {
       readonly type: 'malformed';
@@ -72,6 +81,7 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
     askId: isSent ? null : id,
     by: by ?? null,
     expect,
+    arrival: (form) => ({ id: callId, message: messageOf(event, by ?? null, form) }),
     trace: () => entry.caller?.work,
     open: (execution) => {
       const valid = validated(event, kind);
@@ -105,8 +115,9 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
       // JSON allows more than a message does, such as a key `__proto__`.
       if (message === null) form.outside.writeAsMessage(event);
     }
-    const incoming = fromMessage(entry, event as EventObject, message, kind, host);
-    return { type: 'event', incoming, back: incoming.isCreation ? null : (message?.back ?? null) };
+    const incoming = fromMessage(entry, row, event as EventObject, message, kind, host);
+    const back = incoming.isCreation ? null : (message?.back ?? null);
+    return { type: 'event', incoming, back, deferredId: message?.deferredId };
   } catch (cause) {
     const refusal = { reason: 'not_an_event', cause } as const;
     return { type: 'malformed', event, back: message?.back ?? null, refusal };
@@ -116,6 +127,7 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
 /** `message`: null for a row that plain SQL has inserted. */
 function fromMessage(
   entry: Entry,
+  row: InboxRow,
   event: EventObject,
   message: EventMessage | null,
   kind: EntityKind,
@@ -135,6 +147,12 @@ function fromMessage(
     askId: back && idOf(back),
     by: message?.from ?? null,
     expect: undefined,
+    arrival: () => ({
+      id: `${row.at}-${row.id}`,
+      message: message
+        ? { from: message.from, event: message.event, back }
+        : messageOf(event, null, form),
+    }),
     trace: () =>
       message?.trace
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
@@ -150,6 +168,10 @@ function fromMessage(
       return checked;
     },
   };
+}
+
+function messageOf(event: EventObject, from: string | null, form: RecordForm): Arrival['message'] {
+  return { from, event: form.writeEvent(event, (request) => request), back: null };
 }
 
 /** @throws InvalidEventError */

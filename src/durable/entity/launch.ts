@@ -20,7 +20,7 @@ export function launch(
   host: EntityHost,
   { envelope, row }: Pick<StoredEntity, 'envelope' | 'row'>,
   input: () => unknown,
-  given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered'> & {
+  given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered' | 'failedReleases'> & {
     readonly gate: AttemptGate;
     readonly repair: Repair | undefined;
   },
@@ -62,6 +62,7 @@ export function launch(
     wake,
     lent,
     answered,
+    failedReleases: given.failedReleases,
     trace: () => counters.probe?.trace(),
     delayed: (lateMs) => counters.probe?.delay(lateMs, kind.name),
     warn,

@@ -47,6 +47,10 @@ export function removalOf(
     const isKept = answer && (!isErased || Buffer.compare(answer, form.nothing.bytes) === 0);
     receipts.push({ id, print, until, answer: isKept ? answer : answer ? EMPTY : forgotten });
   }
+  for (const { once: id, hash: print } of record?.deferred?.waiting ?? []) {
+    if (id === null || receipts.some((each) => each.id === id)) continue;
+    receipts.push({ id, print, until: 0, answer: form.nothing.bytes });
+  }
   for (const [id] of record?.carried ?? []) {
     const back = returnAddresses.get(id);
     if (back) messages.push(answerTo(back, forgotten));

@@ -34,7 +34,8 @@ export function settleRow(
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
   if (decision.type === 'taken' && id !== null) {
-    parts.addReceipt(id, hash, host.form.nothing);
+    // A deferred event gets its receipt when it runs.
+    if (!execution?.deferred.receiptOf(id)) parts.addReceipt(id, hash, host.form.nothing);
     parts.noteRun(id);
   }
   parts.ran.push(row.id);

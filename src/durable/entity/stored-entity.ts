@@ -202,8 +202,9 @@ export class StoredEntity {
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    const forgetAt =
-      isOver && forgetAfterMs !== null ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
+    // After a removal, the inbox row of a refused deferred event would start the entity anew.
+    const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
+    const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;
     const feeds = feedsOf(this.#place.kind, this.row?.columns.feeds);
     const steps = written.steps && rowsOfSteps(this.#place, written.steps, before?.lastStep, feeds);
@@ -217,7 +218,7 @@ export class StoredEntity {
       record: body,
       lastStep: steps?.last ?? before?.lastStep,
     };
-    const bytes = this.#host.envelopes.write(envelope);
+    const bytes = this.#host.envelopes.write(envelope, written.format);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
     const working = isOver ? 'done' : 'active';
     const status = halted === null ? working : 'halted';

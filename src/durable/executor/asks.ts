@@ -119,6 +119,12 @@ export class Asks {
     this.#answeredBytes += reply.bytes.length;
   }
 
+  /** Replies to a request, and leaves its idempotency key unused. */
+  closeWithoutReceipt(ask: Ask, reply: Reply): void {
+    this.close(ask, reply);
+    this.drop(ask.id);
+  }
+
   /** Deletes receipts whose caller has received the reply and so will not retry. */
   acknowledge(ids: readonly string[]): void {
     for (const id of ids) {

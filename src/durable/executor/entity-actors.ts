@@ -74,6 +74,7 @@ export interface ActorsHost {
 }
 
 export interface ActorsOwner {
+  readonly deferred: { release(): void };
   /** Notes that an actor's state has changed or that an effect is waiting. */
   touch(): void;
   /** Notes that a transition has changed the state value of the root machine. */
@@ -300,6 +301,10 @@ export class EntityActors implements EffectHost {
 
   moved(): void {
     this.#owner.moved();
+  }
+
+  releaseDeferred(): void {
+    this.#owner.deferred.release();
   }
 
   hold(effect: Effect): void {

@@ -7,7 +7,7 @@
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { droppedEvent } from '../../actors/running/actor-facts.ts';
-import { type EntityErrorReason, NotStorableError } from '../../errors/durable.ts';
+import { NotStorableError } from '../../errors/durable.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
@@ -17,9 +17,11 @@ import type {
   ReturnAddress,
   StoredQuestion,
 } from '../record/entity-record.ts';
+import type { RecordFormat } from '../record/envelope.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
 import { type Answered, type Ask, Asks, type Reply, type StoredAsks } from './asks.ts';
+import { DeferredEvents } from './deferred-events.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
@@ -31,6 +33,7 @@ import { halts, loss, unreadable } from './migration/incompatibilities.ts';
 import type { Reconciliation } from './migration/reconcile.ts';
 import { NestedRequests } from './nested-requests.ts';
 import type { Places, RecordForm } from './record-form.ts';
+import type { Refusal } from './refusal.ts';
 import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
 
@@ -55,6 +58,8 @@ export interface ExecutionHost extends ActorsHost {
   readonly node: StoredQuestion['from'];
   /** How long other entities and actors may take to reply to a delegated request. */
   readonly lentMs: number;
+  /** The deferred events that have invalidated an earlier execution, by their ids. */
+  readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
   trace(): string | undefined;
   /** An outside actor has received the `replyTo`, and may reply until that wall-clock time. */
@@ -72,6 +77,9 @@ export interface LastRecord {
 /** A record with the messages and receipts that share its write. */
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
+  readonly format: RecordFormat;
+  /** Deferred events wait, or have yet to become dead letters. */
+  readonly hasDeferred: boolean;
   /** When the entity next has work of its own, in milliseconds since 1970; null for never. */
   readonly due: number | null;
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -91,17 +99,14 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly steps: Steps | undefined;
 }
 
-/** Why an event was rejected. A rejected event has no effect. */
-export interface Refusal {
-  readonly reason: EntityErrorReason;
-  readonly cause: unknown;
-}
+export type { Refusal };
 
 export class Execution implements ActorsOwner, AnswerHost {
   /** The generation id, which distinguishes this entity from a deleted one with the same key. */
   readonly life: string;
   readonly asks: Asks;
   readonly carried: NestedRequests;
+  readonly deferred: DeferredEvents;
   /**
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
    * cannot be stored; the execution must then be discarded.
@@ -145,6 +150,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.carried = new NestedRequests(stored?.carried);
+    this.deferred = new DeferredEvents(this, host, stored?.deferred);
     this.life = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
     this.#recordBytes = last?.record.length ?? 0;
     this.#actors = new EntityActors(machine, host, `${host.id}/${this.life}`, this, stored);
@@ -233,9 +239,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     return steps.length > 0;
   }
 
-  /** Whether a delay is due, with a deadline at or before the wall-clock time `by`. */
+  /** Whether a deferred event is due, or a delay with a deadline by the wall-clock time `by`. */
   hasDueDelays(by = Number.POSITIVE_INFINITY): boolean {
-    return this.#actors.delays.areDueBy(by);
+    return this.deferred.areDue || this.#actors.delays.areDueBy(by);
   }
 
   /** Whether work recovered from the record, or code that it has started, is still in progress. */
@@ -292,10 +298,16 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   // ---- compute ----------------------------------------------------------------------------------
 
-  /** Fires at most `most` delays, in order, that were due by the wall-clock time `by`. */
+  /**
+   * Fires at most `most` delays, in order, that were due by the wall-clock time `by`. Deferred
+   * events that are due run before each.
+   */
   endDelays(most: number, by?: number): void {
+    this.deferred.release();
     for (let left = most; left > 0 && this.spoiled === null && this.hasDueDelays(by); left -= 1) {
-      if (!this.#actors.endDelay() || this.isFull) return;
+      if (this.deferred.areDue || !this.#actors.endDelay()) return;
+      this.deferred.release();
+      if (this.isFull) return;
     }
   }
 
@@ -368,8 +380,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const { clock, form, lentMs } = this.#host;
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
+    const { stored: deferred, areDue } = this.deferred;
     // Pending final actions may still reply from the context, and another record follows them.
-    const isOver = this.isFinished && !effects.some(({ kind }) => kind === 'action');
+    const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
     const asks: Parameters<RecordForm['write']>[0]['asks'] = (held) => {
@@ -380,7 +393,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     const root = tree.root.getPersistedSnapshot();
     const { firedAt } = this.#actors.machineClock;
     const unwritten = { life: this.life, at, counter, firedAt, root, delays, spent, effects, asks };
-    const body = form.write(unwritten, this.#places, this.#recordBytes);
+    const body = form.write({ ...unwritten, deferred }, this.#places, this.#recordBytes);
     const steps = this.steps?.take(tree.root.getSnapshot().context);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;
@@ -398,11 +411,13 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#hasActions = effects.some(({ kind }) => kind !== 'start');
     this.isDirty = false;
     this.isUnsettled = false;
-    const isBusy = this.#hasActions || tree.hasRunningCode;
+    const isBusy = this.#hasActions || areDue || tree.hasRunningCode;
     const nextDelay = this.#actors.delays.all[0]?.due ?? null;
     const due = isBusy ? AT_ONCE : nextDelay;
     return {
       body,
+      format: deferred ? 3 : 2,
+      hasDeferred: deferred !== undefined,
       due,
       nextDelay,
       awaitedUntil,
@@ -474,13 +489,17 @@ export class Execution implements ActorsOwner, AnswerHost {
       const back = replyTo instanceof EntityReplyTo ? this.#addressOf(replyTo.question) : null;
       const traced = (work ? work.run(trace) : trace()) ?? null;
       const body = writeMessage({ type: 'event', from, event: bytes, back, trace: traced });
-      this.#messages.push({ kind: to.kind, key: to.key, once, body });
-      this.#messageBytes += body.length;
-      this.touch();
+      this.addMessage({ kind: to.kind, key: to.key, once, body });
     } catch (cause) {
       if (!(cause instanceof NotStorableError)) throw cause;
       this.#spoil({ reason: 'not_storable', cause });
     }
+  }
+
+  addMessage(message: Outgoing): void {
+    this.#messages.push(message);
+    this.#messageBytes += message.body.length;
+    this.touch();
   }
 
   ask(to: EntityRef, event: EventObject, id: string): void {

@@ -60,9 +60,9 @@ type AskParts = readonly [
   back: unknown,
 ];
 
-/** A format 2 record consists of three values. Only the first is the application's state. */
+/** Formats 2 and 3 have three values. Only the first is the application's state. */
 type RecordParts = readonly [
-  Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent'>>,
+  Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent' | 'deferred'>>,
   EntityRecord['effects'],
   readonly [
     life: string,
@@ -141,7 +141,8 @@ export class RecordForm {
   }
 
   #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
-    const { root, delays, spent, effects, life, at, counter, firedAt } = record;
+    const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
+    const state = spent?.length ? { root, delays, spent } : { root, delays };
     const held = new ExpiringMap<string, number>();
     let holder: number = HOLDER.state;
     this.#places = places;
@@ -159,7 +160,7 @@ export class RecordForm {
       return [life, at, counter, spilledUntil, asks.map(askParts), ...rare];
     };
     const parts = [
-      { value: () => (spent?.length ? { root, delays, spent } : { root, delays }), limits },
+      { value: () => (deferred ? { ...state, deferred } : state), limits },
       // Effects get twice the limits: an action may hold a copy of its transition's context.
       {
         value: storedEffects,
@@ -181,7 +182,7 @@ export class RecordForm {
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
     const [
-      { root, delays, spent = [] },
+      { root, delays, spent = [], deferred },
       effects,
       [life, at, counter, spilledUntil, stored, firedAt, carried],
     ] = parts as RecordParts;
@@ -200,6 +201,7 @@ export class RecordForm {
       asks,
       spilledUntil,
       ...(carried && { carried }),
+      ...(deferred && { deferred }),
       messages: [],
     };
   }

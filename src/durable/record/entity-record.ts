@@ -191,6 +191,37 @@ export interface StoredAsk {
   readonly back: ReturnAddress | null;
 }
 
+/** An event that waits until no active state defers it. */
+export interface DeferredEvent {
+  /** Unique within the entity, and the same if the event is deferred again after a failed write. */
+  readonly id: string;
+  /** The event for the machine: the output of the schema, with its `replyTo`. */
+  readonly event: EventObject;
+  /** When it was deferred, in milliseconds since 1970. */
+  readonly at: number;
+  /** The id of its persistent receipt, and its payload hash; null without an idempotency key. */
+  readonly once: string | null;
+  readonly hash: string | null;
+  /** The event as it arrived, which becomes the dead letter if the event is refused. */
+  readonly message: {
+    readonly from: string | null;
+    readonly event: Uint8Array;
+    readonly back: ReturnAddress | null;
+  };
+}
+
+/** A deferred event that was refused, and whose inbox row has yet to become a dead letter. */
+export interface RefusedEvent extends Pick<DeferredEvent, 'id' | 'once' | 'hash'> {
+  readonly reason: string;
+  readonly error: string;
+}
+
+export interface StoredDeferrals {
+  /** The oldest comes first. */
+  readonly waiting: readonly DeferredEvent[];
+  readonly refused: readonly RefusedEvent[];
+}
+
 export interface EntityRecord {
   /** The generation id, which distinguishes the entity from a deleted one with the same key. */
   readonly life: string;
@@ -207,6 +238,8 @@ export interface EntityRecord {
   readonly carried?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
+  /** Missing if there are none. A record that has them is of format 3. */
+  readonly deferred?: StoredDeferrals | undefined;
   /** The `after` delays that have already fired. Null in format 1, which does not record them. */
   readonly spent: readonly SpentDelay[] | null;
   readonly effects: readonly StoredEffect[];

@@ -10,8 +10,13 @@ import { RecordCodec } from './record-codec.ts';
  * The layout is `[format, version, inputPrint, isOver, state, since, due, record]`. Format 1 has a
  * copy of the column `halted` instead of `inputPrint`, the hash of the input. If transitions are
  * counted, `seq` and `at` of the last one follow. CONTRIBUTING.md lists the formats.
+ *
+ * Format 3 has the layout of format 2. It is written only while a record has parts that a reader of
+ * format 2 would lose or misread, so that all other entities survive a rollback.
  */
-const RECORD_FORMAT = 2;
+export type RecordFormat = 2 | 3;
+
+const READABLE_FORMATS: readonly unknown[] = [1, 2, 3];
 
 /** The sequence number and time of an entity's latest `HistoryEntry`. */
 export interface LastStep {
@@ -42,9 +47,9 @@ export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => 
 export class EnvelopeCodec {
   readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
-  write(envelope: Envelope): Uint8Array {
+  write(envelope: Envelope, format: RecordFormat): Uint8Array {
     const { version, inputPrint, isOver, state, since, due, record, lastStep } = envelope;
-    const parts = [RECORD_FORMAT, version, inputPrint, isOver, state, since, due, record];
+    const parts = [format, version, inputPrint, isOver, state, since, due, record];
     if (lastStep) parts.push(lastStep.seq, lastStep.at);
     return this.#codec.write(parts);
   }
@@ -54,10 +59,8 @@ export class EnvelopeCodec {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
     const [format, version, print, isOver, state, since, due, record, seq, at] = list;
-    if ((format !== 1 && format !== RECORD_FORMAT) || !(record instanceof Uint8Array)) {
-      throw new UnreadableRecordError(
-        `it has format ${preview(format)}, not 1 or ${RECORD_FORMAT}`,
-      );
+    if (!READABLE_FORMATS.includes(format) || !(record instanceof Uint8Array)) {
+      throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2 or 3`);
     }
     const inputPrint = format === 1 ? null : print;
     const lastStep = seq === undefined ? undefined : { seq, at };

@@ -15,6 +15,8 @@ export interface EventMessage {
   readonly back: ReturnAddress | null;
   /** W3C `traceparent`. */
   readonly trace: string | null;
+  /** The id of the `RefusedEvent`, in a row that is to become its dead letter. */
+  readonly deferredId?: string;
 }
 
 export type Message =
@@ -41,8 +43,9 @@ export function writeMessage(message: Message): Uint8Array {
   if (message.type === 'answer') {
     return codec.write([message.type, message.life, message.id, message.answer]);
   }
-  const { type, from, event, back, trace } = message;
-  return codec.write([type, from ?? '', event, back && addressParts(back), trace]);
+  const { type, from, event, back, trace, deferredId } = message;
+  const parts = [type, from ?? '', event, back && addressParts(back), trace];
+  return codec.write(deferredId === undefined ? parts : [...parts, deferredId]);
 }
 
 export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Array): Outgoing {
@@ -55,11 +58,12 @@ export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Ar
  * @throws UnreadableRecordError
  */
 export function readMessage(body: Uint8Array): Message {
-  const [type, first, second, third, fourth] = partsIn(body);
+  const [type, first, second, third, fourth, fifth] = partsIn(body);
   const isEvent = type === 'event' || type === 'create';
   if (isEvent && typeof first === 'string' && second instanceof Uint8Array) {
     const trace = typeof fourth === 'string' ? fourth : null;
-    return { type, from: first || null, event: second, back: addressIn(third), trace };
+    const message = { from: first || null, event: second, back: addressIn(third), trace };
+    return { type, ...message, ...(typeof fifth === 'string' && { deferredId: fifth }) };
   }
   const isAnswer = type === 'answer' && typeof first === 'string' && typeof second === 'string';
   if (isAnswer && third instanceof Uint8Array) {

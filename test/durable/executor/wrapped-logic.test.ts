@@ -38,6 +38,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     id: 'things/a',
     isRestoring: false,
     isDeaf: false,
+    releaseDeferred: () => {},
     steps: null,
     wasHalted: false,
     clock,

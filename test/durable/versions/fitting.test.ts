@@ -393,3 +393,17 @@ test.each([
   expect(halts).toBe(false);
   expect((await state()).context).toEqual({ log: ['rent rent', 'deposit deposit'] });
 });
+
+test('`check` warns of a deferred event that no state takes any more', async () => {
+  const deploy = new Deploy();
+  onTestFinished(() => deploy.sim.dispose());
+  const states = { s: { meta: { defer: ['go'] } }, z: { on: { go: 's' } } };
+  const before = kindOf('k', machineOf({ initial: 's', states }));
+  await deploy.serve(before);
+  deploy.of('k').get('a').send({ type: 'go' });
+  await deploy.sim.advance(500);
+  deploy.kill();
+  expect(linesOf(await deploy.check(before))).toEqual([]);
+  const after = kindOf('k', machineOf(inState({})));
+  expect(linesOf(await deploy.check(after))).toEqual(['dropped go: a']);
+});

@@ -25,6 +25,7 @@ export function instancePanel({ chart }) {
     <p>${whereabouts(one)}</p>
     ${one.halted && html`<p class="common"><b>It stands still:</b> <bdi>${one.halted}</bdi></p>`}
     ${waits.length > 0 && html`<h3>Waits for</h3>${waits}`}
+    ${deferred(one)}
     ${progress(one)}
     ${command(place, one)}
     </div><div class="past">
@@ -45,6 +46,13 @@ function whereabouts({ status, node, since, halted, isAwake, isUnreadable }) {
     return html`Asleep for now: an event or a delay wakes it${where}. In its state for ${ago(since)}.`;
   }
   return html`Runs${where}, for ${ago(since)} without a change of state.`;
+}
+
+/** The events that wait until no state defers them, in the order in which they will run. */
+function deferred({ deferred: events = [] }) {
+  if (events.length === 0) return '';
+  const lines = events.map(({ event: type, at }) => wait(type, `for ${ago(at)}`));
+  return html`<h3>Deferred events</h3><div class="wait"><ul>${lines}</ul></div>`;
 }
 
 /** The last report of each open step that has made one. */

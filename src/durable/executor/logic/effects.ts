@@ -79,6 +79,8 @@ export interface EffectHost {
   readonly abortCause: AbortCause;
   /** True once the final record is taken. Events from running code are then dropped. */
   readonly isDeaf: boolean;
+  /** Runs the deferred events that are due. Running code calls it after each of its events. */
+  releaseDeferred(): void;
   /** Whether to check for actions that mutate a context, which costs CPU time. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;

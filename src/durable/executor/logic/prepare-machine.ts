@@ -1,6 +1,7 @@
 import type { AnyActorLogic } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { isMachine } from '../../../xstate/machines.ts';
+import { checkDeferrals } from '../../machine/defer.ts';
 import { askedBy } from '../../machine/other-entities.ts';
 import { rulesOf } from '../../machine/step.ts';
 import { ActionNames, childrenOf } from './action-names.ts';
@@ -34,6 +35,7 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
 
   const wrap = (logic: AnyActorLogic, place: string): AnyActorLogic => {
     checkRelease(logic, place);
+    if (isMachine(logic)) checkDeferrals(logic, place, logic !== machine);
     if (isMachine(logic)) checkMachine(logic, place);
     const isCode = !isMachine(logic) && logic.start !== undefined;
     const wrapped = isCode ? wrapCode(logic, place) : wrapComputing(logic, place, kind);

@@ -98,8 +98,8 @@ export class StepAttempt implements Permit {
     host.openAttempts += 1;
     this.#abort = attempts.begin(name, () =>
       runAttempt(this.#rules, { input, key, attempt, progress: copy }, clock, {
-        succeeded: (output) => this.#send(STEP_EVENT.succeeded, output),
-        failed: (error) => this.#send(STEP_EVENT.failed, error),
+        succeeded: (output) => this.#finish(STEP_EVENT.succeeded, output),
+        failed: (error) => this.#finish(STEP_EVENT.failed, error),
         reported: (value) => this.#keepReport(value),
         settled: () => {
           attempts.end(name);
@@ -185,6 +185,12 @@ export class StepAttempt implements Permit {
 
   get #isActive(): boolean {
     return this.#scope.self.getSnapshot().status === 'active';
+  }
+
+  #finish(type: string, data: unknown): void {
+    if (!this.#isActive) return;
+    this.#send(type, data);
+    this.#host.releaseDeferred();
   }
 
   #send(type: string, data?: unknown): void {

@@ -322,6 +322,16 @@ export function untakenEvent(type: string): Incompatibility {
   };
 }
 
+export function untakenDeferredEvent(type: string): Incompatibility {
+  return {
+    reason: 'dropped',
+    name: type,
+    ofOne: `no state takes the deferred event '${type}', so it becomes a dead letter`,
+    ofMany: `have the deferred event \`${type}\`, which no state takes`,
+    advice: `keep a transition for '${type}' until those events have run`,
+  };
+}
+
 export function droppedQuestion(): Incompatibility {
   return {
     reason: 'dropped',

@@ -32,6 +32,7 @@ import {
   type Placed,
   placed,
   unknownAction,
+  untakenDeferredEvent,
   untakenEvent,
 } from './incompatibilities.ts';
 import type { Migrations } from './migration.ts';
@@ -151,6 +152,10 @@ class Reconciler {
     const root = this.#fitActor(this.#record.root, machine.source, spot);
     const delays = this.#record.delays.flatMap((delay) => this.#fitDelay(delay));
     const effects = this.#record.effects.flatMap((effect) => this.#fitEffect(effect, stages));
+    const chart = this.#actors.get(keyOf([]))?.chart;
+    for (const { event } of this.#record.deferred?.waiting ?? []) {
+      if (chart?.takes(event.type) === false) this.#tell([], untakenDeferredEvent(event.type));
+    }
     const parts = { root, delays, effects };
     const moved = (place: ActorPlaceholder) => {
       const { path, id, state } = place;

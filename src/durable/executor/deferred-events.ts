@@ -1,0 +1,234 @@
+/**
+ * The events that the states of one entity have deferred. They are part of its record, and run in
+ * their order as soon as no active state defers them.
+ *
+ * A store makes dead letters only from inbox rows. So an event that is refused on release goes back
+ * to the inbox with its id, and the record keeps the refusal until that row arrives. A resent
+ * letter finds no refusal under its id, and runs like any other message.
+ */
+import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
+import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
+import { textOf } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
+import { DURABLE } from '../../limits.ts';
+import { defers } from '../machine/defer.ts';
+import type {
+  DeferredEvent,
+  RefusedEvent,
+  StoredDeferrals,
+  StoredQuestion,
+} from '../record/entity-record.ts';
+import { type Outgoing, writeMessage } from '../record/message.ts';
+import { isPersistent } from '../record/request-id.ts';
+import type { Ask, Asks, Reply } from './asks.ts';
+import type { ActorsHost } from './entity-actors.ts';
+import { EntityReplyTo } from './logic/entity-reply-to.ts';
+import { markedAsWhole } from './logic/whole-events.ts';
+import type { NestedRequests } from './nested-requests.ts';
+import type { Refusal } from './refusal.ts';
+import type { StepLog } from './step-log.ts';
+
+/** An event as it arrived, before the schema. */
+export type Arrival = Pick<DeferredEvent, 'id' | 'once' | 'hash' | 'message'>;
+
+interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'policies'> {
+  readonly failedReleases?: Map<string, Refusal> | undefined;
+}
+
+/** The members of `Execution` that deferred events use. */
+interface Execution {
+  readonly root: AnyActorRef;
+  readonly asks: Asks;
+  readonly carried: NestedRequests;
+  readonly steps: StepLog | null;
+  readonly isDeaf: boolean;
+  readonly isDirty: boolean;
+  readonly isFinished: boolean;
+  readonly isFull: boolean;
+  spoiled: Refusal | null;
+  take(event: EventObject, work: undefined, mustGoOn: true): Refusal | null;
+  shown(value: unknown): unknown;
+  addMessage(message: Outgoing): void;
+  touch(): void;
+}
+
+export class DeferredEvents {
+  /** A released event has invalidated the execution. The next execution refuses that event. */
+  hasFailed = false;
+  readonly #execution: Execution;
+  readonly #host: Host;
+  #waiting: readonly DeferredEvent[];
+  #refused: readonly RefusedEvent[];
+  /** The last snapshot that was found to defer all waiting events. */
+  #deferringAll: unknown = null;
+
+  constructor(execution: Execution, host: Host, stored: StoredDeferrals | undefined) {
+    this.#execution = execution;
+    this.#host = host;
+    this.#waiting = stored?.waiting ?? [];
+    this.#refused = stored?.refused ?? [];
+  }
+
+  /** The part of the next record; undefined if there is nothing to store. */
+  get stored(): StoredDeferrals | undefined {
+    const [waiting, refused] = [this.#waiting, this.#refused];
+    return waiting.length + refused.length > 0 ? { waiting, refused } : undefined;
+  }
+
+  /** Whether an event waits that no active state defers. */
+  get areDue(): boolean {
+    return this.#next() !== undefined;
+  }
+
+  /** Whether the current state defers the event. */
+  defers(event: EventObject): boolean {
+    const snapshot: unknown = this.#execution.root.getSnapshot();
+    return isMachineSnapshot(snapshot) && defers(snapshot, event);
+  }
+
+  /** Whether the event of this pending request waits. */
+  hasRequest(id: string): boolean {
+    return this.#waiting.some(({ event }) => this.#askOf(event)?.id === id);
+  }
+
+  /** Keeps an event, or refuses it if too many wait. `event` is the output of the schema. */
+  add(event: EventObject, arrival: Arrival): Refusal | null {
+    const { clock, form } = this.#host;
+    const { asks } = this.#execution;
+    const waiting = [...this.#waiting, { ...arrival, event, at: clock.wallNow() }];
+    const cause = overflowOf(waiting);
+    if (cause) return { reason: 'too_many_deferred', cause };
+    this.#waiting = waiting;
+    // A `send` is complete now, but a receipt would use up its key before the event has run.
+    const ask = arrival.once === null ? undefined : asks.get(arrival.once);
+    if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
+    return null;
+  }
+
+  /** Stands in for the receipt of an idempotency key, which is written when its event runs. */
+  receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
+    const waiting = this.#waiting.find((each) => each.once === once);
+    if (waiting) return { print: waiting.hash, answer: this.#host.form.nothing.bytes };
+    const refused = this.#refused.find((each) => each.once === once);
+    return refused && { print: refused.hash, answer: this.#replyOf(refused).bytes };
+  }
+
+  /** Removes and returns the refusal of the event with this id, whose inbox row has arrived. */
+  takeRefusal(id: string): Refusal | null {
+    const refused = this.#refused.find((each) => each.id === id);
+    if (refused === undefined) return null;
+    this.#refused = this.#refused.filter((each) => each !== refused);
+    this.#host.failedReleases?.delete(id);
+    this.#execution.touch();
+    const { reason, error } = refused;
+    return {
+      reason: isEntityErrorReason(reason) ? reason : 'threw',
+      cause: error === reason ? undefined : error,
+    };
+  }
+
+  /**
+   * Runs the oldest event that is no longer deferred, until none is left or the write is full. It
+   * must not be called during a transition, in which XState would only queue the events.
+   */
+  release(): void {
+    const execution = this.#execution;
+    while (execution.spoiled === null && !execution.isDeaf) {
+      const next = this.#next();
+      if (next === undefined || (execution.isDirty && execution.isFull)) return;
+      this.#waiting = this.#waiting.filter((each) => each !== next);
+      this.#run(next);
+    }
+  }
+
+  #next(): DeferredEvent | undefined {
+    if (this.#waiting.length === 0) return undefined;
+    const snapshot: unknown = this.#execution.root.getSnapshot();
+    if (snapshot === this.#deferringAll) return undefined;
+    const next = this.#waiting.find(({ event }) => !this.defers(event));
+    if (next === undefined) this.#deferringAll = snapshot;
+    return next;
+  }
+
+  #run(deferred: DeferredEvent): void {
+    const execution = this.#execution;
+    const { asks } = execution;
+    const { id, once, hash } = deferred;
+    const { failedReleases, form } = this.#host;
+    execution.touch();
+    const refusal = failedReleases?.get(id) ?? this.#take(deferred);
+    if (execution.spoiled) {
+      failedReleases?.set(id, execution.spoiled);
+      this.hasFailed = true;
+    } else if (refusal) this.#refuse(deferred, refusal);
+    else if (once !== null && asks.get(once) === undefined) {
+      asks.close(asks.begin({ id: once, print: hash, until: 0, back: null }), form.nothing);
+    }
+  }
+
+  #take({ event: kept, message }: DeferredEvent): Refusal | null {
+    const execution = this.#execution;
+    if (execution.isFinished) return { reason: 'finished', cause: undefined };
+    const event = this.#host.policies.keptReplyTo === 'dropped' ? markedAsWhole(kept) : kept;
+    const before: unknown = execution.root.getSnapshot().context;
+    execution.steps?.expect(event, message.from);
+    const refusal = execution.take(event, undefined, true);
+    const after: unknown = execution.root.getSnapshot().context;
+    // Without this check, the write would blame an unstorable context on the event before this one.
+    const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
+    if (cause && !this.#faultOf(before)) execution.spoiled = { reason: 'not_storable', cause };
+    return refusal;
+  }
+
+  #faultOf(context: unknown): NotStorableError | null {
+    try {
+      this.#execution.shown({ context });
+      return null;
+    } catch (error) {
+      if (error instanceof NotStorableError) return error;
+      throw error;
+    }
+  }
+
+  #refuse({ id, event, once, hash, message }: DeferredEvent, { reason, cause }: Refusal): void {
+    const execution = this.#execution;
+    const { form, self } = this.#host;
+    const refused = { id, once, hash, reason, error: textOf(cause ?? reason).toWellFormed() };
+    this.#refused = [...this.#refused, refused];
+    const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
+    execution.addMessage({ kind: self.kind, key: self.key, once, body });
+    // Other entities get their replies when the row becomes a dead letter.
+    const replyTo = (request: StoredQuestion) => {
+      execution.carried.settle(request.id);
+      return request;
+    };
+    form.readEvent(message.event, { placeOf: () => null, replyTo });
+    const ask = this.#askOf(event);
+    if (ask === undefined) return;
+    const reply = this.#replyOf(refused);
+    if (ask.back) execution.asks.drop(ask.id);
+    else if (isPersistent(ask.id)) execution.asks.closeWithoutReceipt(ask, reply);
+    else execution.asks.close(ask, reply);
+  }
+
+  #replyOf({ reason, error }: RefusedEvent): Reply {
+    const refused = `${this.#host.id} refuses the deferred event: ${error}`;
+    return this.#host.form.reply({ refused, reason });
+  }
+
+  #askOf(event: EventObject): Ask | undefined {
+    const { replyTo } = fieldsOf(event);
+    if (!(replyTo instanceof EntityReplyTo)) return undefined;
+    return this.#execution.asks.get(replyTo.question.id);
+  }
+}
+
+function overflowOf(waiting: readonly DeferredEvent[]): RangeError | null {
+  const { maxDeferredEvents, maxDeferredBytes } = DURABLE;
+  if (waiting.length > maxDeferredEvents) {
+    return new RangeError(`${maxDeferredEvents} deferred events wait already`);
+  }
+  const bytes = waiting.reduce((sum, { message }) => sum + message.event.length, 0);
+  if (bytes <= maxDeferredBytes) return null;
+  return new RangeError(`the deferred events would take ${bytes} bytes of ${maxDeferredBytes}`);
+}

@@ -1,0 +1,104 @@
+/** `meta: { defer: [...] }`: the rule that entities apply, and the same rule for plain XState. */
+import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
+import { UnstorableMachineError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { DURABLE } from '../../limits.ts';
+import { isInternalEvent, transitionSourcesOf } from '../../xstate/logic.ts';
+import { coreOf, ignoresEverywhere, type StateNode, statesOf } from '../../xstate/machines.ts';
+import { activeStatesOf } from '../../xstate/snapshots.ts';
+
+const wrappers = new WeakSet<AnyStateMachine>();
+
+/**
+ * Whether an active state defers the event. As in UML, a deferral beats the transitions of
+ * enclosing states, and yields to an enabled transition of any other state.
+ */
+export function defers(snapshot: AnyMachineSnapshot, event: EventObject): boolean {
+  if (snapshot.status !== 'active') return false;
+  const states = activeStatesOf(snapshot).filter(({ meta }) => meta?.defer?.includes(event.type));
+  if (states.length === 0) return false;
+  try {
+    const sources = transitionSourcesOf(snapshot, event);
+    return sources.every((source) => states.some((state) => isInside(state, source)));
+  } catch {
+    // A guard has thrown. It throws again when the event runs, which reports the error.
+    return false;
+  }
+}
+
+function isInside({ parent }: StateNode, outer: StateNode): boolean {
+  return parent !== undefined && (parent === outer || isInside(parent, outer));
+}
+
+/** Checks each `meta.defer` of a machine. @throws UnstorableMachineError */
+export function checkDeferrals(machine: AnyStateMachine, name: string, isChild: boolean): void {
+  if (wrappers.has(machine)) {
+    throw new UnstorableMachineError(
+      `'${name}' comes from withDeferred(), which is for plain XState: pass the machine itself`,
+    );
+  }
+  for (const [path, state] of statesOf(coreOf(machine).root)) {
+    const { defer } = fieldsOf(state.meta);
+    const problem = defer === undefined ? null : problemOf(defer, machine, isChild);
+    if (problem)
+      throw new UnstorableMachineError(`meta.defer of state '${name}${path}' ${problem}`);
+  }
+}
+
+function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): string | null {
+  if (isChild) return "is in a child machine: defer the events in the entity's root machine";
+  if (!Array.isArray(types)) return `must be an array of event types, got ${preview(types)}`;
+  for (const type of types) {
+    if (typeof type !== 'string' || type.endsWith('*') || isInternalEvent(type)) {
+      return `has ${preview(type)}: list the exact types of events that are sent to the entity`;
+    }
+    if (ignoresEverywhere(machine, type)) {
+      return `has ${preview(type)}, for which no state has a transition: add one, or fix the type`;
+    }
+  }
+  return null;
+}
+
+/**
+ * Makes plain XState obey `meta: { defer: [...] }`, for unit tests and browsers. The waiting events
+ * are in the field `deferred` of the snapshot, and are persisted with it. An event that an entity
+ * would refuse is dropped, like any event without a transition. Give `defineKind` the machine
+ * itself.
+ *
+ * @throws UnstorableMachineError if a `meta.defer` is invalid
+ */
+export function withDeferred<TMachine extends AnyStateMachine>(machine: TMachine): TMachine {
+  if (wrappers.has(machine)) return machine;
+  checkDeferrals(machine, machine.id, false);
+  const transition: AnyStateMachine['transition'] = (before, event, scope) => {
+    const waiting = [...deferredIn(before)];
+    if (defers(before, event)) {
+      const isFull = waiting.length >= DURABLE.maxDeferredEvents;
+      return isFull ? before : withWaiting(before, [...waiting, event]);
+    }
+    let snapshot = machine.transition(before, event, scope);
+    if (snapshot === before || waiting.length === 0) return snapshot;
+    while (snapshot.status === 'active') {
+      const index = waiting.findIndex((each) => !defers(snapshot, each));
+      if (index === -1) return withWaiting(snapshot, waiting);
+      snapshot = machine.transition(snapshot, waiting.splice(index, 1)[0], scope);
+    }
+    return withWaiting(snapshot, []);
+  };
+  const restoreSnapshot: AnyStateMachine['restoreSnapshot'] = (stored, scope) =>
+    Object.assign(machine.restoreSnapshot(stored, scope), { deferred: deferredIn(stored) });
+  const provide: AnyStateMachine['provide'] = (given) => withDeferred(machine.provide(given));
+  const wrapper = Object.assign(Object.create(machine), { transition, restoreSnapshot, provide });
+  wrappers.add(wrapper);
+  return wrapper;
+}
+
+function deferredIn(snapshot: unknown): readonly EventObject[] {
+  const { deferred } = fieldsOf(snapshot);
+  return Array.isArray(deferred) ? deferred : [];
+}
+
+function withWaiting(snapshot: AnyMachineSnapshot, deferred: readonly EventObject[]) {
+  return Object.assign({}, snapshot, { deferred });
+}

@@ -1,5 +1,6 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
 import type { Difference, PlannedWork, RepairPlan } from '../durable/entity/repair.ts';
+import { hasPlaceholder } from '../durable/repair.ts';
 import { RepairError } from '../durable/repair-error.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { isPlain } from '../fields.ts';
@@ -47,7 +48,7 @@ export const repair: Command = {
     const { guest, target, event: changes, options, printer } = call;
     if (!isPlain(changes)) throw new UsageError('CHANGES is an object with the fields to set');
     const inputs = await inputsOf(call);
-    if (JSON.stringify([changes, inputs]).includes(HIDDEN)) {
+    if (hasPlaceholder([changes, inputs])) {
       const hint = '`chartmesh snapshot` prints the real values.';
       throw new UsageError(`${HIDDEN} only stands for a value, and would replace it`, hint);
     }

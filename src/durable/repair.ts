@@ -4,6 +4,9 @@ import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
+import { HIDDEN } from '../inventory/redaction.ts';
+import { FIXED } from '../limits.ts';
+import { Walk } from '../wire/payload/walk.ts';
 import { checkBy, checkKey } from './entity/checked-strings.ts';
 import type { RepairPlan } from './entity/repair.ts';
 import { RepairError } from './repair-error.ts';
@@ -142,4 +145,24 @@ function checkArguments(changes: unknown, options: unknown): void {
     const value = options[name];
     if (value !== undefined && !isValid(value)) throw must(name, expected, value);
   }
+  if (hasPlaceholder([changes, options.inputs])) {
+    const message = `${HIDDEN} only stands for a value, and would replace it`;
+    throw new InvalidEntityOptionError(`repair(): ${message}. \`snapshot()\` has the real values`);
+  }
+}
+
+/** Whether a value was copied from a redacted view, such as a plan. */
+export function hasPlaceholder(value: unknown): boolean {
+  let isFound = false;
+  const walk = new Walk({
+    maxDepth: FIXED.maxDecodeDepth,
+    maxValues: Number.POSITIVE_INFINITY,
+    cut: () => null,
+  });
+  const visit = (part: unknown): unknown => {
+    isFound ||= typeof part === 'string' && part.includes(HIDDEN);
+    return isPlain(part) || Array.isArray(part) ? walk.into(part, visit) : null;
+  };
+  visit(value);
+  return isFound;
 }

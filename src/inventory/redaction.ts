@@ -1,6 +1,6 @@
 /** Finds and hides the secrets in users' values, for views, commands, history and dead letters. */
 import { isError, shortened, textOf } from '../errors/short-text.ts';
-import { isPlain } from '../fields.ts';
+import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { isDate, isMap, isSet } from '../wire/payload/realm.ts';
 import { isCollection, Walk } from '../wire/payload/walk.ts';
@@ -86,6 +86,13 @@ export function shown(value: unknown, isSecret: IsSecret): unknown {
     return typeof id === 'string' ? id : shownFields(part, Object.entries(part), enter);
   };
   return redacted(value, isSecret, { walk, convert, shortensStrings: true });
+}
+
+/** Like `shown`, for a part of a value. `names` are the fields that lead to the part. */
+export function shownPart(names: readonly string[], part: unknown, isSecret: IsSecret): unknown {
+  if (part != null && names.some(isSecret)) return HIDDEN;
+  if (!names.some(isErrorName)) return shown(part, isSecret);
+  return fieldsOf(shown({ error: part }, isSecret)).error;
 }
 
 function shownList(list: object, parts: readonly unknown[], enter: Enter): unknown {

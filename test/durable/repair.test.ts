@@ -62,6 +62,23 @@ test('a repair that `confirm` declines returns its plan, and changes nothing', a
   expect(await site.context('bills', 'b')).toMatchObject({ currency: 'Euro' });
 });
 
+test('a plan hides the secrets in the text of an error, unless they are revealed', async () => {
+  const { repair } = await haltedBill();
+  const changes = { lastError: { message: 'refused password=hunter22' } };
+  const plan = async (reveal: boolean) => repair('b', changes, { reveal, confirm: () => false });
+  expect(await plan(false)).toMatchObject({
+    plan: { differences: [{ to: { message: 'refused password=[hidden]' } }] },
+  });
+  expect(await plan(true)).toMatchObject({ plan: { differences: [{ to: changes.lastError }] } });
+});
+
+test('the placeholder of a hidden value is refused as a new value', async () => {
+  const { site, repair } = await haltedBill();
+  const refusal = await repair('b', { currency: 'EUR', cards: [{ token: '[hidden]' }] });
+  expect(String(refusal)).toContain('[hidden] only stands for a value');
+  expect(await site.context('bills', 'b')).toEqual({ currency: 'Euro', cents: 0n });
+});
+
 test('an input that may be stale must be named', async () => {
   const { site, repair, charged } = await haltedBill(true);
   const refusal = await repair('b', { currency: 'EUR' });

@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { isPlain } from '../../fields.ts';
-import { HIDDEN, isSecretName, shown } from '../../inventory/redaction.ts';
+import { isSecretName, shown, shownPart } from '../../inventory/redaction.ts';
 import { isMachine } from '../../xstate/machines.ts';
 import type { Execution } from '../executor/execution.ts';
 import { halts } from '../executor/migration/incompatibilities.ts';
@@ -98,7 +98,7 @@ export function answerTo(
       ...Object.keys(repair.inputs).filter((name) => !known.has(name)),
       ...repair.newKeys.filter((name) => !keyed.has(name)),
     ];
-    const plan = { stamp, ...compared(change, isSecret), unknownNames };
+    const plan = { stamp, ...compared(change, isSecret, reveals), unknownNames };
     return { type: 'answer', value: plan satisfies RepairPlan };
   } catch (error) {
     return failed('unreadable', 'no', error);
@@ -155,25 +155,34 @@ export function noteRepair({ steps, root }: Execution, repair: Repair): void {
   steps?.end(event, root.getSnapshot(), root.getSnapshot(), false);
 }
 
-function compared(change: ReturnType<typeof repaired>, isSecret: (name: string) => boolean) {
-  const between = (path: string, from: unknown, to: unknown, isHidden = false): Difference[] => {
+function compared(
+  change: ReturnType<typeof repaired>,
+  isSecret: (name: string) => boolean,
+  reveals: boolean,
+) {
+  const between = (
+    path: string,
+    from: unknown,
+    to: unknown,
+    names: readonly string[] = [],
+  ): Difference[] => {
     if (isDeepStrictEqual(from, to)) return [];
     if (isPlain(from) && isPlain(to)) {
       return Object.keys({ ...from, ...to }).flatMap((name) =>
-        between(`${path}.${name}`, from[name], to[name], isHidden || isSecret(name)),
+        between(`${path}.${name}`, from[name], to[name], [...names, name]),
       );
     }
     // Compare arrays item by item: the difference may be redacted, or beyond the displayed items.
     if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
-      return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], isHidden));
+      return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], names));
     }
-    const show = (value: unknown) => (isHidden && value != null ? HIDDEN : shown(value, isSecret));
+    const show = (value: unknown) => shownPart(reveals ? [] : names, value, isSecret);
     const kept = new Set(typesIn(to));
     const lostTypes = to == null ? [] : [...new Set(typesIn(from))].filter((t) => !kept.has(t));
     const areLists = Array.isArray(from) && Array.isArray(to);
     return [
       { path, from: show(from), to: show(to), ...(lostTypes.length > 0 && { lostTypes }) },
-      ...(areLists ? between(`${path}.length`, from.length, to.length, isHidden) : []),
+      ...(areLists ? between(`${path}.length`, from.length, to.length, names) : []),
     ];
   };
   const events = change.work.filter(({ part }) => part === 'fields');

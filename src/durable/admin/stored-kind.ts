@@ -38,7 +38,7 @@ import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { openWorkOf } from '../executor/shown-work.ts';
 import { type ListHost, listEntities } from '../query/listing.ts';
 import { listOldestFirst } from '../query/oldest-first.ts';
-import { isCut, valueIn } from '../query/stored-states.ts';
+import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
@@ -141,8 +141,8 @@ export class StoredKind implements StoredInstances {
 
   /** Entities that entered the state before this wall-clock time may be stuck. */
   #stuckBefore(id: string): number {
-    const { usualMs = null, stuckRule: patience } = this.#machine?.states.get(id) ?? {};
-    const { declaredMs = null, isTimed = false } = patience ?? {};
+    const { usualMs = null, stuckRule } = this.#machine?.states.get(id) ?? {};
+    const { declaredMs = null, isTimed = false } = stuckRule ?? {};
     return this.#host.clock.wallNow() - stuckAfterMs(isTimed ? null : usualMs, declaredMs);
   }
 
@@ -291,9 +291,9 @@ export class StoredKind implements StoredInstances {
     }
   }
 
-  /** The ids of the active states for a stored state string. */
+  /** The ids of the active states for a stored state string, after its declared renames. */
   #idsIn(stored: string): readonly string[] {
-    const value = valueIn(stored);
+    const value = currentValueOf(this.#kind, stored);
     const text = positionText(value);
     if (this.#machine === null) return [text];
     const ids = this.#machine.positionAt(value).states.map(({ id }) => id);

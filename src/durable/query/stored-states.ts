@@ -77,6 +77,28 @@ export function positionOf(kind: StateSource, state: string, version: number): P
   }
 }
 
+/**
+ * Gives a stored state its current name. Counts by state do not know the version of their records,
+ * so this uses the newest version whose declared renames lead to a state of the current machine.
+ */
+export function currentValueOf(kind: StateSource, state: string): StateValue {
+  const source = kind.machine?.source;
+  const stored = valueIn(state);
+  if (!source || !isMachine(source)) return stored;
+  const older = Object.keys(kind.migrations).map(Number);
+  for (const version of [kind.version, ...older.sort((a, b) => b - a)]) {
+    if (traceFault(kind, version) !== null) break;
+    const stages = stagesOf(kind.migrations, version, kind.version).map(onlyStates);
+    try {
+      const { leaves } = migratedState({ status: 'active', value: stored }, stages);
+      return chartOf(source).resolve(leaves).value;
+    } catch (error) {
+      if (!(error instanceof IncompatibilityError)) throw error;
+    }
+  }
+  return stored;
+}
+
 function onlyStates(stage: Stage): Stage {
   const { states } = stage.names;
   return { ...stage, names: states ? { states } : {} };

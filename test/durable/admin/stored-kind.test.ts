@@ -137,6 +137,23 @@ test('a sleeping entity of an earlier version is in the state that it had', asyn
   expect(rows.map(({ key }) => key)).toEqual(['a']);
 });
 
+test('an entity counts, and is stuck, under the new name of its renamed state', async () => {
+  const store = memoryStore();
+  const before = await LocalNode.start({ nodeName: 'one' });
+  await entities(before.cluster, { name: 'orders', machine, store }).get('a').ask({ type: 'add' });
+  await before.cluster.stop();
+  const after = await LocalNode.start({ nodeName: 'two' });
+  const states = { placed: { meta: { stuckAfterMs: 1 } } };
+  const renamed = createMachine({ id: 'order', initial: 'placed', states });
+  const migrate = { 1: { states: { open: 'placed' } } };
+  const options = { name: 'orders', machine: renamed, version: 2, migrate, store };
+  await entities(after.cluster, options).started;
+  const { machines } = await new InventoryReader(after.cluster).counts();
+  expect(machines.find(({ machine: id }) => isStored(id))?.states).toMatchObject({
+    'order.placed': { count: 1, stuck: 1 },
+  });
+});
+
 test('an entity in very many states at once is listed, too', async () => {
   const names = Array.from({ length: 60 }, (_, index) => `region ${index} ${'x'.repeat(40)}`);
   const region = { initial: 'on', states: { on: {} } };
@@ -233,6 +250,7 @@ test('an open page does not ask for the stuck ones at each count', async () => {
   const kind = {
     name: 'orders',
     version: 1,
+    migrations: {},
     feeds: [],
     index: new Map(),
     machine: { source: machine },

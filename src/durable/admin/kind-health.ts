@@ -129,8 +129,7 @@ export class KindHealth {
       }
       this.#oldVersions = older;
     } catch {
-      // Null shows the count as unknown. The store failure itself is reported with the other
-      // counts.
+      // Show the count as unknown. The store's failure itself is reported with the other counts.
       this.#oldVersions = null;
     }
   }

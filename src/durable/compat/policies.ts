@@ -1,7 +1,7 @@
 /**
- * The behaviours in which a kind from `defineKind` differs from the deprecated form
- * `entities(cluster, { name, machine, store
- * })`. Each kind gets either `KIND_POLICIES` or `LEGACY_POLICIES` when it is defined.
+ * The behaviours that differ between the two ways to define a kind: `defineKind`, and the
+ * deprecated `entities(cluster, { name, machine, store })`. Each kind gets either `KIND_POLICIES`
+ * or `LEGACY_POLICIES` when it is defined.
  */
 export interface Policies {
   /**

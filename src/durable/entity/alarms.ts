@@ -81,7 +81,7 @@ export class Alarms {
     this.#timers.set(kind, shard, key, this.#clock.setTimeout(fire, Math.ceil(waitMs)));
   }
 
-  /** Reads what is due in all shards. */
+  /** Polls the store for due entities in all of this node's shards of the kind. */
   look(): void {
     for (const [id, shard] of this.#shards) this.#unread.set(id, shard);
     this.#readSoon();

@@ -16,7 +16,7 @@ export class ByShard<T> {
     (this.#shards.get(kind, shard) ?? this.#shards.set(kind, shard, new Map())).set(key, value);
   }
 
-  /** Returns the removed value, if there was one. */
+  /** Removes an entity's value, and returns it if there was one. */
   delete(kind: string, shard: number, key: string): T | undefined {
     const values = this.#shards.get(kind, shard);
     const value = values?.get(key);

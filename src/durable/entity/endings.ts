@@ -16,7 +16,7 @@ type Ending = Pick<StoredEntity, 'tag' | 'row'> & { readonly until: number };
 
 export class Endings {
   readonly #clock: Clock;
-  /** Keyed by `kind/key`. */
+  /** The last rows, by `kind/key`. */
   readonly #rows = new LRUCache<string, Ending>({
     maxSize: DURABLE.maxEndingBytes,
     sizeCalculation: ({ row }) => ENTRY_BYTES + (row?.body?.length ?? 0),

@@ -37,7 +37,8 @@ export class IdleCache {
 
   add(entity: Idle, recordBytes: number): void {
     const bytes = DURABLE.entityHeapBytes + DURABLE.heapBytesPerRecordByte * recordBytes;
-    // `LRUCache` updates a size only for a new entry, and ignores an entry larger than its budget.
+    // Delete the entry first, because `LRUCache` updates a size only for a new entry. Cap the size,
+    // because it ignores an entry that is larger than its budget.
     this.#entities.delete(entity);
     this.#entities.set(entity, true, { size: Math.min(bytes, this.#maxBytes) });
   }

@@ -28,9 +28,9 @@ const POLLING_SHARE = 1 / 5;
  * polls skip. A `retry` may have resumed their entity meanwhile.
  */
 const SWEEP_MS = 60_000;
-/** The most keys that one statement returns. */
+/** The maximum number of keys that one statement of a poll returns. */
 const PAGE = 1_000;
-/** Triggers within this time share one poll. */
+/** Requests for a poll that arrive within this time are served by one poll. */
 const COALESCE_MS = 10;
 
 export interface PollHost {

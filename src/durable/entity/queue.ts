@@ -35,7 +35,7 @@ export interface EventRequest {
   /** True for a `create`. The event never reaches the machine, and only carries the `input`. */
   readonly isCreation: boolean;
   readonly from: NodeId;
-  /** Who caused the event, for the history. */
+  /** Who caused the event, as recorded in the entity's history. */
   readonly by?: string | undefined;
   /**
    * The state that a web request expects the entity to have. If this is set, the machine also gets

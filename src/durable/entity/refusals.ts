@@ -36,7 +36,7 @@ export interface RefusedCall {
  * entity may be unloaded between two calls.
  */
 export class Refusals {
-  /** Keyed by `kind/key`, and then by call id. The cache is created on the first refusal. */
+  /** The refusals by `kind/key`, and then by call id. The cache is created on the first refusal. */
   #entities: LRUCache<string, Map<string, RefusedCall>> | null = null;
 
   add(entity: string, call: RefusedCall): void {
@@ -44,7 +44,7 @@ export class Refusals {
     const calls = this.#entities.get(entity) ?? new Map<string, RefusedCall>();
     const [oldest] = calls.keys();
     if (oldest !== undefined && calls.size >= MAX_PER_ENTITY) calls.delete(oldest);
-    // `LRUCache` updates a size only for a new entry.
+    // Delete the entry first, because `LRUCache` updates a size only for a new entry.
     this.#entities.delete(entity);
     this.#entities.set(entity, calls.set(call.callId, call), { size: calls.size });
   }

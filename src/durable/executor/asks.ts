@@ -20,7 +20,7 @@ const MAX_RECEIPT_BYTES = 1_048_576;
  * before it is unloaded.
  */
 const UNTIDY_BYTES = 200;
-/** The size of a receipt without its reply. */
+/** The approximate size in bytes of a receipt without its reply. */
 const RECEIPT_BYTES = 4;
 
 /**

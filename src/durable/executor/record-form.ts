@@ -75,7 +75,7 @@ type RecordParts = readonly [
   ],
 ];
 
-/** A format 1 record is a single value. */
+/** A record of storage format 1, which is encoded as a single value. */
 interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'> {
   readonly asks: readonly (Omit<StoredAsk, 'answer' | 'back'> & { answer: Answer | null })[];
 }

@@ -106,7 +106,7 @@ const TOO_LARGE = Symbol('too large');
 
 class Copier {
   omitted: string | undefined;
-  /** Null for a feed, where nothing is redacted. */
+  /** Selects the fields to redact. Null for a feed, where nothing is redacted. */
   readonly #isSecret: IsSecret | null;
   readonly #walk: Walk;
 
@@ -115,8 +115,8 @@ class Copier {
     this.#walk = new Walk({
       // Leave three levels of nesting free: for the entry, its list of events, and a reference.
       maxDepth: MAX_PAYLOAD_DEPTH - 3,
-      // Each value takes at least one byte. Without this limit, shared parts could expand a small
-      // object into a huge copy.
+      // Each value takes at least one byte, so no entry can hold more values than bytes. Without
+      // this limit, an object that repeats its parts could expand into a huge copy.
       maxValues: Math.min(maxBytes, HISTORY.maxCopiedValues),
       cut: (_, limit) => {
         if (limit === 'size') throw TOO_LARGE;

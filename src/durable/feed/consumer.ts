@@ -102,7 +102,8 @@ export class Consumer {
         dueMs = Math.min(dueMs, waitMs);
         const delivery = new Delivery(this.#delivery, ready);
         taken += await delivery.run();
-        // The consumer that has the turn also finds these transitions.
+        // Another consumer holds the feed's lock. Stop this scan, since that consumer finds these
+        // transitions too.
         if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: MAX_BACKOFF_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {

@@ -22,9 +22,14 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
   isStopped(): boolean;
-  /** True while this consumer takes turns with the others, because their locks have conflicted. */
+  /**
+   * True while this consumer must take the feed's lock for each transaction, because its handlers'
+   * row locks have recently conflicted with those of another transaction.
+   */
   isExclusive(): boolean;
-  /** Called when a transition has given way to the lock of another transaction. */
+  /**
+   * Called when a transition was put back because it timed out on another transaction's row lock.
+   */
   conflicted(): void;
   /** Called after transitions were put back for a retry. */
   parked(): void;
@@ -38,7 +43,7 @@ export class Delivery {
   readonly #host: DeliveryHost;
   #remaining: WaitingStep[];
   #taken = 0;
-  /** True if the delivery has ended because it is another consumer's turn. */
+  /** True if the delivery has ended early, because another consumer holds the feed's lock. */
   hasYielded = false;
 
   /**
@@ -71,7 +76,8 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // The store may have lost earlier commits too, so the remaining list may be out of order.
+      // Drop the remaining transitions, to be read again. The store may have lost earlier commits
+      // too, and this list would then be out of order.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -103,7 +109,10 @@ export class Delivery {
     }
   }
 
-  /** A retry needs no turn: it runs alone, and may hang without holding up other consumers. */
+  /**
+   * Takes the feed's lock if consumers currently have to take turns, and returns false if another
+   * one holds it. A retry needs no lock: it runs alone, and must not hold up others if it hangs.
+   */
   async #takeTurn(transaction: FeedTransaction): Promise<boolean> {
     if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
     this.hasYielded = (await transaction.tryLockFeed?.()) === false;
@@ -111,7 +120,10 @@ export class Delivery {
     return !this.hasYielded;
   }
 
-  /** Undoes a transition whose lock timeout was cut short, even if its handler caught the error. */
+  /**
+   * Rolls back a transition that timed out on a row lock, even if its handler caught the error. It
+   * had only a short lock timeout, so this does not count as a failure.
+   */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
     this.#skip(step.key);

@@ -29,7 +29,7 @@ interface Registration {
 
 /** The feed handlers that the application has registered. */
 export class Feeds {
-  /** Keyed by queue name, which is `kind/feed`. */
+  /** The registered handlers, by queue name (`kind/feed`). */
   readonly wanted = new Map<string, Registration>();
   /** One entry for each store from which the node currently serves kinds. */
   readonly stores = new Set<StoreFeeds>();
@@ -111,7 +111,7 @@ export class StoreFeeds {
   readonly #feeds: Feeds;
   readonly #host: FeedsHost;
   readonly #kinds = new Map<string, EntityKind>();
-  /** Keyed by queue name, which is `kind/feed`. */
+  /** The running consumers, by queue name (`kind/feed`). */
   readonly #consumers = new Map<string, Consumer>();
   /**
    * The pending `stop()` of each consumer whose handlers are still running, mapped to its queue

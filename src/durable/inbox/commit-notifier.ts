@@ -17,7 +17,7 @@ const DELAYS_MS = [10, 40, 160, 640];
 export class CommitNotifier {
   readonly #mesh: Pick<EntityMesh, 'routes' | 'hint'>;
   readonly #alarm: Alarm;
-  /** The nodes to notify, by kind. */
+  /** The nodes to notify of new inbox rows, by kind. */
   readonly #nodes = new Map<string, Set<string>>();
   #step = 0;
   #isStopped = false;

@@ -175,7 +175,8 @@ export class HandOver {
       try {
         return await this.#needs.store.give(to, claims);
       } catch (error) {
-        // Without a reply, the transfer may have succeeded. The retry then finds newer epochs.
+        // Only a definite failure of the first attempt proves that nothing moved. Without a reply,
+        // the transfer may have succeeded, and the retry then finds newer epochs.
         if (attempt === 0 && StoreError.is(error) && error.outcome === 'undone') return 'undone';
       }
     }

@@ -80,7 +80,7 @@ function scoreOf(seed: number, leaseId: LeaseId): number {
   return mix(mix(seed, leaseId % 2 ** 32), Math.floor(leaseId / 2 ** 32));
 }
 
-/** FNV-1a over UTF-16 units. */
+/** Hashes a string with FNV-1a, over its UTF-16 code units. */
 function hashString(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i += 1) {

@@ -27,7 +27,7 @@ export class Registration {
   readonly #needs: RegistrationNeeds;
   /** The machine version of each kind that this node serves. */
   readonly #versions = new Map<string, number>();
-  /** Kinds that may have records of format 2. */
+  /** The kinds that may have records of storage format 2. */
   readonly #upgraded = new Set<string>();
   #isWriting = false;
 

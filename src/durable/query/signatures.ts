@@ -82,7 +82,8 @@ export class Signatures {
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(shape);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
-      // `migrateAll` works in key order, so the next outdated record probably follows this one.
+      // Scan on from this key. `migrateAll` works in key order, so the next outdated record
+      // probably follows this one.
       await this.#signaturesAfter(key, judge);
     }
   }

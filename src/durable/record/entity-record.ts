@@ -113,17 +113,23 @@ export interface StoredAction {
   readonly id: string;
   /** The context that the action sees. Null means the one in the actor's snapshot. */
   readonly context: { readonly value: unknown } | null;
-  /** Only inline actions have one. Earlier releases neither write nor read it. */
+  /**
+   * Identifies an inline action across builds. Other actions have none, and earlier releases
+   * neither write nor read it.
+   */
   readonly signature?: ActionSignature;
 }
 
 /** Identifies an inline action among those of its state, in any build of the machine. */
 export interface ActionSignature {
-  /** A hash of its event and guard, and of the property names and strings in its code. */
+  /** A hash of the action's event and guard, and of the property names and strings in its code. */
   readonly literals: string;
-  /** A hash of the other words in its code. Null if the code is minified. */
+  /** A hash of the other words in the action's code. Null if the code is minified. */
   readonly variables: string | null;
-  /** The number of actions with the same `literals`, and this one's index among them. */
+  /**
+   * `similar` is the number of the state's actions with the same `literals`, and `rank` is this
+   * action's index among them.
+   */
   readonly similar: number;
   readonly rank: number;
   /** No other action of the state has the same source code. */
@@ -148,11 +154,11 @@ export interface ReturnAddress {
   readonly id: string;
 }
 
-/** The stored form of a `replyTo`. */
+/** The stored form of a `replyTo`: the request that it answers. */
 export interface StoredQuestion {
   /** The request id, which stays the same on retries. */
   readonly id: string;
-  /** The caller's node. */
+  /** The id of the caller's node. */
   readonly from: NodeId;
   readonly timeoutMs: number;
   /** The return address; null if the application has asked this entity directly. */
@@ -227,7 +233,7 @@ export interface EntityRecord {
   readonly life: string;
   /** When the record was written, in milliseconds since 1970. */
   readonly at: number;
-  /** The last number given to an effect. */
+  /** The last sequence number that was used for an idempotency key or a generated actor id. */
   readonly counter: number;
   /** The latest due time of a delay that has fired. The entity's `now` never falls behind it. */
   readonly firedAt?: number | undefined;

@@ -21,7 +21,7 @@ const READABLE_FORMATS: readonly unknown[] = [1, 2, 3];
 /** The sequence number and time of an entity's latest `HistoryEntry`. */
 export interface LastStep {
   readonly seq: number;
-  /** Milliseconds since 1970. */
+  /** When the transition happened, in milliseconds since 1970. */
   readonly at: number;
 }
 
@@ -38,7 +38,7 @@ export interface Envelope {
   /** When the entity must run without a request, in milliseconds since 1970; null if never. */
   readonly due: number | null;
   readonly record: Uint8Array;
-  /** Missing until the entity has written a transition to its history or a feed. */
+  /** The entity's latest transition. Missing until it has written one to its history or a feed. */
   readonly lastStep?: LastStep | undefined;
 }
 

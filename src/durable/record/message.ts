@@ -13,7 +13,7 @@ export interface EventMessage {
   readonly event: Uint8Array;
   /** The return address for the reply, if the event delegates a request in its `replyTo`. */
   readonly back: ReturnAddress | null;
-  /** W3C `traceparent`. */
+  /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /** The id of the `RefusedEvent`, in a row that is to become its dead letter. */
   readonly deferredId?: string;

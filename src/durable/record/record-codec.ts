@@ -7,7 +7,7 @@ import { REFUSED } from '../../wire/payload/refusal.ts';
 import { sizeFault } from '../../wire/payload/size-fault.ts';
 import { NO_LIMIT, type SizeLimits, Writer } from '../../wire/payload/writer.ts';
 
-/** The limits of the state of one entity. */
+/** The size limits for the state of one entity. */
 export const RECORD_LIMITS: SizeLimits = {
   maxValues: DURABLE.maxRecordValues,
   maxBytes: DURABLE.maxRecordBytes,

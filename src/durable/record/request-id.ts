@@ -29,7 +29,7 @@ export function onceId(idempotencyKey: string): string {
   return `=${idempotencyKey}`;
 }
 
-/** The inverse of `onceId`. */
+/** Extracts the caller's idempotency key from a request id that `onceId` has built. */
 export function idempotencyKeyOf(id: string): string {
   return id.slice(1);
 }

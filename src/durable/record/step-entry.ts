@@ -28,7 +28,10 @@ export interface HistoryEntry<
   readonly at: Date;
   /** The sender: `kind/key` for an event from an entity; null for delays and invocations. */
   readonly by: string | null;
-  /** Includes XState's own events. The first entry has `xstate.init`, with the input. */
+  /**
+   * The event that caused the transition, which may be one of XState's own. The first entry has
+   * `xstate.init`, with the input.
+   */
   readonly event:
     | (Question<EventFromLogic<TKind['machine']>> & { readonly type: string })
     | { type: `xstate.${string}` | `chartmesh.${string}` };
@@ -50,11 +53,14 @@ export type Facts = Pick<HistoryEntry, 'omitted'> & {
 
 export interface UnwrittenEntry
   extends Pick<HistoryEntry, 'seq' | 'by' | 'version' | 'from' | 'to'> {
-  /** Milliseconds since 1970. */
+  /** When the transition happened, in milliseconds since 1970. */
   readonly at: number;
-  /** The result of `writeFacts`. */
+  /** The encoded event and emitted events, as `writeFacts` returns them. */
   readonly facts: Uint8Array;
-  /** The result of `writeContext`. Null in the history, since only feeds get the context. */
+  /**
+   * The encoded context, as `writeContext` returns it. Null in the history, since only feeds get
+   * the context.
+   */
   readonly context: Uint8Array | null;
 }
 
@@ -80,7 +86,11 @@ export function writeFacts({ event, emitted, omitted }: Facts, maxBytes: number)
   return codec.write(parts, { maxBytes, maxValues: maxBytes });
 }
 
-/** @throws NotStorableError for a context that a record could not store either */
+/**
+ * Encodes the context for a feed entry.
+ *
+ * @throws NotStorableError for a context that a record could not store either
+ */
 export function writeContext(context: unknown): Uint8Array {
   return codec.write(context);
 }

@@ -79,7 +79,7 @@ export interface ChannelHost {
    * null. Only one such event is sent at a time, so that a further crash identifies it.
    */
   suspect: object | null;
-  /** Null while the node does not run. */
+  /** The connection to other nodes. Null while this node is not running. */
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
 }
 
@@ -90,7 +90,7 @@ export interface ChannelEnd {
   readonly kind: string;
   readonly key: string;
   readonly shard: number;
-  /** Unique among the channels of this node. */
+  /** The channel's number, which is unique on this node. */
   readonly number: number;
 }
 
@@ -291,7 +291,7 @@ export class Channel {
     // a success, because the former owner cannot know what the new owner does with it.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
-      // Without a reply, the node may still be running and process the request later.
+      // No reply will come, but the node may still be running and process the request later.
       if (answer === null) pending.hasCopy = true;
       this.#return(pending);
       if (answer === null) this.#lost(pending);

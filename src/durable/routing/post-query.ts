@@ -21,7 +21,7 @@ export interface PostArguments {
   readonly body: Uint8Array;
   /** Identifies the call across retries, for deduplication. */
   readonly callId: string;
-  /** The caller retries for at most this long. */
+  /** How long the caller keeps retrying this post, in ms. */
   readonly timeoutMs: number;
 }
 

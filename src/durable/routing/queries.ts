@@ -46,7 +46,10 @@ interface Query {
    * @throws InvalidEntityOptionError and EntityError, which the caller gets as they are
    */
   run(served: ServedKind, args: unknown): Promise<unknown>;
-  /** For a query that `manages`, a guest needs `guestsMayManage`. */
+  /**
+   * What the query does to stored data. A guest may run one that `manages` only with the option
+   * `guestsMayManage`.
+   */
   readonly effect: 'reads' | 'writes' | 'manages';
 }
 

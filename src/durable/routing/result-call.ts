@@ -51,7 +51,10 @@ export class ResultCall {
    */
   #generation: unknown;
   #hasOwnerAnswered = false;
-  /** `#tag` and `#missingSince` are used only with owners of earlier releases. */
+  /**
+   * The tag (write id) of the last state seen. Like `#missingSince`, it is used only if the owner
+   * runs an earlier release.
+   */
   #tag: number | null = NO_TAG;
   #missingSince: number | null = null;
 

@@ -28,7 +28,7 @@ export interface ServiceHost {
   readonly counters: Counters;
   /** The store that was passed to `Cluster.start`, if any. */
   store(): ClusterStore | null;
-  /** Whether the address of a node still answers. */
+  /** Resolves to false only if the node's address refuses connections. */
   probe(node: string): Promise<boolean>;
 }
 
@@ -311,7 +311,10 @@ export class EntityService {
     this.#earlyPosts.release();
   }
 
-  /** The error for calls that would wait in vain, because another copy's `Cluster` runs instead. */
+  /**
+   * The error for calls that would wait in vain, because the application has started the `Cluster`
+   * of another copy of this package instead of this one. Otherwise null.
+   */
   idleCopyError(): InvalidEntityOptionError | null {
     const problem = this.#host.actors.isDefault ? idleCopyProblem() : null;
     return problem === null ? null : new InvalidEntityOptionError(problem);

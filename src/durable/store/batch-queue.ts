@@ -88,7 +88,7 @@ class Lane<Item, Answer> {
     return this.#items[this.#head];
   }
 
-  /** Returns false if the lane is full. */
+  /** Queues an item. Returns false if the lane is full. */
   push(waiting: Waiting<Item, Answer>): boolean {
     if (!this.#limiter.enter(waiting.bytes)) return false;
     this.#items.push(waiting);

@@ -58,8 +58,9 @@ export interface FeedTransaction {
   /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
-   * True once a transition has given up waiting for a lock because earlier transitions of this
-   * transaction hold theirs. It must be put back, and run alone. Only PostgreSQL has this.
+   * True once a handler's statement has timed out on a lock. Only a transition that follows others
+   * in its transaction counts, since it gets a short lock timeout to avoid deadlocks. The caller
+   * must put it back, and run it alone. Only PostgreSQL has this.
    */
   readonly hasConflict?: boolean;
   /**

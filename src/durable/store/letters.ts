@@ -65,7 +65,7 @@ export const NEWEST: DeadLetterPosition = {
  * The location of a store's tables, used to reach them through the application's own connection.
  */
 export interface StoreAddress {
-  /** `postgres`, `sqlite` or `memory`. */
+  /** The type of the store: `postgres`, `sqlite` or `memory`. */
   readonly store: string;
   /** The store id, as in `StoreSession.id`. A copy of the database has the same id. */
   readonly id: string;

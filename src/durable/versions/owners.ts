@@ -6,7 +6,7 @@ import { isOld, versionOf } from '../ownership/ranks.ts';
 import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-store.ts';
 import { pause } from '../support/timers.ts';
 
-/** No lease has this id, so renewing it only reads the other leases. */
+/** An id that no lease has. Renewing it changes nothing, and just returns the other leases. */
 const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
 const LOOK_MS = 250;

@@ -45,7 +45,7 @@ export interface Report {
 
 export type Progress = Pick<Report, 'total' | 'outdated' | 'migrated'>;
 
-/** The result for one entity. */
+/** The result of checking or migrating one entity. */
 export interface Verdict {
   readonly isOutdated: boolean;
   readonly isMigrated?: boolean;
@@ -53,7 +53,7 @@ export interface Verdict {
 }
 
 const MAX_KEYS = 10;
-/** Maximum of states listed in one summary. */
+/** Maximum number of states that the summary of one finding lists. */
 const MAX_STATES = 5;
 /**
  * Maximum number of groups of findings, since a migration may generate a different name for each

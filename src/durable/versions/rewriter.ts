@@ -60,7 +60,11 @@ export class Rewriter {
     };
   }
 
-  /** @throws EntityError while a node serves another version; StoreError */
+  /**
+   * Checks that no running node would be unable to read the migrated records.
+   *
+   * @throws EntityError while a node serves another version; StoreError
+   */
   begin(): Promise<void> {
     return this.#owners.look();
   }

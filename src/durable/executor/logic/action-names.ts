@@ -34,17 +34,19 @@ interface Call {
   readonly key?: string | undefined;
 }
 
-/** What a stored action is called in the current machine. */
+/** The result of finding a stored action in the current machine: its current name and signature. */
 export interface ActionMatch {
   readonly name: string;
   readonly signature: ActionSignature | undefined;
-  /** Only its position identifies the action, so another one may have taken its place. */
+  /**
+   * True if only its position identifies the action, so that another one may have taken its place.
+   */
   readonly isByPosition: boolean;
 }
 
-/** Enough of a function's source code to find it in a file. */
+/** How much of an unnamed function's source code a warning shows: enough to find it in a file. */
 const SHOWN_CHARS = 80;
-/** Maximum of distinct warnings per kind. More would only repeat the advice. */
+/** Maximum number of distinct warnings per kind. More would only repeat the advice. */
 const MAX_WARNINGS = 100;
 
 /** Maps between the action functions of one kind and their stored names. */
@@ -86,7 +88,7 @@ export class ActionNames {
       );
     }
     const { exec } = action;
-    // The machine of the action may not have been wrapped yet.
+    // Register the name now, since the action's machine may not have been passed to `add` yet.
     if (!this.#names.has(exec)) this.#names.set(exec, { name, action });
     const self = actorAt(new ActorPlaceholder(at, id));
     const restored = <T>(value: T) => withActors(value, actorAt, (error) => host.warn(error));
@@ -105,7 +107,10 @@ export class ActionNames {
     });
   }
 
-  /** Follows the path in the name, so that every path to a shared or recursive machine resolves. */
+  /**
+   * Finds an action's function by following the machine path in its name. This works for every path
+   * to a machine that is used in several places, or that spawns itself.
+   */
   #find<T>(
     name: string,
     look: (machine: AnyStateMachine, way: string) => T | undefined,
@@ -133,7 +138,8 @@ export class ActionNames {
       // `key` is a documented argument of entity actions, but XState's types do not declare it.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
       look();
-      // Only native promises count: calling `then` on a query builder would start its query.
+      // Check only for native promises. Calling `then` on another thenable, such as a query
+      // builder, would start its query.
       if (!types.isPromise(result)) return;
       this.#warnOfPromise(host, labelOf(exec, name));
       result.then(look, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
@@ -161,7 +167,10 @@ export class ActionNames {
     );
   }
 
-  /** A function created inside another action has no name, so another process cannot find it. */
+  /**
+   * Warns about an action without a name, such as a function created inside another action. Another
+   * process could not find it to run it after a crash.
+   */
   #warnOfNoName(host: EffectHost, exec: Exec): void {
     this.#warnOnce(
       host,
@@ -235,7 +244,10 @@ function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
   return found;
 }
 
-/** `name` is the part of a stored name after the machine's path. */
+/**
+ * Finds a stored action in one machine. `name` is the part of its stored name after the machine's
+ * path.
+ */
 function matchIn(
   machine: AnyStateMachine,
   name: string,
@@ -243,7 +255,8 @@ function matchIn(
 ): ActionMatch | 'ambiguous' | undefined {
   const all = actionsIn(machine);
   const exact = all.get(name);
-  // Earlier releases stored no signature, and an action of `setup` may have an inline one's name.
+  // Match by name alone if the record has no signature, as from an earlier release. Do so too if an
+  // action in `setup` has exactly this name.
   if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
     return exact && { name, signature: exact.signature, isByPosition: false };
   }

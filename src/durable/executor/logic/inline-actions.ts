@@ -1,7 +1,8 @@
 /**
- * Identifies the actions that are written inline in a state. The name of such an action has its
- * position and a hash of its source code, and both change without a change of the action. So a
- * record also stores a signature, by which another build finds the action or reports a doubt.
+ * Identifies the actions that are written inline in a state. The name of such an action contains
+ * its position and a hash of its source code. Both can change although the action does not, as in a
+ * minified build. So a record also stores a signature, by which another build finds the action, or
+ * reports that it is ambiguous.
  */
 import type { ExecutableActionObject } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';
@@ -12,7 +13,10 @@ import { sourceWords } from './source-words.ts';
 
 export type Exec = NonNullable<ExecutableActionObject['exec']>;
 
-/** The hash that 1e0283a1 gave every `reply`. It is fixed, since the source is not the user's. */
+/**
+ * The hash in the names of all `reply` actions, as release 1e0283a1 stored it. It is a constant,
+ * because their source code is chartmesh's own, and changes between releases.
+ */
 const REPLY_HASH = '5lk8k7';
 
 export class InlineAction {
@@ -34,7 +38,10 @@ export class InlineAction {
     this.#all = all;
   }
 
-  /** Computed at first use, so that defining a kind scans no source code. */
+  /**
+   * The action's signature. It is computed on first use, so that defining a kind scans no source
+   * code.
+   */
   get signature(): ActionSignature {
     if (this.#signature) return this.#signature;
     const { literals, variables } = this.#hashes;
@@ -73,7 +80,8 @@ export function actionsOf(state: StateNode): readonly (readonly [unknown, string
     ...state.exit.map((action) => [action, 'exit'] as const),
     ...transitions.flat().flatMap((transition) => {
       const { eventType, guard } = fieldsOf(transition);
-      // The events of delays and invocations contain the state's id, which a migration may change.
+      // Remove the state's id, which the events of delays and invocations contain, because a
+      // migration may change it.
       const event = String(eventType).replace(`.${state.id}`, '');
       const guardName = typeof guard === 'string' ? guard : (fieldsOf(guard).type ?? typeof guard);
       return transition.actions.map((action) => [action, `on ${event} if ${guardName}`] as const);
@@ -97,7 +105,9 @@ export function isExec(action: unknown): action is Exec {
 
 export interface InlineMatch {
   readonly action: InlineAction;
-  /** Only its position identifies the action, so another one may have taken its place. */
+  /**
+   * True if only its position identifies the action, so that another one may have taken its place.
+   */
   readonly isByPosition: boolean;
 }
 
@@ -123,14 +133,15 @@ export function matchInline(
   );
   if (action === undefined) return 'ambiguous';
   if (candidates.some(({ exec }) => exec !== action.exec)) {
-    // The results of one factory function have the same source, and differ only in their order.
+    // Different functions have this signature, as the results of one factory function do. Only
+    // their order tells them apart, so accept the match only if the source code is unchanged.
     return name.endsWith(`:${action.hash}`) ? { action, isByPosition: true } : 'ambiguous';
   }
   const isMinified = stored.variables === null || action.signature.variables === null;
   return { action, isByPosition: isMinified && !action.hasLiterals };
 }
 
-/** Stored names contain this hash, so it must never change. */
+/** Hashes source code. Stored action names contain this hash, so it must never change. */
 function hashOf(text: string): string {
   let sum = 7;
   for (const char of text) sum = (Math.imul(sum, 31) + (char.codePointAt(0) ?? 0)) | 0;

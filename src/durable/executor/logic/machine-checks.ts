@@ -82,7 +82,10 @@ export function notInSetup(what: string): UnstorableMachineError {
   return new UnstorableMachineError(`${what}, and its setup({ actors }) has no logic of that name`);
 }
 
-/** Spawned logic needs a name, since another process finds a stored child's logic by name alone. */
+/**
+ * The error for spawned logic that has no name in `setup`. Another process can find a stored
+ * child's logic only by its name.
+ */
 export function unnamedLogic(who: string): UnstorableMachineError {
   return new UnstorableMachineError(
     `${who} spawns logic that is not in setup({ actors }): write setup({ actors: { worker: logic } }) for this machine, spawn 'worker', and pass what differs as \`input\``,

@@ -29,7 +29,9 @@ const STOPPED: EndedState = { status: 'stopped' };
 
 /** Represents an actor of the entity in a stored value, until that actor has been restored. */
 export class ActorPlaceholder {
-  /** Null for an actor that had ended when the record was written. */
+  /**
+   * The actor's path from the root. Null for an actor that had ended when the record was written.
+   */
   readonly path: ActorPath | null;
   /** The id as the application gave it, which may be a number. */
   readonly givenId: ActorId;

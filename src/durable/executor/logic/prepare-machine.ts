@@ -21,7 +21,11 @@ export interface PreparedMachine {
   readonly actions: ActionNames;
 }
 
-/** @throws UnstorableMachineError if the machine is known in advance to be unstorable */
+/**
+ * Wraps a machine and all its child logic, so that their effects wait until the record is stored.
+ *
+ * @throws UnstorableMachineError if the machine is known in advance to be unstorable
+ */
 export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMachine {
   checkRelease(machine, name);
   if (!isMachine(machine) && machine.start !== undefined) {

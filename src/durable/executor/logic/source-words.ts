@@ -16,14 +16,20 @@ const STRING = String.raw`"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'`;
 const REGEXP = String.raw`(?<=[(,=:?!&|>]\s*)\/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\/\w*`;
 const NAME_OR_NUMBER = String.raw`\d[\w.]*|[\p{ID_Continue}$]+`;
 const TOKEN = new RegExp([COMMENT, STRING, REGEXP, NAME_OR_NUMBER, '\\.{3}|\\S'].join('|'), 'gu');
-/** The text of a template, up to its end or to its next expression. */
+/** Matches the text of a template literal, up to its end or to its next expression. */
 const TEMPLATE_TEXT = /((?:\\[\s\S]|\$(?!\{)|[^`\\$])*)(`|\$\{)/y;
 const ESCAPE = /\\(?:u\{([\da-f]+)\}|u([\da-f]{4})|x([\da-f]{2})|[\s\S])/gi;
 const NAME = /^[\p{ID_Start}$_]/u;
 
-/** The objects through which tsc, esbuild, Vite and webpack read an imported variable. */
+/**
+ * Matches the names of the objects through which tsc, esbuild, Vite and webpack read an imported
+ * variable.
+ */
 const MODULE = /^(?:exports|[a-z_]\w*_\d|import_\w+|__vite_ssr_import_\w+|\w+__WEBPACK_\w+)$/i;
-/** Words that tools add or remove, as in `void 0` for `undefined`, or `typeof x > "u"`. */
+/**
+ * Words to ignore, because build tools add or remove them, as in `void 0` for `undefined`, or
+ * `typeof x > "u"`.
+ */
 const UNSTABLE = new Set(
   '0 const false function let null return true u undefined var void'.split(' '),
 );
@@ -32,7 +38,10 @@ const KEYWORDS = new Set(
   switch this throw try typeof while yield`.split(/\s+/),
 );
 
-/** In a minified bundle this parameter has lost its name, like the variables of the machine. */
+/**
+ * True if this package runs in a minified bundle, which renames the parameter below. The variables
+ * of the application's machines have then lost their names, too.
+ */
 const IS_MINIFIED_BUNDLE = !String((unminified: unknown) => unminified).includes('unminified');
 
 export function sourceWords(source: string): SourceWords {
@@ -51,7 +60,8 @@ export function sourceWords(source: string): SourceWords {
   const names = sorted(variables);
   const hasShortNames = names.every((name) => name.length <= 2) && !/=> |\) \{/.test(source);
   if (IS_MINIFIED_BUNDLE || hasShortNames) return { literals: sorted(literals), variables: null };
-  // esbuild numbers a local variable that shadows another. A local appears at least twice.
+  // Strip trailing digits from local variables, because esbuild numbers one that shadows another. A
+  // name counts as local if it appears at least twice.
   const unnumbered = names.map((name) =>
     variables.indexOf(name) === variables.lastIndexOf(name) ? name : name.replace(/\d+$/, ''),
   );
@@ -95,7 +105,10 @@ function isModule(tokens: readonly string[], at: number): boolean {
   return isCall || MODULE.test(tokens[at] ?? '');
 }
 
-/** Tools choose other quotes and escapes, so only the words of a string count. */
+/**
+ * The words in a string literal. Only they are compared, because build tools choose other quotes
+ * and escapes.
+ */
 function wordsIn(literal: string): readonly string[] {
   const text = literal.replace(ESCAPE, (_, point, unit, byte) => {
     const code = Number.parseInt(point ?? unit ?? byte, 16);

@@ -14,7 +14,7 @@ import { type Leaf, movedPath, own, type Path, type Stage } from './migrations.t
 
 /** The result of looking up a stored state id. */
 export interface Traced {
-  /** Undefined when the machine has no such state. */
+  /** The state in the current machine. Undefined if the machine has no such state. */
   readonly node: StateNode | undefined;
   /** The state's path after the migrations. Null for a custom id, which does not reveal a path. */
   readonly path: Path | null;
@@ -203,7 +203,7 @@ export class Chart {
     stages: readonly Stage[],
     tell: (misfit: Incompatibility) => void,
   ) {
-    // XState allows numeric state ids.
+    // Convert the state ids to strings, since XState allows numeric ones.
     const ids = Object.entries(stored).map(
       ([id, states]) => [id, ...states.map((state) => String(state.id))] as const,
     );

@@ -2,13 +2,18 @@ import { STORE_LINKS } from '../../../limits.ts';
 import type { Exchange } from '../../../ports.ts';
 
 interface Box {
-  /** When the box was created. A box whose owner has gone is removed after a while. */
+  /**
+   * When the mailbox was created. One whose owner has stopped reading it is removed after a while.
+   */
   readonly at: number;
   readonly bodies: Uint8Array[];
   readonly notified?: () => void;
 }
 
-/** The packets of links through the store that wait for their receivers. */
+/**
+ * Holds the packets that nodes send each other through the store (the option `links`), until their
+ * receivers take them.
+ */
 export class Mailboxes {
   readonly #boxes = new Map<string, Box>();
 
@@ -27,7 +32,7 @@ export class Mailboxes {
     return taken;
   }
 
-  /** Loses all packets, as a crash of PostgreSQL does. */
+  /** Drops all packets, as a crash of PostgreSQL does with its unlogged table. */
   clear(): void {
     this.#boxes.clear();
   }

@@ -54,7 +54,7 @@ export class MemorySession extends TableSession {
   readonly #faulty = new Set<Statement>();
   /** Statements without a fault, which run together at the end of the tick. */
   readonly #ready: Statement[] = [];
-  /** Pending requests have the same limits as in a session on a real database. */
+  /** These limit the pending requests in the same way as a session on a real database does. */
   readonly #reads = new PendingLimiter();
   readonly #writes = new PendingLimiter();
   readonly #largeWrites = new PendingLimiter();
@@ -95,7 +95,10 @@ export class MemorySession extends TableSession {
     return new MemoryFeedTransaction(host, queue, limitMs);
   }
 
-  /** A lost reply loses the packets that it carries, and makes the sender repeat its own. */
+  /**
+   * The mailbox for links through the store. If the reply to an exchange is lost, the packets that
+   * it received are lost, and those that it sent are sent again.
+   */
   mailbox(): Mailbox {
     return {
       isNotified: true,

@@ -102,8 +102,8 @@ export class Dialer {
     const own = Object.assign(copy, {
       // Identifies the connection in `pg_stat_activity`; `application_name` takes precedence.
       fallback_application_name: options.fallback_application_name ?? 'chartmesh',
-      // The store enforces this timeout itself, so that it also covers `onConnect` and the
-      // `connect` listeners.
+      // Turn off the timeout of `pg`. The store enforces `connectionTimeoutMillis` itself, so that
+      // it also covers `onConnect` and the `connect` listeners.
       connectionTimeoutMillis: 0,
       // TCP keepalive is on by default because firewalls drop idle connections after some minutes.
       keepAlive: options.keepAlive ?? true,

@@ -31,9 +31,11 @@ interface Connection {
   prepared: PreparedStatements | null;
   /** True if the connection's default isolation level is not `read committed`. */
   isStrict: boolean;
-  /** False behind a pooler. */
+  /**
+   * True if the connection leads directly to the server, false behind a pooler such as PgBouncer.
+   */
   isDirect: boolean;
-  /** Null before `listen`. */
+  /** Whether the connection receives notifications. Null until `listen` is called on it. */
   isListening: boolean | null;
 }
 
@@ -55,8 +57,9 @@ const SESSION_INFO = `
 select gen_random_uuid(), pg_backend_pid(), current_setting('default_transaction_isolation')`;
 
 /**
- * Finds the abandoned statements that the server is still running. A backend that waits for its
- * client does not count: it has no work left, and exits once it notices the disconnect.
+ * Finds the statements that this node has given up on, but that the server is still running. A
+ * backend that waits for its client does not count: it has no work left, and exits once it notices
+ * the disconnect.
  */
 const STILL_RUNNING = `
 select comment, pid, wait_event from unnest($1::text[]) comment
@@ -86,8 +89,9 @@ export class Connections {
   /** The identifying SQL comments of connections that closed before a statement's reply arrived. */
   readonly #abandoned = new Set<string>();
   /**
-   * Set when abandoned statements have used up the connection limit. Before the time `until`,
-   * connection attempts fail with `error` without contacting the server.
+   * Set when statements that timed out, but still run on the server, have used up the connection
+   * limit. Before the time `until`, connection attempts fail with `error` without contacting the
+   * server.
    */
   #saturated: { readonly error: StoreError; readonly until: number } | null = null;
   /** Calls waiting for a slot, in FIFO order. A call that finishes passes its slot to the next. */
@@ -142,7 +146,10 @@ export class Connections {
     );
   }
 
-  /** For a pool of one connection. Null if `listen` was not called on the present connection. */
+  /**
+   * Whether the connection receives notifications; null if `listen` was not called on it. Use this
+   * only on a pool of one connection.
+   */
   get isListening(): boolean | null {
     const [connection] = this.#open;
     return connection?.isListening ?? null;
@@ -346,7 +353,10 @@ export class Connections {
     return connection;
   }
 
-  /** Connects and inspects the session. Returns the abandoned statements that are still running. */
+  /**
+   * Connects and reads the session's settings. Returns the statements of closed connections that
+   * the server is still running.
+   */
   async #handshake(connection: Connection): Promise<readonly Row[]> {
     const { dialer } = this.#options;
     await dialer.connect(connection.client);
@@ -365,7 +375,12 @@ export class Connections {
     return rows;
   }
 
-  /** @throws StoreError */
+  /**
+   * Adds a new connection to the pool, unless the statements that are still `running` from closed
+   * connections use up the limit.
+   *
+   * @throws StoreError
+   */
   #admit(connection: Connection, running: readonly Row[]): void {
     const { clock, max } = this.#options;
     if (running.length === 0 || this.#open.size + running.length < max) {

@@ -1,4 +1,4 @@
-/** Feeds on PostgreSQL. `$1` is the cluster. */
+/** The SQL and the transactions of feeds on PostgreSQL. In each statement, `$1` is the cluster. */
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../../limits.ts';
 import {
@@ -94,8 +94,8 @@ export interface FeedTarget {
  * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
  * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
  *
- * Transitions that are each free of deadlocks can deadlock once they share transactions, because
- * locks stay until the commit. So only the first transition may wait long for a lock.
+ * Locks stay until the commit, so handlers that could not deadlock on their own can do so once
+ * several share a transaction. Only the first transition may therefore wait long for a lock.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
@@ -191,7 +191,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * transaction, which `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
-    // Deferred constraints get the full lock timeout again.
+    // Restore the full lock timeout, which deferred constraints may need during the commit.
     const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
     await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);
     this.#connection.release(true);

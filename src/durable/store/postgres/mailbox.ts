@@ -1,4 +1,7 @@
-/** Carries the packets of links through an unlogged table. NOTIFY only wakes the receiver. */
+/**
+ * Carries the packets that nodes send each other through the store (the option `links`). They
+ * travel through an unlogged table, and NOTIFY only wakes the receiver.
+ */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { DURABLE, STORE_LINKS } from '../../../limits.ts';
 import type { Clock, Exchange, Mailbox, Parcel } from '../../../ports.ts';
@@ -11,9 +14,11 @@ import { NOW } from './sql.ts';
 const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
 
 /**
- * Sends, receives and notifies in one round trip, and its commit does not wait for the disk. The
- * bound on `at` skips old dead rows; a cursor on a sequence would miss late commits. The lock
- * timeout applies to the commit, which takes a lock of the whole server in order to notify.
+ * Sends packets, receives packets and notifies their receivers, in one round trip. The commit does
+ * not wait for the disk.
+ *
+ * The lower bound on `at` skips old dead rows. A cursor on a sequence would miss rows that commit
+ * late. The lock timeout limits the commit, which takes a server-wide lock in order to notify.
  */
 const EXCHANGE = `
 with sent as (
@@ -27,7 +32,7 @@ select ${NOW}, (select string_agg(encode(body, 'base64'), ',') from taken),
   set_config('synchronous_commit', 'off', true),
   set_config('lock_timeout', '${STORE_LINKS.notifyWaitMs}', true)`;
 
-/** Removes what no process has taken. */
+/** Deletes old packets that no receiver has taken. */
 const SWEEP = `
 delete from chartmesh_packet where ctid = any (array(
   select ctid from chartmesh_packet where abs(${NOW} - at) > ${STORE_LINKS.keptMs}
@@ -44,7 +49,7 @@ export class PostgresMailbox implements Mailbox {
   readonly #clock: Clock;
   /** The time of the last exchange, by the clock of the server. */
   #readAt = 0;
-  /** Infinite for a guest, which neither prepares nor sweeps the table. */
+  /** When to delete old packets next. It stays infinite on a guest, which never does that. */
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #notifyFromMs = Number.NEGATIVE_INFINITY;
 
@@ -54,7 +59,10 @@ export class PostgresMailbox implements Mailbox {
     this.#clock = clock;
   }
 
-  /** While NOTIFY fails for this process, it fails for the senders, too. */
+  /**
+   * Whether this process can rely on NOTIFY to learn of new packets. It cannot after its own NOTIFY
+   * has failed, since that of the senders then fails, too.
+   */
   get isNotified(): boolean {
     return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;
   }
@@ -64,7 +72,7 @@ export class PostgresMailbox implements Mailbox {
     const isMissing = (await this.#connections.run(FIND, [], DURABLE.slowStatementMs)).length === 0;
     try {
       if (isMissing) await this.#createTable();
-      // This packet shows missing rights and policies now. A sweep removes it.
+      // Send a test packet, so that missing rights or policies fail now. `SWEEP` deletes it later.
       await this.#run('', [{ to: '', body: new Uint8Array() }], false);
     } catch (error) {
       throw stateIn(error) === NOT_PERMITTED ? notPermitted(isMissing, error) : error;
@@ -85,7 +93,8 @@ export class PostgresMailbox implements Mailbox {
     } catch (error) {
       const state = stateIn(error);
       if (state !== LOCK_TIMEOUT && state !== NOTIFY_QUEUE_FULL) throw error;
-      // Another application holds up NOTIFY. The statement was rolled back, so nothing is lost.
+      // Another application is blocking NOTIFY, so do without it for a while. The statement was
+      // rolled back, so repeating it loses nothing.
       this.#notifyFromMs = this.#clock.now() + STORE_LINKS.withoutNotifyMs;
       return this.#run(uid, parcels, false);
     }

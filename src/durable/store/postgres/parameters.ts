@@ -8,7 +8,7 @@ import type { Parameter } from './statement.ts';
 export class Parameters {
   readonly values: Parameter[];
 
-  /** The cluster is `$1`. */
+  /** Starts the list with the cluster's name, so that it is always `$1`. */
   constructor(cluster: string) {
     this.values = [cluster];
   }

@@ -1,4 +1,4 @@
-/** Feeds on SQLite. */
+/** The SQL and the transactions of feeds on SQLite. */
 import { DURABLE, FEEDS } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
 import {

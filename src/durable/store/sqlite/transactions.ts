@@ -88,7 +88,7 @@ export class Transactions {
     try {
       this.#connection.exec('rollback');
     } catch {
-      // No transaction is open.
+      // The rollback fails if SQLite has already ended the transaction, which is fine.
     }
   }
 }

@@ -24,15 +24,7 @@ import { launch } from './launch.ts';
 import { after, type Result, type State } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { answered, DONE, failed, MOVED, type Outcome } from './outcome.ts';
-import {
-  type Caller,
-  type Entry,
-  isGivenUp,
-  Queue,
-  type Request,
-  repairOf,
-  storedAt,
-} from './queue.ts';
+import { type Caller, type Entry, isGivenUp, Queue, type Request, repairOf } from './queue.ts';
 import { refusedCalls } from './refusals.ts';
 import { removalOf } from './removal.ts';
 import { answerTo } from './repair.ts';
@@ -304,13 +296,15 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
+    // A delay is due by the monotonic clock, so its deadline may be ahead of the wall clock.
+    const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
     if (record.tag !== was && !isFirst) {
       this.#discard();
       this.#haltCause = null;
       queue.outdate();
-    } else if (isInbox) queue.putRows(found.inbox, found.hasMore);
+    } else if (isInbox) queue.putRows(found.inbox, found.hasMore, { at, order: upTo });
     if (this.#haltCause) return 'mustHalt';
     if (record.halted !== null && !queue.isRetrying) return 'alreadyHalted';
     if (!this.#crashes.isUntried) return 'read';
@@ -453,7 +447,7 @@ export class Entity {
         hasUnstoredWork: execution.isDirty || execution.isUnsettled,
         hasActed: execution.hasActed,
         hasRecoveredActions: execution.hasInheritedActions,
-        hasDueDelays: execution.hasDueDelays(storedAt(first)),
+        hasDueDelays: execution.hasDueDelays(this.#queue.delaysPrecede(first)),
       },
       first: first
         ? {
@@ -522,10 +516,18 @@ export class Entity {
   /**
    * Returns `recovered` if recovered code is about to start, whose attempt must be counted first.
    */
-  #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | null {
-    execution.endDelays(DURABLE.maxEventsInWrite, storedAt(first));
+  #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
+    const queue = this.#queue;
+    if (execution.hasDueDelays(queue.delaysPrecede(first))) {
+      if (!execution.hasDueDelays(queue.delaysMayFireBy)) {
+        queue.dropRows(true);
+        return 'mustRead';
+      }
+      execution.endDelays(DURABLE.maxEventsInWrite, queue.delaysMayFireBy);
+    }
     if (execution.spoiled) return null;
-    if (first) resetAttempts(first, execution);
+    const command = queue.isRetrying ? queue.firstCall : first;
+    if (command) resetAttempts(command, execution);
     return this.#startsNewAttempt(execution) ? 'recovered' : null;
   }
 
@@ -613,7 +615,7 @@ export class Entity {
   #mayFollow(entry: Entry): boolean {
     const { type } = entry.request;
     if (type === 'forget' || type === 'retry' || entry.isSuspect) return false;
-    if (this.#execution?.hasDueDelays(storedAt(entry))) return false;
+    if (this.#execution?.hasDueDelays(this.#queue.delaysPrecede(entry))) return false;
     return !this.#execution?.isFull && !this.#needsRead(entry);
   }
 

@@ -140,6 +140,14 @@ export class Entry {
 
 const INBOX: Request = { type: 'inbox' };
 
+/** When a read of the inbox began: the wall-clock time, and the `order` of the newest entry. */
+interface InboxRead {
+  readonly at: number;
+  readonly order: number;
+}
+
+const NEVER_READ: InboxRead = { at: Number.NEGATIVE_INFINITY, order: -1 };
+
 export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
@@ -153,6 +161,7 @@ export class Queue {
   /** True while an inbox read is queued and has not started. */
   #expectsRows = true;
   #last = 0;
+  #inboxRead = NEVER_READ;
 
   at(index: number): Entry | undefined {
     return this.#entries[index];
@@ -174,12 +183,17 @@ export class Queue {
 
   /** True while a `retry` is in progress. If the work fails again, its caller gets the error. */
   get isRetrying(): boolean {
-    return this.#entries.find((entry) => !isInboxEntry(entry))?.hasBegun ?? false;
+    return this.firstCall?.hasBegun ?? false;
+  }
+
+  /** The first entry that does not come from the inbox. */
+  get firstCall(): Entry | undefined {
+    return this.#entries.find((entry) => !isInboxEntry(entry));
   }
 
   /** The repair of the `retry` in progress, if it has one. */
   get repair(): Repair | undefined {
-    const first = this.#entries.find((entry) => !isInboxEntry(entry));
+    const first = this.firstCall;
     return first?.hasBegun ? repairOf(first) : undefined;
   }
 
@@ -224,7 +238,8 @@ export class Queue {
   }
 
   /** Replaces the inbox placeholder at the head of the queue with the rows that were read. */
-  putRows(rows: readonly InboxRow[], hasMore: boolean): void {
+  putRows(rows: readonly InboxRow[], hasMore: boolean, read: InboxRead): void {
+    this.#inboxRead = read;
     const entries = rows.map((row) => new Entry({ type: 'row', row }, null, 0));
     this.#entries.splice(0, 1, ...entries);
     if (hasMore) this.expectRows();
@@ -238,6 +253,26 @@ export class Queue {
     this.#entries = this.#entries.filter((entry) => !isInboxEntry(entry));
     if (isFirst) this.#entries.unshift(new Entry(INBOX, null, 0));
     this.#expectsRows = isFirst;
+    this.#inboxRead = NEVER_READ;
+  }
+
+  /**
+   * The latest deadline of the delays that may fire now. A row runs before the delays that became
+   * due after it was stored, so a payment that arrived in time beats its deadline. So a delay
+   * waits for a later row, or for a read of the inbox that began after its deadline.
+   */
+  get delaysMayFireBy(): number {
+    const request = this.#entries[0]?.request;
+    if (request?.type === 'row') return request.row.at;
+    return this.hasRows ? NEVER_READ.at : this.#inboxRead.at;
+  }
+
+  /** The latest deadline of the delays that must fire before the entry runs. */
+  delaysPrecede(entry: Entry | undefined): number {
+    if (entry?.request.type === 'row') return entry.request.row.at;
+    // A call need not wait for delays that became due after it, or they could starve it.
+    const wasQueued = entry !== undefined && entry.order <= this.#inboxRead.order;
+    return wasQueued ? this.#inboxRead.at : Number.POSITIVE_INFINITY;
   }
 
   // ---- requests that wait for the machine's reply -----------------------------------------------
@@ -338,15 +373,6 @@ export class Queue {
 
 export function repairOf({ request }: Entry): Repair | undefined {
   return request.type === 'retry' ? request.repair : undefined;
-}
-
-/**
- * When an inbox row was stored; undefined for other entries, which run after all due delays. A row
- * runs before the delays that became due after it was stored, so a payment that arrived in time
- * beats its deadline even if no node was running then.
- */
-export function storedAt(entry: Entry | undefined): number | undefined {
-  return entry?.request.type === 'row' ? entry.request.row.at : undefined;
 }
 
 function isInboxEntry({ request: { type } }: Entry): boolean {

@@ -53,6 +53,11 @@ export class Delays {
     return !this.#isStopped && this.#list[0]?.hasRung === true;
   }
 
+  /** The deadline of the next event if it is due, and otherwise 0. */
+  get overdueSince(): number {
+    return this.areDue ? (this.#list[0]?.due ?? 0) : 0;
+  }
+
   /** Whether the next event is due, with a deadline at or before that wall-clock time. */
   areDueBy(date: number): boolean {
     return this.areDue && (this.#list[0]?.due ?? date) <= date;

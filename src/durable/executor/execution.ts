@@ -239,6 +239,11 @@ export class Execution implements ActorsOwner, AnswerHost {
     return steps.length > 0;
   }
 
+  /** The deadline of the next delay if that is due, and otherwise 0. */
+  get overdueSince(): number {
+    return this.#actors.delays.overdueSince;
+  }
+
   /** Whether a deferred event is due, or a delay with a deadline by the wall-clock time `by`. */
   hasDueDelays(by = Number.POSITIVE_INFINITY): boolean {
     return this.deferred.areDue || this.#actors.delays.areDueBy(by);

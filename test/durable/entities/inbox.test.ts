@@ -118,7 +118,8 @@ test('parked messages run without a further call when the node dies right after 
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
   await site.sim.advance(100);
-  await tell(site, adds(1, 2));
+  // More than the write of the retry takes.
+  await tell(site, adds(...upTo(300)));
   await site.sim.advance(200_000);
   const session = await site.sim.store.open('default', site.sim.clock);
   const waiting = () => site.sim.settle(session.waitingKinds());
@@ -134,7 +135,7 @@ test('parked messages run without a further call when the node dies right after 
   site.sim.start('n1');
   await site.sim.advance(20_000);
   expect(await waiting()).toEqual([]);
-  expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2] });
+  expect(await site.context('lists', 'a')).toEqual({ seen: upTo(300) });
 });
 
 test('messages that the last owner has run after the read of the next one run once', async () => {

@@ -6,7 +6,7 @@ import { Queue } from '../../../src/durable/entity/queue.ts';
 function begin(givenUpAtById: Readonly<Record<string, number>>) {
   const queue = new Queue();
   const outcomes: Record<string, Outcome> = {};
-  queue.putRows([], false);
+  queue.putRows([], false, { at: 0, order: 0 });
   for (const [id, givenUpAt] of Object.entries(givenUpAtById)) {
     const settle = (outcome: Outcome) => {
       outcomes[id] = outcome;

@@ -6,13 +6,33 @@ import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 
 const RECIPES = {
+  agent: [
+    everyBlockOf('docs/recipes/agent.md', 'js'),
+    everyBlockOf('docs/recipes/agent.md', 'text'),
+  ],
   approval: [
     everyBlockOf('docs/recipes/approval.md', 'js'),
     everyBlockOf('docs/recipes/approval.md', 'text'),
   ],
+  'child-workflows': [
+    everyBlockOf('docs/recipes/child-workflows.md', 'js'),
+    everyBlockOf('docs/recipes/child-workflows.md', 'text'),
+  ],
+  debounce: [
+    everyBlockOf('docs/recipes/debounce.md', 'js'),
+    everyBlockOf('docs/recipes/debounce.md', 'text'),
+  ],
   erasure: [
     everyBlockOf('docs/recipes/erasure.md', 'js'),
     everyBlockOf('docs/recipes/erasure.md', 'text'),
+  ],
+  'fan-out': [
+    everyBlockOf('docs/recipes/fan-out.md', 'js'),
+    everyBlockOf('docs/recipes/fan-out.md', 'text'),
+  ],
+  pause: [
+    everyBlockOf('docs/recipes/pause.md', 'js'),
+    everyBlockOf('docs/recipes/pause.md', 'text'),
   ],
   retry: [
     everyBlockOf('docs/recipes/retry.md', 'js'),

@@ -98,7 +98,7 @@ export function answerTo(
       ...Object.keys(repair.inputs).filter((name) => !known.has(name)),
       ...repair.newKeys.filter((name) => !keyed.has(name)),
     ];
-    const plan = { stamp, ...compared(change, isSecret, reveals), unknownNames };
+    const plan = { stamp, ...compared(change, isSecret, reveals === true), unknownNames };
     return { type: 'answer', value: plan satisfies RepairPlan };
   } catch (error) {
     return failed('unreadable', 'no', error);

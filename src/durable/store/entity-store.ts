@@ -484,7 +484,8 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, Searche
   write(request: WriteRequest): Promise<boolean>;
   /**
    * The entities of these shards that are due before the given wall-clock time, ordered by due
-   * time, kind and key. `after` is the last entity of the previous page.
+   * time. Ties have a fixed order of the store's choice. `after` is the last entity of the previous
+   * page, and only the last page has fewer than `limit`.
    */
   due(
     shards: readonly ShardName[],

@@ -1422,7 +1422,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.due([], 400, 9)).toEqual([]);
     });
 
-    test('entities with the same due time are paged by kind and key', async () => {
+    test('entities with the same due time are paged in one order, each once', async () => {
       const on = await session();
       const life = newId();
       await on.join(
@@ -1449,11 +1449,15 @@ export function storeContract(open: () => Promise<EntityStore>): void {
         const columns = newColumns({ status: due === 6 ? 'unreadable' : 'active' });
         await on.write(newRecord(life, key, { kind, shard, due, columns }));
       }
+      const all = await on.due(shards, 9, 99);
+      expect(all.map(({ due }) => due)).toEqual([4, 5, 5, 5, 5, 5, 5, 6]);
+      const names = all.map(({ kind, key, shard, due }) => [kind, key, shard, due]);
+      expect(names).toEqual(expect.arrayContaining([...rows]));
       for (const limit of [1, 3]) {
         const found: DueEntity[] = [];
         for (let page = 0; page < 9; page += 1)
           found.push(...(await on.due(shards, 9, limit, found.at(-1))));
-        expect(found.map(({ kind, key, shard, due }) => [kind, key, shard, due])).toEqual(rows);
+        expect(found).toEqual(all);
         expect(found.filter(({ isUnreadable }) => isUnreadable).map(({ due }) => due)).toEqual([6]);
       }
     });

@@ -46,6 +46,7 @@ import {
 import { bytesArray, int8Array, textArray } from './binary-array.ts';
 import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
+import { byShard, readDue } from './due.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
 import * as letters from './letters.ts';
@@ -218,15 +219,18 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   async shards(): Promise<readonly ShardRow[]> {
     const rows = await this.#others.run(sql.SHARDS, [this.#cluster]);
-    return rows.map((row) => {
-      const [, , , life, isFree, isMarked] = row;
-      return {
-        ...parseClaim(row),
+    const shards = rows.flatMap(([kind, numbers, epoch, life, isFree, isMarked]) => {
+      const group: readonly number[] = JSON.parse(numbers ?? '[]');
+      return group.map((shard) => ({
+        kind: kind ?? '',
+        shard,
+        epoch: Number(epoch),
         life: numberIn(life),
         isFree: isFree === 't',
         isMarked: isMarked === 't',
-      };
+      }));
     });
+    return shards.sort(byShard);
   }
 
   claim(life: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]> {
@@ -257,20 +261,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     limit: number,
     after?: DueEntity,
   ): Promise<readonly DueEntity[]> {
-    const rows = await this.#poll(sql.DUE, [
-      textArray(shards.map(({ kind }) => kind)),
-      int8Array(shards.map(({ shard }) => shard)),
-      `${Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1)}`,
-      `${limit}`,
-      ...(after ? [`${after.due}`, after.kind, after.key] : [null, null, null]),
-    ]);
-    return rows.map(([kind, key, shard, due, isUnreadable]) => ({
-      kind: kind ?? '',
-      key: key ?? '',
-      shard: Number(shard),
-      due: Number(due),
-      isUnreadable: isUnreadable === 't',
-    }));
+    return readDue((text, values) => this.#poll(text, values), shards, before, limit, after);
   }
 
   async waitingKinds(): Promise<readonly WaitingKind[]> {

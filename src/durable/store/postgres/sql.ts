@@ -75,11 +75,12 @@ with ended as (
 select exists (select from ended)
   or not exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)`;
 
+/** Reads the shard map. Shards that differ only in their number share a row, to save traffic. */
 export const SHARDS = `
-select s.kind, s.shard, s.epoch, s.life, l.life is null, s.marked is not null
+select s.kind, json_agg(s.shard), s.epoch, s.life, l.life is null, s.marked is not null
 from chartmesh_shard s
 left join chartmesh_life l on l.cluster = $1 and l.life = s.life and not l.gone
-where s.cluster = $1`;
+where s.cluster = $1 group by 1, 3, 4, 5, 6`;
 
 /**
  * Builds the statement that assigns shards to a lease and increments their epochs. It is written as
@@ -114,21 +115,6 @@ insert into chartmesh_shard as s (cluster, kind, shard)
 select cluster, kind, shard from chartmesh_shard
 where cluster = $1 and life = $2::bigint and marked is null order by kind, shard
 on conflict (cluster, kind, shard) do update set marked = s.epoch where s.life = $2::bigint`;
-
-/**
- * Reads one page of due entities. It scans the index per shard with a limit, because millions may
- * be due after a long outage of all nodes. $6 to $8 identify the last entity of the previous page,
- * or are null.
- */
-export const DUE = `
-select d.* from unnest($2::text[], $3::bigint[]) s (kind, shard)
-cross join lateral (
-  select kind, key, shard, due, status = 'unreadable' from chartmesh_entity
-  where cluster = $1 and kind = s.kind and shard = s.shard and due < $4::bigint
-    and ($6::bigint is null or (due >= $6 and (due, kind, key) > ($6, $7::text, $8::text)))
-  order by due, key limit $5::integer
-) d
-order by d.due, d.kind, d.key limit $5::integer`;
 
 const firstKind = (condition: string) => `
   select kind, parked from chartmesh_inbox where shard >= -1 and cluster = $1 ${condition}

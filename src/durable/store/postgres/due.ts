@@ -1,0 +1,166 @@
+/**
+ * Pages through the due entities of many shards, in the order of due time, kind, shard and key.
+ *
+ * The index orders each shard by due time alone, and millions may be due, even at the same time. So
+ * a page reads a small share of each shard, and more only of those that have used their share up.
+ * Entities with the same due time are paged shard by shard, which sorts only one shard's at a time.
+ */
+import { compareStrings } from '../comparators.ts';
+import type { DueEntity, ShardName } from '../entity-store.ts';
+import { int8Array, textArray } from './binary-array.ts';
+import type { Row, Run } from './statement.ts';
+
+const COLUMNS = `kind, key, shard, due, status = 'unreadable'`;
+
+/**
+ * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 are
+ * groups of shards: their kind, how many rows to read of each, and their numbers as an array.
+ */
+const EARLIEST = `
+select d.* from unnest($2::text[], $3::bigint[], $4::text[]) g (kind, share, shards)
+cross join unnest(g.shards::integer[]) s (shard)
+cross join lateral (
+  select ${COLUMNS} from chartmesh_entity
+  where cluster = $1 and kind = g.kind and shard = s.shard and due > $5::bigint and due < $6::bigint
+  order by due limit g.share
+) d
+order by d.due, d.kind, d.shard, d.key limit $7::integer`;
+
+/**
+ * Reads the first $6 entities with the due time $5, each shard's after the key in $4. The nested
+ * loop keeps the order of the keys, and stops at the shard that fills the page.
+ */
+const SIMULTANEOUS = `
+select d.* from unnest($2::text[], $3::bigint[], $4::text[]) with ordinality s (kind, shard, key, n)
+cross join lateral (
+  select ${COLUMNS} from chartmesh_entity
+  where cluster = $1 and kind = s.kind and shard = s.shard
+    and due between $5::bigint and $5::bigint and (due, key) > ($5::bigint, s.key)
+  order by due, key limit $6::integer
+) d
+order by s.n limit $6::integer`;
+
+/** A shard's first share is this much more than the average, so one statement usually suffices. */
+const SPARE_FACTOR = 1.5;
+const SPARE_ROWS = 8;
+/** A shard that has used up its share gets this many times as much in the next statement. */
+const GROWTH = 4;
+
+/** A position in the order. Without `entity`, it is before all entities with this due time. */
+interface Cursor {
+  readonly due: number;
+  readonly entity?: DueEntity;
+}
+
+/** Implements `StoreSession.due`. @throws StoreError */
+export async function readDue(
+  run: Run,
+  given: readonly ShardName[],
+  before: number,
+  limit: number,
+  after?: DueEntity,
+): Promise<readonly DueEntity[]> {
+  const shards = given.toSorted(byShard);
+  let page: readonly DueEntity[] = [];
+  let cursor: Cursor | undefined = after && { due: after.due, entity: after };
+  // The second round fills the page, unless entities have changed between two statements.
+  for (;;) {
+    if (cursor && cursor.due < before)
+      page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));
+    const wanted = limit - page.length;
+    if (wanted <= 0) return page;
+    const found = await earliest(run, shards, cursor?.due, before, wanted);
+    const last = found[wanted - 1];
+    if (last === undefined) return page.concat(found);
+    page = page.concat(found.filter(({ due }) => due < last.due));
+    cursor = { due: last.due };
+  }
+}
+
+async function simultaneous(
+  run: Run,
+  all: readonly ShardName[],
+  { due, entity }: Cursor,
+  limit: number,
+): Promise<readonly DueEntity[]> {
+  const shards = entity ? all.filter((shard) => byShard(shard, entity) >= 0) : all;
+  const rows = await run(SIMULTANEOUS, [
+    textArray(shards.map(({ kind }) => kind)),
+    int8Array(shards.map(({ shard }) => shard)),
+    textArray(shards.map((shard) => (entity && byShard(shard, entity) === 0 ? entity.key : ''))),
+    `${due}`,
+    `${limit}`,
+  ]);
+  return rows.map(parseDue);
+}
+
+interface Share extends ShardName {
+  rows: number;
+}
+
+/**
+ * The first `limit` entities that are due later than `after`. If there are that many, those with
+ * the last due time are an arbitrary selection.
+ */
+async function earliest(
+  run: Run,
+  shards: readonly ShardName[],
+  after: number | undefined,
+  before: number,
+  limit: number,
+): Promise<readonly DueEntity[]> {
+  const first = Math.min(limit, Math.ceil((SPARE_FACTOR * limit) / shards.length) + SPARE_ROWS);
+  const shares: readonly Share[] = shards.map(({ kind, shard }) => ({ kind, shard, rows: first }));
+  const bounds = [
+    after ?? Number.MIN_SAFE_INTEGER - 1,
+    Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1),
+    limit,
+  ].map(String);
+  // Shares only grow, and one of `limit` rows cannot be used up, so the loop ends.
+  for (;;) {
+    const found = (await run(EARLIEST, [...groupsOf(shares), ...bounds])).map(parseDue);
+    const lastDue = found[limit - 1]?.due ?? Number.POSITIVE_INFINITY;
+    const counts = new Map<string, number>();
+    for (const row of found) {
+      if (row.due < lastDue) counts.set(idOf(row), (counts.get(idOf(row)) ?? 0) + 1);
+    }
+    const usedUp = shares.filter((share) => counts.get(idOf(share)) === share.rows);
+    if (usedUp.length === 0) return found;
+    for (const share of usedUp) share.rows = Math.min(limit, GROWTH * share.rows);
+  }
+}
+
+/** Groups shards by kind and share, so that the statement names a kind once and not 256 times. */
+function groupsOf(shares: readonly Share[]): readonly Buffer[] {
+  const byGroup = new Map<string, Omit<Share, 'shard'> & { readonly shards: number[] }>();
+  for (const { kind, rows, shard } of shares) {
+    const id = `${rows} ${kind}`;
+    const group = byGroup.get(id) ?? { kind, rows, shards: [] };
+    group.shards.push(shard);
+    byGroup.set(id, group);
+  }
+  const groups = [...byGroup.values()];
+  return [
+    textArray(groups.map(({ kind }) => kind)),
+    int8Array(groups.map(({ rows }) => rows)),
+    textArray(groups.map(({ shards }) => `{${shards}}`)),
+  ];
+}
+
+function idOf({ kind, shard }: ShardName): string {
+  return `${shard} ${kind}`;
+}
+
+export function byShard(a: ShardName, b: ShardName): number {
+  return compareStrings(a.kind, b.kind) || a.shard - b.shard;
+}
+
+function parseDue([kind, key, shard, due, isUnreadable]: Row): DueEntity {
+  return {
+    kind: kind ?? '',
+    key: key ?? '',
+    shard: Number(shard),
+    due: Number(due),
+    isUnreadable: isUnreadable === 't',
+  };
+}

@@ -8,9 +8,9 @@ import { Alarm } from '../support/timers.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 
-/** The interval between polls for due entities. Each poll looks two intervals ahead. */
-const POLL_MS = 60_000;
-/** The maximum number of due entities that one statement of a poll returns. */
+/** How far ahead timers are set. `DuePoll` finds the later due times when they come closer. */
+export const HORIZON_MS = 120_000;
+/** The maximum number of due entities that one page of a poll has. */
 const PAGE = 5_000;
 /**
  * Maximum number of timers that one poll sets, at about 300 bytes each. If more entities are due,
@@ -48,6 +48,10 @@ export class Alarms {
     this.#nextPoll = new Alarm(clock, () => this.look());
   }
 
+  get shards(): readonly ShardName[] {
+    return [...this.#shards.values()];
+  }
+
   /**
    * Starts watching a shard for due entities: after this node has acquired it, or after its
    * hand-over was cancelled.
@@ -72,7 +76,7 @@ export class Alarms {
   set(kind: string, shard: number, key: string, due: number): void {
     const waitMs = Math.max(0, due - this.#clock.wallNow());
     // Set no timer for a due time that is far away, since a later poll finds it.
-    if (waitMs > 2 * POLL_MS || !this.#shards.has(idOf(kind, shard))) return;
+    if (waitMs > HORIZON_MS || !this.#shards.has(idOf(kind, shard))) return;
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const fire = () => {
       this.#timers.delete(kind, shard, key);
@@ -116,9 +120,9 @@ export class Alarms {
     this.#isReading = false;
   }
 
-  /** Wakes due entities and sets timers for the others. Returns the time until the next poll. */
+  /** Wakes due entities and sets timers for the others. Returns the time until it must go on. */
   async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
-    const before = this.#clock.wallNow() + 2 * POLL_MS;
+    const before = this.#clock.wallNow() + HORIZON_MS;
     let last: DueEntity | undefined;
     let timers = 0;
     for (let isComplete = false; !isComplete && !this.#isStopped; ) {
@@ -133,10 +137,9 @@ export class Alarms {
       }
       last = found.at(-1);
       isComplete = found.length < PAGE;
-      if (!isComplete && last && timers >= MAX_TIMERS)
-        return Math.min(POLL_MS, Math.max(RETRY_MS, last.due - now));
+      if (!isComplete && last && timers >= MAX_TIMERS) return Math.max(RETRY_MS, last.due - now);
     }
     for (const id of shards.keys()) if (!this.#unread.has(id)) this.#fresh.delete(id);
-    return POLL_MS;
+    return Number.POSITIVE_INFINITY;
   }
 }

@@ -12,6 +12,7 @@ import { Alarm, atMost, pause } from '../support/timers.ts';
 import { Alarms } from './alarms.ts';
 import { AwakeSlots } from './awake-slots.ts';
 import { ByShard, idOf } from './by-shard.ts';
+import { DuePoll } from './due-poll.ts';
 import { Entity, type EntityOwner } from './entity.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { InboxPoll } from './inbox-poll.ts';
@@ -51,7 +52,11 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #wakers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
   /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
+  readonly #duePoll: DuePoll;
   readonly #cleaning: Alarm;
+  /** The kinds whose history retention the store may lack, because a write of it has failed. */
+  readonly #unsavedRetention = new Set<string>();
+  #cleanups = 0;
   #isStopped = false;
 
   /** `ownership` is a function because it is created after the table, which is its host. */
@@ -68,6 +73,7 @@ export class EntityTable implements ShardHost, EntityOwner {
       shardsOf: (kind) => this.shardsOf(kind),
       found: host.waiting,
     });
+    this.#duePoll = new DuePoll(store, clock, this.#wakers);
     this.#cleaning = new Alarm(clock, () => void this.#clean());
     this.#cleaning.set(CLEAN_MS);
   }
@@ -374,6 +380,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   stop(): void {
     this.#isStopped = true;
     this.#cleaning.stop();
+    this.#duePoll.stop();
     this.poll.stop();
     for (const { alarms, waking } of this.#wakers.values()) {
       alarms.stop();
@@ -387,15 +394,23 @@ export class EntityTable implements ShardHost, EntityOwner {
    * Saves the retention in the store, so that old entries expire even after history is disabled.
    */
   async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
-    if (keepHistoryMs !== null) await this.#host.store.keepHistory(name, keepHistoryMs);
+    if (keepHistoryMs === null) return;
+    this.#unsavedRetention.add(name);
+    await this.#host.store.keepHistory(name, keepHistoryMs);
+    this.#unsavedRetention.delete(name);
   }
 
   async #clean(): Promise<void> {
     const { clock, store } = this.#host;
     try {
       let isFull = this.#owned.size > 0;
-      for (const kind of this.#kinds.values()) {
-        if (kind.keepHistoryMs !== null) await this.#keepHistory(kind);
+      // A restore or a node with an older definition may have replaced a saved retention. The kinds
+      // take turns in saving theirs again, so that idle traffic does not grow with their number.
+      const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
+      this.#cleanups += 1;
+      for (const [index, kind] of kinds.entries()) {
+        const isTurn = index === this.#cleanups % kinds.length;
+        if (isTurn || this.#unsavedRetention.has(kind.name)) await this.#keepHistory(kind);
       }
       while (isFull && !this.#isStopped) {
         isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;

@@ -4,33 +4,22 @@
  * affects it.
  *
  * A second scan retries the transitions that have failed. Their handlers may hang again, and the
- * first scan continues meanwhile.
+ * first scan continues meanwhile. A scan that keeps finding nothing sleeps until it is woken.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../limits.ts';
-import type { Clock } from '../../ports.ts';
 import type { InboxPosition, StoreSession, WaitingPage } from '../store/entity-store.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
-import { Alarm } from '../support/timers.ts';
 import { Delivery, type DeliveryHost } from './delivery.ts';
 import { waitMsOf } from './retry-note.ts';
+import { cooldownAfter, type NextScan, POLL_MS, ScanLoop } from './scan-loop.ts';
 
 const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
-/** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `MAX_BACKOFF_MS`. */
+/** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
-const MAX_BACKOFF_MS = 500;
-/**
- * How often the consumer polls for failed transitions, including those that failed on other nodes.
- */
+/** The longest delay between two scans for retries, while any transition has failed. */
 const RETRY_POLL_MS = 5_000;
-/**
- * After an empty scan the consumer waits this many times as long as the scan took, so that empty
- * scans use at most a fifth of the time. They can be slow while a database backup holds an old
- * snapshot.
- */
-const COOLDOWN_FACTOR = 4;
-const MAX_COOLDOWN_MS = 15_000;
 /** A retryable store failure is reported after this time. A shorter one only delays the feed. */
 const REPORT_AFTER_MS = 3_000;
 
@@ -81,6 +70,11 @@ export class Consumer {
     this.#fresh.soon();
   }
 
+  /** Called when the shared poll has seen transitions: failed ones if `isParked`. */
+  wake(isParked: boolean): void {
+    (isParked ? this.#retries : this.#fresh).wake();
+  }
+
   /** Resolves when the running handlers have returned or timed out. */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -91,6 +85,7 @@ export class Consumer {
     const { store, queue, clock } = this.#host;
     const startedAt = clock.now();
     let [taken, dueMs] = [0, RETRY_POLL_MS];
+    let isEmpty = true;
     let after: InboxPosition | null = null;
     try {
       do {
@@ -98,23 +93,25 @@ export class Consumer {
         const page: WaitingPage = await store.waiting(query);
         after = page.next;
         if (page.keys.length === 0 || this.#isStopped) continue;
+        isEmpty = false;
         const { ready, waitMs } = await this.#readySteps(page.keys, isParked);
         dueMs = Math.min(dueMs, waitMs);
         const delivery = new Delivery(this.#delivery, ready);
         taken += await delivery.run();
         // Another consumer holds the feed's lock. Stop this scan, since that consumer finds these
         // transitions too.
-        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: MAX_BACKOFF_MS };
+        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: POLL_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {
       this.#storeFailed(cause, isParked);
-      return { cooldownMs: MAX_BACKOFF_MS, delayMs: MAX_BACKOFF_MS };
+      return { cooldownMs: POLL_MS, delayMs: POLL_MS };
     }
-    const cooldownMs =
-      taken > 0 ? 0 : Math.min(COOLDOWN_FACTOR * (clock.now() - startedAt), MAX_COOLDOWN_MS);
+    const cooldownMs = taken > 0 ? 0 : cooldownAfter(clock.now() - startedAt);
     this.#failingSince.delete(isParked);
+    const isIdle = isEmpty && (isParked || this.#backoffMs === POLL_MS);
+    if (isIdle) return { cooldownMs, delayMs: Number.POSITIVE_INFINITY };
     if (isParked) return { cooldownMs, delayMs: taken > 0 ? 0 : dueMs };
-    this.#backoffMs = taken > 0 ? MIN_BACKOFF_MS : Math.min(2 * this.#backoffMs, MAX_BACKOFF_MS);
+    this.#backoffMs = taken > 0 ? MIN_BACKOFF_MS : Math.min(2 * this.#backoffMs, POLL_MS);
     return { cooldownMs, delayMs: taken > 0 ? 0 : this.#backoffMs };
   }
 
@@ -171,55 +168,5 @@ export class Consumer {
     // so that statement is lost and shows up nowhere else.
     const isLimited = error.reason !== 'late_query';
     if (!isLimited || this.#reports.count <= FEEDS.maxReported) this.#host.troubled(key, error);
-  }
-}
-
-interface NextScan {
-  /** The delay until the next scan, unless `soon` requests one earlier. */
-  readonly delayMs: number;
-  /** The minimum delay until the next scan, even if `soon` is called. */
-  readonly cooldownMs: number;
-}
-
-/** Runs a scan repeatedly, one at a time. The scan function must not reject. */
-class ScanLoop {
-  readonly #clock: Clock;
-  readonly #alarm: Alarm;
-  #running: Promise<void> | null = null;
-  #cooldownUntil = 0;
-  #isRequested = false;
-  #isStopped = false;
-
-  constructor(clock: Clock, scan: () => Promise<NextScan>) {
-    this.#clock = clock;
-    this.#alarm = new Alarm(clock, () => {
-      this.#isRequested = false;
-      this.#running = scan().then(({ delayMs, cooldownMs }) => {
-        this.#running = null;
-        this.#cooldownUntil = clock.now() + cooldownMs;
-        this.#schedule(this.#isRequested ? 0 : delayMs);
-      });
-    });
-    this.#schedule(0);
-  }
-
-  soon(): void {
-    this.#isRequested = true;
-    if (this.#running === null) this.#schedule(0);
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true;
-    this.#alarm.stop();
-    await this.#running;
-  }
-
-  /**
-   * Schedules the next scan, at least 1 ms ahead. Otherwise a handler that keeps posting to its own
-   * entity would stop a virtual clock from advancing.
-   */
-  #schedule(ms: number): void {
-    if (this.#isStopped) return;
-    this.#alarm.setWithin(Math.max(1, ms, this.#cooldownUntil - this.#clock.now()));
   }
 }

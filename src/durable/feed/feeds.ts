@@ -11,6 +11,8 @@ import type { StoreSession } from '../store/entity-store.ts';
 import { feedOfQueue } from '../store/feed-session.ts';
 import { Consumer } from './consumer.ts';
 import type { Handler } from './delivery.ts';
+import { pollFeeds } from './feed-poll.ts';
+import type { ScanLoop } from './scan-loop.ts';
 
 export interface FeedOptions {
   /** The timeout of one handler call. Default: 10 s. On SQLite it is at most 500 ms. */
@@ -121,6 +123,8 @@ export class StoreFeeds {
   /** The queues that have already been reported as having no consumer. */
   #reported = new Set<string>();
   #nextCheckAt: number;
+  /** Null until the first consumer starts. */
+  #poll: ScanLoop | null = null;
 
   constructor(feeds: Feeds, host: FeedsHost) {
     this.#feeds = feeds;
@@ -158,6 +162,8 @@ export class StoreFeeds {
           troubled: (key, error) => troubled(key === null ? name : `${name}/${key}`, error),
         });
         this.#consumers.set(queue, consumer);
+        this.#poll ??= pollFeeds({ ...host, consumers: this.#consumers });
+        this.#poll.wake();
       }
     }
   }
@@ -200,6 +206,7 @@ export class StoreFeeds {
   /** Stops all consumers, and resolves when no handler is running. */
   async stop(): Promise<void> {
     this.leave();
+    void this.#poll?.stop();
     await Promise.all(this.#stopping.keys());
     this.#feeds.stores.delete(this);
   }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { Alarms } from '../../../src/durable/entity/alarms.ts';
+import { DuePoll } from '../../../src/durable/entity/due-poll.ts';
 import type { DueEntity, ShardName } from '../../../src/durable/store/entity-store.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
@@ -25,6 +26,7 @@ function begin(dueIn: readonly DueEntity[] = []) {
     clock.advance(ms);
     await turn();
   };
+  new DuePoll({ due }, clock, new Map([[KIND, { alarms }]]));
   return {
     ...{ alarms, looks, woken, advance },
     fail: (isNow: boolean) => {

@@ -1,0 +1,77 @@
+/** The pace at which feeds scan the store. */
+import type { Clock } from '../../ports.ts';
+import { Alarm } from '../support/timers.ts';
+
+/** How soon a node finds the transitions that other nodes have written. */
+export const POLL_MS = 500;
+const COOLDOWN_FACTOR = 4;
+const MAX_COOLDOWN_MS = 15_000;
+
+/**
+ * The wait after an empty scan, so that such scans use at most a fifth of the time. They are slow
+ * while a backup holds a snapshot.
+ */
+export function cooldownAfter(tookMs: number): number {
+  return Math.min(COOLDOWN_FACTOR * tookMs, MAX_COOLDOWN_MS);
+}
+
+export interface NextScan {
+  /** The delay until the next scan, unless `soon` requests one earlier. It may be infinite. */
+  readonly delayMs: number;
+  /** The minimum delay until the next scan, even if `soon` is called. */
+  readonly cooldownMs: number;
+}
+
+/** Runs a scan repeatedly, one at a time. The scan function must not reject. */
+export class ScanLoop {
+  readonly #clock: Clock;
+  readonly #alarm: Alarm;
+  #running: Promise<void> | null = null;
+  #cooldownUntil = 0;
+  #isRequested = false;
+  #isWoken = false;
+  #isAsleep = false;
+  #isStopped = false;
+
+  constructor(clock: Clock, scan: () => Promise<NextScan>) {
+    this.#clock = clock;
+    this.#alarm = new Alarm(clock, () => {
+      this.#isRequested = false;
+      this.#isWoken = false;
+      this.#isAsleep = false;
+      this.#running = scan().then(({ delayMs, cooldownMs }) => {
+        this.#running = null;
+        this.#cooldownUntil = clock.now() + cooldownMs;
+        this.#isAsleep = !Number.isFinite(delayMs);
+        this.#schedule(this.#isRequested || (this.#isAsleep && this.#isWoken) ? 0 : delayMs);
+      });
+    });
+    this.#schedule(0);
+  }
+
+  soon(): void {
+    this.#isRequested = true;
+    if (this.#running === null) this.#schedule(0);
+  }
+
+  /** Like `soon`, but leaves alone a loop that has its next scan planned. */
+  wake(): void {
+    this.#isWoken = true;
+    if (this.#isAsleep) this.#schedule(0);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#alarm.stop();
+    await this.#running;
+  }
+
+  /**
+   * Schedules the next scan, at least 1 ms ahead. Otherwise a handler that keeps posting to its own
+   * entity would stop a virtual clock from advancing.
+   */
+  #schedule(ms: number): void {
+    if (this.#isStopped) return;
+    this.#alarm.setWithin(Math.max(1, ms, this.#cooldownUntil - this.#clock.now()));
+  }
+}

@@ -46,7 +46,7 @@ import {
 import { bytesArray, int8Array, textArray } from './binary-array.ts';
 import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
-import { byShard, readDue } from './due.ts';
+import { byShard, readDue } from './due-pages.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
 import * as letters from './letters.ts';

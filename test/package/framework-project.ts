@@ -10,10 +10,11 @@ import { Program } from '../support/program.ts';
 import { emptyProject } from './empty-project.ts';
 import { ROOT } from './packed.ts';
 
-/** These variables turn off the telemetry and the update checks of Prisma and pm2. */
+/** These variables turn off the telemetry and the update checks of Next.js, Prisma and pm2. */
 const OFFLINE = {
   CHECKPOINT_DISABLE: '1',
   DO_NOT_TRACK: '1',
+  NEXT_TELEMETRY_DISABLED: '1',
   PM2_DISABLE_VERSION_CHECK: '1',
   PM2_DISCRETE_MODE: '1',
 };
@@ -42,9 +43,11 @@ export const ORDER = `
 const readJson = (file: string) => JSON.parse(fs.readFileSync(join(ROOT, file), 'utf8'));
 
 /** Installs the frameworks and chartmesh's dependencies once, and keeps them between runs. */
-function installedModules(): string {
-  const dependencies = {
-    ...readJson('test/package/frameworks/package.json').dependencies,
+function installedModules(packageFile: string): string {
+  const wanted = readJson(packageFile);
+  const { chartmesh: _, ...dependencies } = {
+    ...wanted.dependencies,
+    ...wanted.devDependencies,
     ...readJson('package.json').dependencies,
   };
   const manifest = JSON.stringify({ private: true, dependencies });
@@ -61,10 +64,14 @@ function installedModules(): string {
 }
 
 /** Creates a project and a PostgreSQL server for one test. */
-export async function frameworkProject(tarball: string, type: 'module' | 'commonjs' = 'module') {
+export async function frameworkProject(
+  tarball: string,
+  type: 'module' | 'commonjs' = 'module',
+  packageFile = 'test/package/frameworks/package.json',
+) {
   const folder = emptyProject({ 'package.json': JSON.stringify({ private: true, type }) });
   // Hard links, because tools resolve symbolic links and would then not find chartmesh.
-  execFileSync('cp', ['-al', installedModules(), folder]);
+  execFileSync('cp', ['-al', installedModules(packageFile), folder]);
   const home = join(folder, 'node_modules/chartmesh');
   fs.mkdirSync(home);
   execFileSync('tar', ['-xzf', tarball, '-C', home, '--strip-components=1']);

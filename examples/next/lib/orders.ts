@@ -1,0 +1,14 @@
+import { Cluster } from 'chartmesh';
+import { entities, postgresStore } from 'chartmesh/durable';
+import { orderKind } from './order';
+
+// Next.js runs this module for instrumentation.ts, again for routes and pages, and after each save.
+export const orders = entities(Cluster, orderKind, {
+  ifServed: process.env.NODE_ENV === 'development' ? 'replace' : 'keep',
+});
+
+export function startNode(): Promise<void> {
+  const url = process.env.DATABASE_URL;
+  if (!url) throw new Error('Set DATABASE_URL to a PostgreSQL database');
+  return Cluster.start({ store: postgresStore(url), ifRunning: 'keep', stopOnSignals: true });
+}

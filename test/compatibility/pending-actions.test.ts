@@ -31,21 +31,29 @@ const PROGRAM = `
     await Cluster.stop();
   }`;
 
+async function expectToContinue(before: string, after: string): Promise<void> {
+  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-actions-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const run = async (cwd: string, mode: string) => {
+    const args = ['--input-type=module', '-e', PROGRAM, join(folder, 'orders.db'), mode];
+    const program = new Program(args, { cwd });
+    onTestFinished(() => program.dispose());
+    expect(await program.exit(), program.log).toBe(0);
+    return program.stdout.trim().split('\n').sort();
+  };
+  expect(await run(before, 'crash')).toEqual(['charge']);
+  expect(await run(after, 'continue')).toEqual(['charge', 'fits']);
+}
+
 describeRelease('1e0283a1', 'pending inline actions and the release', () => {
-  test.each([
-    ['an upgrade', releaseFolder('1e0283a1'), ROOT],
-    ['a rollback', ROOT, releaseFolder('1e0283a1')],
-  ])('run after %s', async (_, before, after) => {
-    const folder = mkdtempSync(join(tmpdir(), 'chartmesh-actions-'));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    const run = async (cwd: string, mode: string) => {
-      const args = ['--input-type=module', '-e', PROGRAM, join(folder, 'orders.db'), mode];
-      const program = new Program(args, { cwd });
-      onTestFinished(() => program.dispose());
-      expect(await program.exit(), program.log).toBe(0);
-      return program.stdout.trim().split('\n').sort();
-    };
-    expect(await run(before, 'crash')).toEqual(['charge']);
-    expect(await run(after, 'continue')).toEqual(['charge', 'fits']);
-  });
+  test('run after an upgrade', () => expectToContinue(releaseFolder('1e0283a1'), ROOT));
+  test('run after a rollback', { tags: 'full' }, () =>
+    expectToContinue(ROOT, releaseFolder('1e0283a1')),
+  );
+});
+
+describeRelease('66eb89d5', 'pending inline actions and the release', () => {
+  test('run after an upgrade', { tags: 'full' }, () =>
+    expectToContinue(releaseFolder('66eb89d5'), ROOT),
+  );
 });

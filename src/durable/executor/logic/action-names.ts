@@ -19,7 +19,14 @@ import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate
 import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
 import { contextWatch } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
-import { type Exec, InlineAction, inlineActionsOf, isExec, matchInline } from './inline-actions.ts';
+import {
+  type Exec,
+  InlineAction,
+  inlineActionsOf,
+  isExec,
+  matchInline,
+  withCurrentReplyHash,
+} from './inline-actions.ts';
 import { ActorPlaceholder, withActors } from './places.ts';
 
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;
@@ -245,15 +252,16 @@ function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
 }
 
 /**
- * Finds a stored action in one machine. `name` is the part of its stored name after the machine's
+ * Finds a stored action in one machine. `storedName` is the part of its name after the machine's
  * path.
  */
 function matchIn(
   machine: AnyStateMachine,
-  name: string,
+  storedName: string,
   stored: ActionSignature | undefined,
 ): ActionMatch | 'ambiguous' | undefined {
   const all = actionsIn(machine);
+  const name = all.has(storedName) ? storedName : withCurrentReplyHash(storedName);
   const exact = all.get(name);
   // Match by name alone if the record has no signature, as from an earlier release. Do so too if an
   // action in `setup` has exactly this name.

@@ -19,6 +19,11 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
  */
 const REPLY_HASH = '5lk8k7';
 
+/** Translates the name of a `reply` that 66eb89d5 has stored, and returns other names unchanged. */
+export function withCurrentReplyHash(name: string): string {
+  return name.replace(/:1lqko2p$/, `:${REPLY_HASH}`);
+}
+
 export class InlineAction {
   readonly exec: Exec;
   /** The part of the stored name after the path of the machine. */

@@ -8,7 +8,8 @@ import { isInternalEvent, transitionSourcesOf } from '../../xstate/logic.ts';
 import { coreOf, ignoresEverywhere, type StateNode, statesOf } from '../../xstate/machines.ts';
 import { activeStatesOf } from '../../xstate/snapshots.ts';
 
-const wrappers = new WeakSet<AnyStateMachine>();
+/** A registered symbol, since a machine may come with a second copy of this package. */
+const IS_WRAPPER = Symbol.for('chartmesh.withDeferred');
 
 /**
  * Whether an active state defers the event. As in UML, a deferral beats the transitions of
@@ -33,7 +34,7 @@ function isInside({ parent }: StateNode, outer: StateNode): boolean {
 
 /** Checks each `meta.defer` of a machine. @throws UnstorableMachineError */
 export function checkDeferrals(machine: AnyStateMachine, name: string, isChild: boolean): void {
-  if (wrappers.has(machine)) {
+  if (IS_WRAPPER in machine) {
     throw new UnstorableMachineError(
       `'${name}' comes from withDeferred(), which is for plain XState: pass the machine itself`,
     );
@@ -69,7 +70,7 @@ function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): 
  * @throws UnstorableMachineError if a `meta.defer` is invalid
  */
 export function withDeferred<TMachine extends AnyStateMachine>(machine: TMachine): TMachine {
-  if (wrappers.has(machine)) return machine;
+  if (IS_WRAPPER in machine) return machine;
   checkDeferrals(machine, machine.id, false);
   const transition: AnyStateMachine['transition'] = (before, event, scope) => {
     const waiting = [...deferredIn(before)];
@@ -90,8 +91,7 @@ export function withDeferred<TMachine extends AnyStateMachine>(machine: TMachine
     Object.assign(machine.restoreSnapshot(stored, scope), { deferred: deferredIn(stored) });
   const provide: AnyStateMachine['provide'] = (given) => withDeferred(machine.provide(given));
   const wrapper = Object.assign(Object.create(machine), { transition, restoreSnapshot, provide });
-  wrappers.add(wrapper);
-  return wrapper;
+  return Object.defineProperty(wrapper, IS_WRAPPER, { value: true });
 }
 
 function deferredIn(snapshot: unknown): readonly EventObject[] {

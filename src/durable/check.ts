@@ -48,7 +48,7 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
 export async function migrateAll(kind: AnyKind, options: ScanOptions): Promise<Report> {
   const scan = new Scan('migrateAll', kind, options);
   const { cluster, clock, random, rehearsal } = scan;
-  // Read first, so that a wrong database fails. `open()` would create tables in it.
+  // Read one page first, so that a wrong database fails here. `open()` would create tables in it.
   for await (const _first of scan.pages()) break;
   const store = await options.store.open(cluster, clock);
   try {
@@ -105,7 +105,8 @@ class Scan {
     }
     const report = tally.report();
     const otherClusters = report.total === 0 ? await this.#otherClusters() : [];
-    // A scan under a wrong cluster name finds no entity, and must not pass for that reason.
+    // If only other clusters have entities of the kind, `clusterName` is probably wrong. The scan
+    // has then checked nothing, and must not report success.
     return otherClusters.length === 0 ? report : { ...report, ok: false, otherClusters };
   }
 

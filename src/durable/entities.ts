@@ -278,7 +278,8 @@ export function entities(
   // fails with the same error.
   started.catch(() => {});
   const { name } = given;
-  // With `ifServed: 'keep'`, the node may serve an earlier definition.
+  // Use the definition that the node really serves. With `ifServed: 'keep'`, that may be an earlier
+  // one.
   const kind = isKind(given) ? (service.kindOf(name) ?? definitionOf(given)) : null;
   const get = (key: string) => service.refTo(name, checkKey(key));
   const create = async (key: string, input: unknown, options?: CreateOptions) => {
@@ -352,7 +353,7 @@ function internalsOf(cluster: EntityCluster): ActorInternals {
   throw new InvalidEntityOptionError('the first argument must be Cluster or createCluster()');
 }
 
-/** False only if the address of the node refuses connections. */
+/** Whether the node may be alive. False only if its address refuses connections. */
 async function answers(cluster: EntityCluster, node: string): Promise<boolean> {
   try {
     await cluster.roundTrip(node, { timeoutMs: 500 });

@@ -1,4 +1,4 @@
-/** A kind of entities as a value, which belongs to no cluster and no store. */
+/** Defines kinds of entities. A kind is a plain value, which belongs to no cluster and no store. */
 
 import type { AnyActorLogic, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
@@ -30,9 +30,14 @@ export interface KindOptions<
   readonly name: TName;
   /** What each entity runs: a machine of XState 5, or logic of `fromTransition`. */
   readonly machine: TMachine;
-  /** With `input`, the first event creates an entity. Without it, only `create` does. */
+  /**
+   * Computes the machine's input from the key. With this option, the first event for a key creates
+   * the entity. Without it, only `create` does.
+   */
   readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
-  /** Checks each event that comes from outside the entity. The machine gets its result. */
+  /**
+   * Validates each event that comes from outside the entity. The machine gets the schema's output.
+   */
   readonly schema?: SchemaOf<TEvent> | undefined;
   /**
    * Enables `history()`, and keeps each transition for `keepMs`. With `Infinity`, transitions stay
@@ -90,20 +95,29 @@ export interface Kind<
   readonly machine: TMachine;
   readonly version: number;
   readonly [TYPES]: { readonly event: TEvent; readonly index: TIndex };
-  /** The same kind with other implementations, as `machine.provide` takes them. For tests. */
+  /**
+   * Returns the same kind with other actions, actors, guards or delays, as `machine.provide` does.
+   * It is meant for tests.
+   */
   provide(
     implementations: TMachine extends { provide(all: infer TAll): unknown } ? TAll : never,
   ): this;
 }
 
-/** The machine's events that the schema accepts. Unlike the schema's, they have reply types. */
+/**
+ * The machine's event types that the schema accepts. They are used instead of the schema's own
+ * types, which lack the types of replies.
+ */
 type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
   ? [TType & TChecked[keyof TChecked & 'type']] extends [never]
     ? never
     : TAll
   : never;
 
-/** A registered symbol, since the CLI and the user's module may load different package copies. */
+/**
+ * The property under which a kind keeps its options. It is a registered symbol, because the CLI and
+ * the user's module may load different copies of this package.
+ */
 const OPTIONS = Symbol.for('chartmesh.kind');
 
 type Options = Omit<EntityOptions, 'store'> & {
@@ -117,7 +131,8 @@ type Options = Omit<EntityOptions, 'store'> & {
 const definitions = new WeakMap<object, EntityKind>();
 
 /**
- * A kind of entities. It starts nothing, so tools can import the module that defines it.
+ * Defines a kind of entities. The call starts nothing, so tools can import the module that defines
+ * it.
  *
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
@@ -153,7 +168,7 @@ export function isKind(value: unknown): value is AnyKind {
   return typeof value === 'object' && value !== null && OPTIONS in value;
 }
 
-/** What a node needs to serve the kind. */
+/** The internal definition of a kind, with everything that a node needs to serve it. */
 export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
   const known = definitions.get(kind);
   if (known) return known;

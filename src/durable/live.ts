@@ -1,4 +1,4 @@
-/** What `chartmesh/web` needs of a kind beyond the calls that programs have. */
+/** The access to a kind that `chartmesh/web` needs, beyond the public API of `entities`. */
 import type { AnyActorLogic, EventObject } from 'xstate';
 import { check, type StandardSchema } from '../actors/running/standard-schema.ts';
 import { EntityError } from '../errors/durable.ts';
@@ -11,7 +11,7 @@ import type { ShownDelay, ShownState } from './entity/shown-state.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 import type { Router } from './routing/router.ts';
 
-/** A stored state, and its place among the others of its key. */
+/** A stored state of an entity, with the fields that order it among the other states of its key. */
 export interface Seen {
   readonly state: OpenWork & {
     readonly status: string;
@@ -20,11 +20,16 @@ export interface Seen {
     readonly output?: unknown;
     readonly halted?: string;
   };
-  /** Random. It tells an entity from earlier ones with its key. */
+  /**
+   * The generation id: a random value that distinguishes the entity from deleted ones with its key.
+   */
   readonly life: string;
-  /** Grows within one life. A state that only gains or loses `halted` may keep its revision. */
+  /**
+   * Increases with each write within one generation. A state that only gains or loses `halted` may
+   * keep its revision.
+   */
   readonly revision: number;
-  /** Of the machine that `state` is shown for. */
+  /** The version of the machine that `state` conforms to. */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
 }
@@ -32,11 +37,14 @@ export interface Seen {
 export interface LiveAsk {
   readonly once?: string | undefined;
   readonly timeoutMs?: number | undefined;
-  /** For the history, and for the machine as `event.by`, which is set after the kind's schema. */
+  /**
+   * Who sent the event. It is recorded in the history, and the machine gets it as `event.by`, which
+   * is set after the kind's schema has validated the event.
+   */
   readonly by?: string | undefined;
   /**
-   * Unless it holds, the ask fails as `unexpected`. A stored answer to `once` comes first, also if
-   * the first ask had another expectation.
+   * A precondition on the entity's state. If it does not hold, the ask fails as `unexpected`. If a
+   * reply is already stored for `once`, the ask gets that reply without this check.
    */
   readonly expect?: Expectation | undefined;
 }
@@ -46,7 +54,7 @@ interface Definition {
   readonly name: string;
   readonly machine: AnyActorLogic | undefined;
   readonly version: number | undefined;
-  /** A first event creates an entity. */
+  /** True if the first event for a key creates the entity, without a call of `create`. */
   readonly beginsWithEvent: boolean;
   readonly schema: StandardSchema | null;
 }
@@ -81,20 +89,26 @@ export class LiveKind implements Definition {
     return served?.version === this.version ? served?.machine.source : undefined;
   }
 
-  /** An event without data as the machine gets it, after the schema of the kind. */
+  /**
+   * The event that the machine would get for `{ type }`, with the defaults of the kind's schema.
+   */
   withDefaults(type: string): EventObject {
     const checked = this.schema && check(this.schema, { type });
     return { type, ...fieldsOf(checked?.ok && checked.value) };
   }
 
-  /** Read from the store after the call. Null without an entity. Rejects with EntityError. */
+  /**
+   * Reads the entity's current state from the store. Resolves to null if there is no entity.
+   * Rejects with EntityError.
+   */
   async read(key: string): Promise<Seen | null> {
     return seenIn(await this.#router.read(this.name, checkKey(key)));
   }
 
   /**
-   * Tells the present state or null, then the latest after each change, also after the final state.
-   * All watchers of a key in this process share their reads. Returns a function to end the watch.
+   * Passes the current state to `sink`, or null if there is no entity, and then the latest state
+   * after each change. The watch continues after a final state. All watchers of a key in this
+   * process share their reads. Returns a function that ends the watch.
    */
   watch(
     key: string,
@@ -107,8 +121,9 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * A finished entity refuses the event in both forms of a kind. `seen` is the state after the
-   * event, or a later one. Rejects with EntityError.
+   * Sends an event, and resolves to the reply and to `seen`: the state after the event, or a later
+   * one. A finished entity refuses the event, even for a kind defined without `defineKind`. Rejects
+   * with EntityError.
    */
   async ask(
     key: string,
@@ -120,7 +135,10 @@ export class LiveKind implements Definition {
     return { answer: value, seen: after ? seenIn(after) : await this.#readAfterWrite(key) };
   }
 
-  /** With `once`, a repetition does not undo a `forget`. Rejects with EntityError. */
+  /**
+   * Creates an entity, and resolves to its state. With `once`, a repeated call does not create it
+   * again after a `forget`. Rejects with EntityError.
+   */
   async create(
     key: string,
     input: unknown,
@@ -130,7 +148,10 @@ export class LiveKind implements Definition {
     return this.#readAfterWrite(key);
   }
 
-  /** The error of a read says `no`, for which a caller would send the stored event again. */
+  /**
+   * Reads the state after a successful write. If the read fails, its error is changed to say
+   * `delivered: 'yes'`. With the usual `'no'`, the caller would send the stored event again.
+   */
   #readAfterWrite(key: string): Promise<Seen | null> {
     return this.read(key).catch((error: unknown) => {
       if (!(error instanceof EntityError)) throw error;
@@ -140,7 +161,10 @@ export class LiveKind implements Definition {
   }
 }
 
-/** One for each state, however many watch it, so that they can share what they make of it. */
+/**
+ * Caches one `Seen` for each state, so that all watchers get the same object and can share what
+ * they compute from it.
+ */
 const seen = new WeakMap<ShownState, Seen>();
 
 function seenIn(shown: ShownState): Seen | null {
@@ -157,10 +181,10 @@ function seenIn(shown: ShownState): Seen | null {
   return known;
 }
 
-/** By the results of `entities`. */
+/** The `LiveKind` of each object that `entities` has returned. */
 export const liveKinds = new WeakMap<object, LiveKind>();
 
-/** Undefined for anything but a result of `entities`. */
+/** The `LiveKind` of an object that `entities` has returned; undefined for any other value. */
 export function liveKindOf(handle: unknown): LiveKind | undefined {
   return typeof handle === 'object' && handle !== null ? liveKinds.get(handle) : undefined;
 }

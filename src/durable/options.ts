@@ -11,19 +11,27 @@ import { checkMigrations, type Migrations } from './executor/migration/migration
 import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
 
-/** The options that both ways to define a kind share. */
+/**
+ * The options that `defineKind` shares with the deprecated `entities(cluster, { name, machine })`.
+ */
 export interface Tuning {
-  /** An entity without work sleeps after this time. Default: a minute. */
+  /**
+   * An idle entity is removed from memory after this time, until its next event. Default: a minute.
+   */
   readonly idleMs?: number | undefined;
   /** A finished entity is removed after this time. Default: never. */
   readonly forgetAfterMs?: number | undefined;
-  /** How long an event with `once` is known. Default: a day. */
+  /** How long an idempotency key (`once`) is remembered, to deduplicate retries. Default: a day. */
   readonly onceForMs?: number | undefined;
-  /** How long a stop may take to hand the entities over. Default: 5 s, half of it for promises. */
+  /**
+   * How long a stopping node may take to hand its entities over to other nodes. Running promises
+   * get half of this time to finish. Default: 5 s.
+   */
   readonly handOverMs?: number | undefined;
   /**
-   * At most so many entities of the kind are awake on a node, and others wait for a place. Entities
-   * that wait for each other can then wait for ever. Default: no limit.
+   * The maximum number of entities of the kind that a node keeps in memory at once. Further
+   * entities wait for a free slot, so entities that wait for each other can deadlock. Default: no
+   * limit.
    */
   readonly maxAwake?: number | undefined;
   /** The keys of entities to keep running, each on a single node. */
@@ -33,13 +41,16 @@ export interface Tuning {
 export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
   readonly name: string;
-  /** The machine of each entity. Without `machine` and `store` this node only asks. */
+  /**
+   * The machine of each entity. Without `machine` and `store`, this node serves no entities of the
+   * kind, and only sends events to those on other nodes.
+   */
   readonly machine?: TMachine | undefined;
   /** The database that keeps the entities of this kind. */
   readonly store?: EntityStore | undefined;
   /** The input of a new entity. Default: `{ key }`. */
   readonly input?: ((key: string) => InputFrom<TMachine>) | undefined;
-  /** The version of the machine. Raise it when stored states do not fit any more. Default: 1. */
+  /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
   readonly version?: number | undefined;
   /**
    * For each other version, the function that takes a stored state from that version one step
@@ -64,7 +75,10 @@ export interface ServeOptions {
   readonly ifServed?: 'keep' | 'replace' | undefined;
 }
 
-/** `kind/key` names one entity, so a kind has no slash. */
+/**
+ * Whether the value can name a kind or a feed. Names have no slash, because `kind/key` must
+ * identify one entity.
+ */
 const isName = (value: unknown) =>
   keyFault(value) === null &&
   !String(value).includes('/') &&
@@ -133,7 +147,8 @@ export function serveOptionsIn(options: unknown, isOfKind: boolean): ServeOption
     const option = store === undefined ? 'ifServed' : 'store';
     throw wrong(`entities(cluster, kind, { ${option} }) needs a kind from defineKind()`);
   }
-  // An ignored mistake would put the entities into the store of the node.
+  // Refuse a store that is passed without `{ store }`. If it were ignored, the entities would
+  // silently go to the node's default store.
   if (hasFunctions(options, 'open')) throw wrong('pass the store as { store }');
   const problem = unknownName(Object.keys(fieldsOf(options)), ['store', 'ifServed']);
   if (problem !== null) throw wrong(problem);
@@ -182,7 +197,10 @@ export function checkKindOptions(
 
 type Name = keyof typeof RULES;
 
-/** `foreign`: the options that only the other way to define a kind has. */
+/**
+ * Validates the options of a kind. `foreign` lists the options to refuse, because they belong to
+ * the other way of defining a kind.
+ */
 function checkOptions(
   options: EntityOptions,
   foreign: readonly Name[],

@@ -12,7 +12,10 @@ import type { RepairPlan } from './entity/repair.ts';
 import { RepairError } from './repair-error.ts';
 import type { Router } from './routing/router.ts';
 
-/** The fields of a context, at any depth. Objects are merged, and other values are replaced. */
+/**
+ * The changes that a repair makes to a context, at any depth. Objects are merged, and other values
+ * are replaced.
+ */
 export type RepairChanges = Readonly<Record<string, unknown>>;
 
 export interface RepairOptions extends AskOptions {
@@ -23,7 +26,7 @@ export interface RepairOptions extends AskOptions {
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
   /** The invocations and actions that get a new idempotency key, by their names in the plan. */
   readonly newKeys?: readonly string[] | undefined;
-  /** Who makes the repair, for the history. */
+  /** Who makes the repair. It is recorded in the entity's history. */
   readonly by?: string | undefined;
   /** Shows the values of secret fields in the plan. Default: false. */
   readonly reveal?: boolean | undefined;
@@ -64,7 +67,8 @@ export async function repair(
   checkArguments(changes, options);
   const { inputs = {}, newKeys = [], reveal = false, by, confirm, ...limits } = options;
   const wanted = { changes, inputs, newKeys, reveals: reveal, by: checkBy(by) ?? null };
-  // Without a stamp, the owner only returns the plan. With one, it applies exactly that plan.
+  // A stamp is the hash of the record that a plan was made for. Without one, the owner only returns
+  // the plan. With one, it applies the repair if the record is still the same.
   const send = (stamp: string | null) =>
     router.manage(kind, key, { type: 'retry', repair: { ...wanted, stamp } }, limits);
 
@@ -107,7 +111,8 @@ async function apply(
     const message = `${entity} has halted again, and the repair ${outcome}`;
     throw new RepairError(entity, 'halted_again', message, { cause, plan });
   });
-  // A request that was retried after a failure cannot distinguish its own change from another's.
+  // The owner found a different record. If the request was retried after a failure, that may be the
+  // result of this very repair, so the outcome is unknown.
   if (answer !== true) throw unconfirmed('the entity has changed');
 }
 

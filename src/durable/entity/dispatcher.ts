@@ -24,24 +24,27 @@ import type { StoredEntity } from './stored-entity.ts';
 /** Makes the execution of a new entity, or says why its machine cannot start. */
 export type Start = (input?: () => unknown) => Execution | Refusal;
 
-/** What an earlier run of a request has left. `answer` is null while the request is open. */
+/**
+ * What is stored about an earlier run of the same request: its event hash (`print`) and its reply.
+ * `answer` is null while the request still waits for a reply.
+ */
 export interface Earlier {
   readonly print: string | null;
   readonly answer: Uint8Array | null;
 }
 
 export type Decision =
-  /** `wasRefused`: `earlier` is the stored refusal of this very call. */
+  /** The request has been seen before. `wasRefused` is true if this same call was refused then. */
   | { readonly type: 'duplicate'; readonly earlier: Earlier; readonly wasRefused: boolean }
   /** Another event has used the idempotency key. */
   | { readonly type: 'conflict'; readonly refusal: Refusal }
-  /** The event was stored and its request was open, until the entity was forgotten. */
+  /** The event was stored, but the entity was deleted before it replied. */
   | { readonly type: 'forgotten' }
   | Applied;
 
 export type Applied =
   | { readonly type: 'created'; readonly execution: Execution }
-  /** A creation for an entity that was created with an equal input. */
+  /** A repeated `create`: the entity already exists, and was created with an equal input. */
   | { readonly type: 'exists' }
   | { readonly type: 'taken'; readonly work: Work | undefined }
   | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
@@ -49,13 +52,19 @@ export type Applied =
 export class Dispatcher {
   /** The entries whose events the machine has taken. */
   readonly taken: Entry[] = [];
-  /** True if replacing the execution would repeat or lose work. `Execution.take` needs this. */
+  /**
+   * True if the execution must be kept when an event throws, because restoring it from the record
+   * would repeat or lose work. It is passed to `Execution.take`.
+   */
   readonly mustGoOn: boolean;
-  /** Null while the entity does not exist. */
+  /** The entity's running machine. Null while the entity does not exist. */
   execution: Execution | null;
-  /** The write also stores what the entity has done by itself. */
+  /**
+   * True if the write also stores changes that no event of this batch caused, such as a fired delay
+   * or a finished invocation.
+   */
   hasOwnWork: boolean;
-  /** The reply to an `askEntity` has made the execution invalid. */
+  /** True if the machine threw while it handled the reply to an `askEntity`. */
   hasFailedAnswer = false;
   readonly #assignment: EntityPlace;
   readonly #host: EntityHost;
@@ -94,11 +103,12 @@ export class Dispatcher {
     }
     const refusal = callId === null ? null : this.#record.answerTo(callId);
     if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
-    // Only a `forget` removes an open request.
+    // If the event is known to be stored, but the entity has no trace of its request, a `forget`
+    // must have removed it.
     return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
   }
 
-  /** Runs an event that is no duplicate. */
+  /** Runs an event that is known not to be a duplicate. */
   apply(incoming: Incoming): Applied {
     if (incoming.isCreation) return this.#create(incoming);
     const work = incoming.trace();
@@ -144,7 +154,10 @@ export class Dispatcher {
     return { type: 'created', execution };
   }
 
-  /** An entity that an event has created matches a missing input, and the `input` of its kind. */
+  /**
+   * Whether the entity was created with this input. If its first event created it, it matches both
+   * `undefined` and the result of the kind's `input` function.
+   */
   #wasCreatedWith(input: unknown): boolean {
     const { kind, key } = this.#assignment;
     const hashOf = (value: unknown) => inputHashOf(value, this.#host);
@@ -153,7 +166,8 @@ export class Dispatcher {
     try {
       return input === undefined || hashOf(input) === hashOf(kind.input?.(key));
     } catch {
-      // The kind's input cannot be sent in a message, so no call has an equal one.
+      // The result of the kind's `input` cannot be encoded as a message, so no caller can have sent
+      // an equal one.
       return false;
     }
   }
@@ -165,7 +179,10 @@ export class Dispatcher {
     return isMet ? null : { reason: 'unexpected', cause: undefined };
   }
 
-  /** Sends the event to the machine, which is started if need be. Null when it takes the event. */
+  /**
+   * Sends the event to the machine, which is started first if necessary. Returns the refusal, or
+   * null if the machine takes the event.
+   */
   #run(incoming: Incoming, work: Work | undefined): Refusal | null {
     const { entry, askId, by } = incoming;
     if (entry.refusal) return entry.refusal;
@@ -231,8 +248,9 @@ export class Dispatcher {
   }
 
   /**
-   * Under the policy `always_creates`, the event has created the entity without being handled. It
-   * counts as refused if its sender evidently meant it to run.
+   * Handles a first event that created the entity under the policy `always_creates`, although the
+   * machine had no transition for it. Returns the refusal if the sender evidently meant the event
+   * to run, and null otherwise.
    */
   #unusedFirstEvent(
     execution: Execution,
@@ -252,7 +270,11 @@ export class Dispatcher {
   }
 }
 
-/** The event has a payload, or an `askEntity` would mistake the entity's output for its reply. */
+/**
+ * Whether the sender expected the event to be handled, and not only to create the entity. That is
+ * assumed if it has a payload, or comes from an `askEntity`, which would mistake the entity's
+ * output for its reply.
+ */
 function isMeantToRun(event: EventObject, ask: Ask | undefined): boolean {
   if (ask === undefined) return Object.keys(event).length > 1;
   const hasFields = Object.keys(event).some((field) => field !== 'type' && field !== 'replyTo');

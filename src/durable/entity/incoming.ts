@@ -26,7 +26,7 @@ export interface Incoming {
   /** The event as it arrived, for dead letters. A creation uses only its `input`. */
   readonly event: EventObject;
   readonly isCreation: boolean;
-  /** The id under which it may have run before; null if it cannot arrive twice. */
+  /** The id under which the event may have run before; null if it cannot arrive twice. */
   readonly id: string | null;
   /** The payload hash of an event with an idempotency key. */
   readonly hash: string | null;
@@ -34,13 +34,13 @@ export interface Incoming {
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
   readonly askId: string | null;
-  /** Who caused the event, for the history. */
+  /** Who caused the event, as recorded in the entity's history. */
   readonly by: string | null;
-  /** What a web request has read of the state, and needs to be unchanged. */
+  /** The state that a web request has read, and that must be unchanged for the event to run. */
   readonly expect: Expectation | undefined;
   /** What a state keeps if it defers the event. @throws NotStorableError */
   arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
-  /** The trace in which the event runs. Called at most once. */
+  /** Returns the trace span in which the event runs, if any. Called at most once. */
   trace(): Work | undefined;
   /**
    * Opens the request in the execution, and returns the event for the machine.
@@ -87,10 +87,12 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
       execution.asks.begin({ id, print, until, back: null });
-      // An actor that forwards a request has already put its own caller into `replyTo`.
+      // Add no `replyTo` for a `send`, or if the event has one. An actor that forwards a request
+      // has already put its own caller there.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
       const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
-      // After a spread with a further field, V8 would make a new hidden class for each object.
+      // Use `Object.assign`. With a spread and a further field, V8 would create a new hidden class
+      // for each object.
       return Object.assign({}, checked, { replyTo });
     },
   };
@@ -108,11 +110,13 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
     if (message?.type === 'create') {
-      // An input that cannot be hashed would create the entity, and fail afterwards.
+      // Check now that the input can be hashed. Otherwise that would fail only after the entity had
+      // been created.
       inputHashOf(fieldsOf(event).input, host);
     } else {
       checkEvent(event);
-      // JSON allows more than a message does, such as a key `__proto__`.
+      // An event inserted with plain SQL is JSON, which allows more than a message does, such as a
+      // key `__proto__`. Check that it can be encoded as a message.
       if (message === null) form.outside.writeAsMessage(event);
     }
     const incoming = fromMessage(entry, row, event as EventObject, message, kind, host);
@@ -124,7 +128,10 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
   }
 }
 
-/** `message`: null for a row that plain SQL has inserted. */
+/**
+ * Builds the `Incoming` for an event from the inbox. `message` is null for a row that was inserted
+ * with plain SQL.
+ */
 function fromMessage(
   entry: Entry,
   row: InboxRow,
@@ -135,7 +142,7 @@ function fromMessage(
 ): Incoming {
   const back = message?.back ?? null;
   const isCreation = message?.type === 'create';
-  // A repeated creation is recognised by its input.
+  // A creation needs no deduplication id, because a repeated one is recognised by its input.
   const id = isCreation ? null : requestIdOf(entry.request);
   return {
     entry,
@@ -158,7 +165,7 @@ function fromMessage(
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
         : undefined,
     open: (execution) => {
-      // The machine gets a copy, whose `replyTo` belongs to this execution.
+      // Decode the event again for the machine, so that its `replyTo` is bound to this execution.
       const own = message ? (execution.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
       if (back && execution.asks.get(idOf(back))?.answer !== null) {
@@ -184,7 +191,10 @@ export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): strin
   return eventHash({ input }, form.outside);
 }
 
-/** The id under which the request may have run before. Plain SQL inserts a bare idempotency key. */
+/**
+ * The id under which the request may have run before. A row inserted with plain SQL has a bare
+ * idempotency key, which is converted to such an id.
+ */
 export function requestIdOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;
   if (request.type !== 'row' || request.row.once === null) return null;

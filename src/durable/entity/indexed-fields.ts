@@ -27,7 +27,8 @@ export function isIndex(value: unknown): boolean {
 /** Why no index can hold the value; null if one can. */
 export function indexFault(value: unknown): string | null {
   if (typeof value === 'string') {
-    // Control characters and quotes are stored with their escapes.
+    // Measure the JSON without its quotes, because control characters and quotes are stored
+    // escaped.
     const bytes = Buffer.byteLength(JSON.stringify(value)) - 2;
     if (bytes <= LISTS.maxValueBytes) return null;
     return `a text of ${bytes} bytes, and at most ${LISTS.maxValueBytes} fit`;

@@ -20,7 +20,7 @@ export interface EntityKind {
   readonly feeds: readonly string[];
   /** The index functions, sorted by name. */
   readonly index: ReadonlyMap<string, (state: { readonly context: unknown }) => unknown>;
-  /** An entity without work sleeps after this time. */
+  /** An idle entity is unloaded from memory after this time. */
   readonly idleMs: number;
   /** A finished entity is removed after this time; null: never. */
   readonly forgetAfterMs: number | null;
@@ -30,6 +30,6 @@ export interface EntityKind {
   readonly handOverMs: number;
   /** The most entities that are loaded at once on this node. Others wait for a slot. */
   readonly maxAwake: number;
-  /** The keys of the singletons, which start by themselves and never sleep. */
+  /** The keys of the entities that start by themselves and are never unloaded (singletons). */
   readonly keepAwake: ReadonlySet<string>;
 }

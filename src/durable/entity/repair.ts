@@ -23,7 +23,10 @@ import type { StoredEntity } from './stored-entity.ts';
 /** The event type of a repair in the history and in feeds. No machine receives it. */
 const REPAIR_EVENT = 'chartmesh.repair';
 
-/** Limits the events in a plan, which must fit in a message. An entity may have thousands. */
+/**
+ * Maximum number of waiting events in a repair plan, which must fit in a message. An entity may
+ * have thousands.
+ */
 const MAX_EVENTS = 100;
 
 /** A value that a repair changes. */
@@ -45,7 +48,9 @@ export interface PlannedWork
     Work,
     'name' | 'part' | 'key' | 'isChanged' | 'doubt' | 'event' | 'due' | 'receiver'
   > {
-  /** The value that it continues with, shortened and redacted like a `Difference`. */
+  /**
+   * The value that this work continues with after the repair, shortened and redacted for display.
+   */
   readonly value: unknown;
 }
 
@@ -58,16 +63,19 @@ export interface RepairPlan {
   readonly migration?: readonly Difference[];
   /** The unfinished invocations, and also the waiting actions and events and the output. */
   readonly invocations: readonly PlannedWork[];
-  /** The number of waiting events left out. None is in doubt, unless all listed ones are. */
+  /**
+   * The number of waiting events that `invocations` leaves out. Events with a `doubt` are listed
+   * first, so none of these has one unless all listed events do.
+   */
   readonly moreEvents: number;
   /** The names in `inputs` and `newKeys` that match no unfinished invocation. */
   readonly unknownNames: readonly string[];
 }
 
 /**
- * A hash that identifies the stored record. Unlike the tag, it survives a change of the columns
- * alone. It includes the kind's version, since the same changes mean something else after another
- * migration.
+ * A hash that identifies the stored record. Unlike the row's tag, it stays the same when a write
+ * changes only the columns. It includes the kind's version, because the same changes would mean
+ * something else after a different migration.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,
@@ -77,7 +85,10 @@ export function stampOf(
   return eventHash({ body: row?.body, version }, form.outside);
 }
 
-/** Replies to a repair with its plan, or `changed` if its stamp is stale. Null if it may start. */
+/**
+ * The reply to a repair request: the plan if the request has no stamp, or `changed` if its stamp is
+ * that of an older record. Null if the stamp matches, so that the repair may start.
+ */
 export function answerTo(
   repair: Repair,
   stored: StoredEntity,
@@ -197,7 +208,7 @@ function compared(
   const migration = change.migrated && [
     ...between('context', change.to, change.migrated.context),
     ...change.migrated.work
-      // No migration changes the fields of an event.
+      // Skip waiting events, since no migration changes their fields.
       .filter(({ part }) => part !== 'fields')
       .flatMap(({ name, part, to }) => between(`${part} of ${name}`, planned.get(name), to)),
   ];

@@ -84,7 +84,8 @@ export class StoredEntity {
   tag: Tag | null = null;
   row: Row | null = null;
   /**
-   * The wall-clock time in the last row without a record that this node saw; null if it saw none.
+   * When the entity was deleted, in wall-clock time, according to the last tombstone row that this
+   * node saw. Null if it saw none.
    */
   removedAt: number | null = null;
   /** True while it is unknown whether the last write has reached the store. */
@@ -104,12 +105,14 @@ export class StoredEntity {
   readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
   /**
-   * The tag of the last write sent, stored or not. Only the first is random, since that is slow.
+   * The tag of the last write that was sent, whether or not it was stored. Only the first tag is
+   * random, because generating one is slow; later tags count up from it.
    */
   #sentTag: Tag | null = null;
   #envelope: Envelope | null = null;
   /**
-   * The receipts that the last read looked up, by id, updated by later writes. Null: no receipt.
+   * The receipts (stored replies) that the last read looked up, by request id, updated by later
+   * writes. A null value means that the store has no receipt for that id.
    */
   #answers: Map<string, StoredReceipt | null> | null = null;
 
@@ -125,7 +128,11 @@ export class StoredEntity {
     return (this.row?.body ?? null) !== null;
   }
 
-  /** Null for an entity that does not exist. @throws UnreadableRecordError */
+  /**
+   * The decoded metadata of the stored record. Null for an entity that does not exist.
+   *
+   * @throws UnreadableRecordError
+   */
   get envelope(): Envelope | null {
     const body = this.row?.body;
     this.#envelope ??= body ? this.#host.envelopes.read(body) : null;
@@ -151,7 +158,10 @@ export class StoredEntity {
     return this.row?.columns.attempts ?? 0;
   }
 
-  /** Why the entity waits for `retry`; null while it works, or is only unreadable. */
+  /**
+   * The error with which the entity has halted, and waits for `retry`. Null if it is working, or is
+   * only unreadable.
+   */
   get halted(): string | null {
     const { halted = null, status } = this.row?.columns ?? {};
     return status === 'unreadable' ? null : halted;
@@ -183,7 +193,11 @@ export class StoredEntity {
     return found;
   }
 
-  /** @throws OutdatedError unless the row is still the one that this node knows */
+  /**
+   * Confirms with the store that the row is still the one that this node knows.
+   *
+   * @throws OutdatedError if it is not
+   */
   async confirm(): Promise<void> {
     const { tag } = await this.#retried(() => this.#read());
     if (tag !== this.tag) throw new OutdatedError();
@@ -235,7 +249,8 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context),
     } as const;
-    // Point into the envelope's bytes: `body` would keep a buffer shared with other records alive.
+    // Make `record` point into the envelope's bytes. Keeping `body` would keep alive a buffer that
+    // it shares with other records.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -263,7 +278,10 @@ export class StoredEntity {
     await this.#write(isNeverDue ? { ...marked, due: null } : marked, parts, this.#envelope);
   }
 
-  /** Leaves a tombstone row for a while, so that a delayed write cannot revive the entity. */
+  /**
+   * Deletes the entity. A tombstone row stays for a while, so that a delayed write cannot revive
+   * it.
+   */
   async remove(parts: Parts): Promise<void> {
     await this.#write(this.#emptyRow(), parts, null);
   }
@@ -315,7 +333,11 @@ export class StoredEntity {
     }
   }
 
-  /** An operator can fix a missing permission, but values that the store refuses stay refused. */
+  /**
+   * Whether to retry a statement after this error. With `retriesFailures`, that includes errors
+   * that an operator can fix, such as a missing permission. A value that the store refuses never
+   * is.
+   */
   #isWorthRetrying(error: unknown): boolean {
     if (!(error instanceof StoreError)) return false;
     const isFinal = error.reason === 'refused' || error.reason === 'closed';
@@ -336,7 +358,8 @@ export class StoredEntity {
       this.#storedAnswer(receipt),
     );
     const sent = messages.map(({ kind, key, once: id, body }) => {
-      // Shorten only ids that are too long: a format 1 receiver deduplicates by the whole id.
+      // Shorten only ids that are too long, because a receiver of storage format 1 deduplicates by
+      // the whole id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -448,7 +471,8 @@ export class StoredEntity {
       inbox,
     });
     if (!found.isMine) this.#host.refused(this.#place);
-    // Mark the shards before any format 2 record is written, so no format 1 node gets them back.
+    // Mark this node's shards as format 2 before any record of that format is written, so that no
+    // node of format 1 can own them again.
     else if (!found.isMarked) await store.mark(life);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;
@@ -459,7 +483,8 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // The reason also goes into the hash field, which survives when a `forget` erases the reply.
+      // Also store the reason in `print`, which otherwise holds the event's hash. That field
+      // survives when a `forget` erases the reply.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -475,8 +500,8 @@ type WriteParts = Pick<Parts, 'ran' | 'refused' | 'ranOnce' | 'erases' | 'histor
   Pick<WriteRequest, 'once' | 'sent' | 'consumed' | 'notesShape'>;
 
 /**
- * Whether the store has lost commits: its record is older than a known one, or the row is missing.
- * Even a removal would have left a row.
+ * Whether the store has lost commits: its record is older than the one that this node knows, or its
+ * row is missing. A deleted entity would still have a tombstone row.
  */
 function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {
   if (found === null) return true;

@@ -68,8 +68,8 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
 }
 
 /**
- * Unlike `isPlain`, this accepts an instance of a user's class. It refuses a `Map`, a promise or
- * `URLSearchParams`, which would pass as a filter without conditions.
+ * Whether the value is an ordinary object, which may be an instance of a user's class. A `Map`, a
+ * promise or `URLSearchParams` is not: it would pass as a filter without conditions.
  */
 function isOrdinaryObject(value: unknown): boolean {
   return Object.prototype.toString.call(value) === '[object Object]';

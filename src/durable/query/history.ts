@@ -57,7 +57,7 @@ export async function historyRows(
     ...checkHistoryPage(page),
     // Filter out expired rows, because the store deletes them only once a minute.
     since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
-    // Leave half of the message size for the frame around the rows.
+    // Use at most half of the maximum message size for the rows, which leaves room for the frame.
     maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),
   });
   return rows.map(({ body }) => body);

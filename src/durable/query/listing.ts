@@ -19,7 +19,7 @@ import { valueIn } from './stored-states.ts';
 
 export interface ListHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes' | 'clock'> {
   readonly kind: EntityKind;
-  /** Maximum size of a message. */
+  /** The maximum size of a message between nodes, in bytes. */
   readonly maxBytes: number;
 }
 
@@ -29,7 +29,7 @@ export interface ListedItem {
   readonly revision: number;
 }
 
-/** As much of a page as one message holds. */
+/** The part of a page of `list` that fits into one message between nodes. */
 export interface PagePart {
   readonly items: readonly ListedItem[];
   /** The key after which to continue; null at the end of the list. */
@@ -61,7 +61,10 @@ export async function countEntities(host: ListHost, args: unknown): Promise<numb
 interface Shared {
   readonly shapes: Signatures;
   open: number;
-  /** Serializes page loads, so that they do not crowd out the store reads that asks need. */
+  /**
+   * The last pending load of a page. Loads run one at a time, so that they do not crowd out the
+   * store reads that asks need.
+   */
   loading: Promise<unknown>;
 }
 
@@ -169,7 +172,11 @@ class Listing {
   }
 }
 
-/** @throws EntityError `too_large` */
+/**
+ * Builds the list item for a record.
+ *
+ * @throws EntityError `too_large` if the item does not fit in a message
+ */
 function itemOf(record: Loaded, host: ListHost): ListedItem {
   const { key, columns } = record;
   const state = stateOf(record, host);
@@ -190,7 +197,8 @@ function fits(item: ListedItem, { form, maxBytes }: ListHost): boolean {
 }
 
 /**
- * The state to list. An unreadable record falls back to its columns, and does not fail the page.
+ * The entity's state as `list` returns it. For an unreadable record it is built from the row's
+ * columns, so that one such record does not fail the page.
  */
 export function stateOf(
   { body, columns }: Omit<Loaded, 'key'>,

@@ -5,7 +5,8 @@ import { checkFilter } from './filter.ts';
 import type { ListedItem, PagePart } from './listing.ts';
 
 /**
- * A page is short only at the end of the list.
+ * Requests parts until the page is full. The page is shorter than `limit` only at the end of the
+ * list.
  *
  * @throws EntityError, InvalidEntityOptionError
  */
@@ -23,7 +24,8 @@ export async function wholePage(
       if (part.next === null) break;
       after = part.next;
     } catch (error) {
-      // Retry with fewer items: a migration may enlarge records, or our size limit may be lower.
+      // Retry with fewer items if the reply was too large. A migration may have enlarged the
+      // records, or this node's message limit may be lower than the sender's.
       if (!EntityError.is(error) || error.reason !== 'too_large' || wanted === 1) throw error;
       most = Math.ceil(wanted / 4);
     }

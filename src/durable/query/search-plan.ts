@@ -1,7 +1,7 @@
 /**
- * Chooses the index for a search. Statistics cannot show whether a state or value is rare, so the
- * indexes are tried round-robin, with a growing row budget, until one scan completes. This costs a
- * small multiple of the best choice.
+ * Chooses the index for a search. The database's statistics cannot show whether a state or value is
+ * rare. So the indexes are tried in turn, each with a growing budget of rows, until one scan
+ * completes. This costs a small multiple of what the best index alone would.
  */
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -44,7 +44,8 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // A field index has the same order as the key index and fewer rows, so it always wins.
+  // Try the key index only without a field filter. A field's index has the same order and fewer
+  // rows, so it is always faster.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

@@ -31,7 +31,7 @@ export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'old
   readonly ifUntraceable: 'refuse' | 'load';
 }
 
-/** The version and format with which records may have been written. */
+/** A combination of machine version and storage format that stored records may have. */
 type Writer = Omit<StateGroup, 'state'>;
 
 /** The selection for a filter of `list` or `count`. @throws InvalidEntityOptionError */
@@ -55,7 +55,8 @@ export class Selection {
   }
 
   /**
-   * The conditions for the store, which admit every entity that `takes` may accept.
+   * The filter conditions that the store can evaluate. They let through every entity that `takes`
+   * may accept.
    *
    * @throws EntityError, StoreError
    */
@@ -75,7 +76,8 @@ export class Selection {
       if (others.length === writers.length) skippedStates.push(state);
       else skippedSorts.push(...others.map(stateGroupId));
     }
-    // A state entered exactly `olderThanMs` ago matches. No timestamp is negative.
+    // Add 1, so that a state entered exactly `olderThanMs` ago matches. Clamp at 0, since no stored
+    // time is negative.
     const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
     return { kind: name, skippedStates, skippedSorts, fields, status, before };
   }
@@ -87,13 +89,21 @@ export class Selection {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
 
-  /** Whether `takes` must be given the state that the migration of the record results in. */
+  /**
+   * Whether records of this version must be loaded and migrated, so that `takes` can test the
+   * migrated state.
+   */
   needsMigration(version: number): boolean {
     const { isWanted, ifUntraceable } = this.#criteria;
     return isWanted !== null && ifUntraceable === 'load' && this.#stateFault(version) !== null;
   }
 
-  /** Tests what the store cannot: the state, and the status of format 1. @throws EntityError */
+  /**
+   * Whether the entities of this group match the parts of the filter that the store cannot test:
+   * the state, and the status of records of storage format 1.
+   *
+   * @throws EntityError
+   */
   takes(group: StateGroup): boolean {
     if (!this.#needsState(group.isOld)) return true;
     const text = stateGroupId(group);
@@ -108,12 +118,14 @@ export class Selection {
     if (fields.length === 0 && !this.#needsState(true)) return [];
     const stored = () => shapes.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
-    // A record of any other version cannot be migrated, so it keeps the name of its state.
+    // Consider only versions that have a migration. A record of any other version cannot be
+    // migrated, so it is matched under its stored state name.
     const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // No state can be skipped while untraceable records exist, so it pays to find out if they do.
+    // Find out which versions are really stored. While any record needs a migration by function,
+    // the store cannot skip a single state, so it is worth checking that none does.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;

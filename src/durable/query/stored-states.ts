@@ -8,7 +8,10 @@ import { IncompatibilityError } from '../executor/migration/incompatibilities.ts
 import { migratedState, type Stage, stagesOf } from '../executor/migration/migrations.ts';
 import { chartOf, pathString } from '../executor/migration/reconcile-states.ts';
 
-/** What is needed to interpret stored states. Without a machine they count as they are stored. */
+/**
+ * The parts of a kind that are needed to interpret stored states. Without a machine, state names
+ * are taken as they are stored.
+ */
 export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migrations'> {
   readonly machine: { readonly source: AnyActorLogic } | null;
 }
@@ -21,14 +24,17 @@ export interface Position {
   readonly isFinal: boolean;
 }
 
-/** The states that `in` may name. */
+/** The paths of all states that the filter `in` may name. */
 export function statePathsOf({ machine: { source } }: EntityKind): readonly string[] {
   if (!isMachine(source)) return [];
   const nodes = statesOf(coreOf(source).root).map(([, node]) => node);
   return nodes.filter(({ parent, type }) => parent && type !== 'history').map(pathString);
 }
 
-/** Why state names of that version cannot be mapped without loading records; null if they can. */
+/**
+ * Why the stored state names of `version` cannot be mapped to current ones without loading each
+ * record. Null if they can.
+ */
 export function traceFault(kind: StateSource, version: number): string | null {
   if (kind.machine === null || !isMachine(kind.machine.source)) return null;
   try {
@@ -46,7 +52,10 @@ export function isCut(state: string): boolean {
   return state.length === Math.floor(DURABLE.maxStateBytes / 3) && valueIn(state) === state;
 }
 
-/** Nested and parallel states are stored as JSON. A truncated state stays a string. */
+/**
+ * Parses the `state` column into a state value. Nested and parallel states are stored as JSON. A
+ * truncated state cannot be parsed, and stays a string.
+ */
 export function valueIn(state: string): StateValue {
   try {
     return state.startsWith('{') ? JSON.parse(state) : state;

@@ -52,7 +52,10 @@ export interface RouterHost {
   /** Reports a failed `send` as a dead letter. */
   dead(entity: string, event: unknown, error: unknown): void;
   readonly post: EntityRouter['post'];
-  /** The error for a request that would wait in vain for the node to start. */
+  /**
+   * The error for a request that would wait in vain for the node to start, because the application
+   * runs the `Cluster` of another copy of this package. Otherwise null.
+   */
   idleCopyError(): Error | null;
 }
 
@@ -63,7 +66,7 @@ export class Router implements EntityRouter {
   readonly clock: Clock;
   readonly random: Random;
   readonly followers: Followers;
-  /** Null while the node does not run. */
+  /** The connection to other nodes. Null while this node is not running. */
   mesh: EntityMesh | null = null;
   suspect: object | null = null;
   readonly #host: RouterHost;

@@ -8,7 +8,7 @@ export interface Dialect {
   number(value: number): string;
   isAmong(expression: string, texts: readonly string[]): string;
   contains(expression: string, text: string): string;
-  /** The value of a field in the row `e`. */
+  /** SQL for the value of an indexed field in the entity row `e`. */
   field(name: string): string;
   /** Selects the rows `e` of `chartmesh_entity` that meet the condition, using the given index. */
   entities(index: Exclude<IndexName, object>, condition: string): string;
@@ -56,7 +56,8 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
       group by 1, 2, 3`;
   }
   const key = typeof along === 'object' ? 'f.key' : 'e.key';
-  // Ordering by an expression keeps the query planner from choosing the primary key.
+  // Ordering by an expression keeps the query planner from scanning the primary key instead of the
+  // chosen index.
   const order = isWhole(along) ? `${key} || ''` : key;
   return `select e.key, length(e.body) as bytes from ${rows}
     order by ${order} limit ${to.number(limit)}`;
@@ -65,7 +66,7 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
 /** SQL for the rows of a `SinceSearch`. */
 export function oldest(search: SinceSearch, to: Dialect): string {
   const { kind, skippedStates, status, text, after, limit } = search;
-  // Skipped states are left out when the states are listed, and need no condition here.
+  // Leave out the condition on skipped states, because `wantedStates` below already excludes them.
   const all = [ofKind('e', kind, to), ...conditions({ ...search, skippedStates: [] }, to)];
   if (text !== '') all.push(to.contains('e.key', text));
   if (after) all.push(`(e.since, e.key) > (${to.number(after.since)}, ${to.text(after.key)})`);
@@ -89,7 +90,10 @@ export function signaturesIn(
     from ${to.entities('keys', range)} and e.body is not null group by 1`;
 }
 
-/** SQL condition: the writer of note `f` has no active lease and no shard, so it cannot write. */
+/**
+ * SQL condition: the lease that wrote the signature note `f` has ended and owns no shard, so it
+ * cannot write again.
+ */
 export function isGone(cluster: string): string {
   return `(f.key not in (
     select cast(life as text) from chartmesh_life where cluster = ${cluster} and not gone

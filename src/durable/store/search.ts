@@ -20,13 +20,13 @@ interface Columns {
   readonly fields?: Fields | undefined;
 }
 
-/** A row of chartmesh_field. */
+/** One indexed value of an entity, as a row of the table `chartmesh_field`. */
 export interface FieldValue {
   readonly field: string;
   readonly value: string;
 }
 
-/** What a write changes in chartmesh_field. */
+/** The indexed values that a write removes from and adds to the table `chartmesh_field`. */
 export interface FieldChanges {
   readonly removed: readonly FieldValue[];
   readonly added: readonly FieldValue[];
@@ -48,8 +48,8 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 }
 
 /**
- * The filters of a search. States are selected by exclusion, so an entity is still found if it
- * enters a state that no entity was in when the node listed the states.
+ * The filters of a search. They list the states to exclude, not those to include. So an entity is
+ * still found if it enters a state that no entity was in when the node listed the states.
  */
 export interface Conditions {
   readonly kind: string;
@@ -59,7 +59,10 @@ export interface Conditions {
    */
   readonly skippedSorts: readonly string[];
   readonly fields: readonly FieldValue[];
-  /** Null matches any status. A format 1 record that has not halted matches `active` and `done`. */
+  /**
+   * Only entities with this status; null for any. A record of storage format 1 has no status, and
+   * matches both `active` and `done` unless it has halted.
+   */
   readonly status: 'active' | 'done' | 'halted' | null;
   /**
    * Only entities that entered their state before this wall-clock time in whole ms; null for all.
@@ -145,11 +148,13 @@ export interface SignatureNote {
 
 export interface SignatureNotes {
   /**
-   * `isGone` is true if the writer's lease has ended and owns no shard, so it cannot write again.
+   * The stored notes. `isGone` is true if the writer's lease has ended and owns no shard, so that
+   * it cannot write again.
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
-   * True if some shard is unmarked. A format 1 node could own it, and would write without notes.
+   * True if a node of storage format 1 may still own a shard of the kind. Such a node writes
+   * records without notes, so the notes may be incomplete.
    */
   readonly isOpen: boolean;
 }
@@ -167,12 +172,12 @@ export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields
 }
 
 export interface Searches {
-  /** The rows of one call come from one snapshot. */
+  /** Runs one search. All rows of one call come from one snapshot. */
   find(search: Search | SinceSearch): Promise<Found>;
   /** Reads the schema signatures of at most `steps` records that follow the key `after`. */
   scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan>;
   shapes(kind: string): Promise<SignatureNotes>;
-  /** Changes the notes in one transaction. No note may be in both lists. */
+  /** Adds and removes signature notes in one transaction. No note may be in both lists. */
   noteShapes(
     kind: string,
     added: readonly SignatureNote[],

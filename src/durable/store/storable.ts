@@ -26,7 +26,10 @@ import type { Search, SinceSearch } from './search.ts';
 const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
 const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
 const MAX_INT32 = 2_147_483_647;
-/** One byte more than a key, because callers add a prefix to the user's idempotency key. */
+/**
+ * The maximum size of a request id. It is one byte more than that of a key, because the id is the
+ * user's idempotency key with the prefix `=`.
+ */
 const maxIdBytes = maxKeyBytes + 1;
 
 /** The state of a tombstone: a deleted entity without a body. PostgreSQL has an index on these. */
@@ -41,7 +44,11 @@ export function keyFault(value: unknown): string | null {
   return `${rule}, got ${preview(value)}${advice}`;
 }
 
-/** PostgreSQL accepts neither NUL nor a lone surrogate. @throws UnstorableTextError */
+/**
+ * Throws if the string is too long, or holds NUL or a lone surrogate, which PostgreSQL refuses.
+ *
+ * @throws UnstorableTextError
+ */
 function checkString(field: string, text: string, maxBytes = Number.POSITIVE_INFINITY): void {
   if (text.includes('\0')) throw new UnstorableTextError(field, text, 'holds a NUL');
   if (!text.isWellFormed()) {
@@ -121,7 +128,11 @@ export function checkPositions(kind: string, positions: readonly InboxPosition[]
   for (const { key } of positions) checkString('key', key, maxKeyBytes);
 }
 
-/** `store` names the store in errors. @throws UnstorableTextError, StoreError */
+/**
+ * Validates a batch that is relayed from another store. `store` names this store in errors.
+ *
+ * @throws UnstorableTextError, StoreError
+ */
 export function checkBatch(kind: string, source: string, batch: RelayBatch, store: string): void {
   checkKind(kind);
   checkNonEmpty('id of a store', source, maxKindBytes);
@@ -133,7 +144,11 @@ export function checkBatch(kind: string, source: string, batch: RelayBatch, stor
   }
 }
 
-/** `store` names the store in errors. @throws UnstorableTextError, StoreError */
+/**
+ * Validates a posted message. `store` names the store in errors.
+ *
+ * @throws UnstorableTextError, StoreError
+ */
 export function checkPosted(row: PostedRow, store: string): void {
   checkKind(row.kind);
   checkMessage(row, store);

@@ -27,16 +27,19 @@ export interface Incompatibility {
   readonly name: string;
   /** The message about one entity, used in its error. */
   readonly ofOne: string;
-  /** The message about many entities. It follows their count and state, and starts with a verb. */
+  /**
+   * The message about many entities. It starts with a verb, because a report puts their count and
+   * state before it.
+   */
   readonly ofMany: string;
   /** The remedy, in prose. */
   readonly advice?: string;
-  /** The code to add to a migration as a fix. */
+  /** The code that the user should add to a migration to fix this. */
   readonly part?: string;
   /** The path of the affected state. */
   readonly state?: string | null;
   readonly cause?: unknown;
-  /** Loading the entity reports this incompatibility, although nothing is dropped. */
+  /** If true, loading the entity warns about this, although its `reason` is not `dropped`. */
   readonly isTold?: boolean;
 }
 
@@ -60,7 +63,10 @@ export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
   return !GOING_ON.includes(reason);
 }
 
-/** The entry of `migrate` in which a fix belongs. `isNew`: the entry has to be created. */
+/**
+ * The entry of the option `migrate` in which a fix belongs. `isNew` is true if the user has to
+ * create that entry.
+ */
 export interface Entry {
   readonly version: number;
   readonly isNew: boolean;
@@ -107,7 +113,10 @@ export function noMigration(stored: number, present: number, from: number): Inco
   };
 }
 
-/** `what` completes the sentence "the migration from version 1 ...". */
+/**
+ * A migration function has failed. `what` completes the sentence "the migration from version 1
+ * ...".
+ */
 export function failedMigration(from: number, what: string, cause?: unknown): Incompatibility {
   const failure = `the migration from version ${from} ${what}`;
   return {
@@ -143,7 +152,10 @@ export function unreadableBytes(cause: unknown): Incompatibility {
   };
 }
 
-/** `before` is the path that the last migration received, and would have to list in `states`. */
+/**
+ * The record has a state that the machine lacks. `before` is its path as the last migration
+ * received it, which that migration would have to list in `states`.
+ */
 export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
     reason: 'unknown_state',
@@ -216,7 +228,10 @@ export function unknownInvocation(src: string, id: string, state: string | null)
 const whichOf = (id: string, state: string, rival: string) =>
   `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
-/** The `invoke` in `state` would get the result, but the stored input matches `candidate`. */
+/**
+ * The result of a running invocation would go to the `invoke` in `state`, but its stored input
+ * matches the `invoke` in the state `rival`.
+ */
 export function movedInvocation(
   src: string,
   id: string,
@@ -252,7 +267,10 @@ export function rivalInvocation(
 
 const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
 
-/** The state has more or fewer invokes of the actor than the record has children. */
+/**
+ * The state has several invokes of one actor, and their number differs from that of the stored
+ * children, so they cannot be matched.
+ */
 export function unknownTwin(src: string, id: string, state: string): Incompatibility {
   return {
     reason: 'unknown_actor',
@@ -311,7 +329,10 @@ export function droppedDelay(name: string, state: string | null): Incompatibilit
   };
 }
 
-/** For a delayed `raise` or `sendTo`. Only a warning: the machine may never have handled it. */
+/**
+ * No state handles a delayed `raise` or `sendTo`. This is only a warning, since the old machine may
+ * not have handled it either.
+ */
 export function untakenEvent(type: string): Incompatibility {
   return {
     reason: 'dropped',
@@ -358,7 +379,10 @@ export function forgottenWork(
   };
 }
 
-/** `stored` includes the path to the action's machine; `name` does not. */
+/**
+ * The record has a pending action that the machine lacks. `stored` is its full name, with the path
+ * to its machine; `name` is the name without that path.
+ */
 export function unknownAction(stored: string, name: string): Incompatibility {
   return {
     reason: 'unknown_action',
@@ -369,7 +393,10 @@ export function unknownAction(stored: string, name: string): Incompatibility {
   };
 }
 
-/** The state has inline actions like the stored one, and any of them may be another action. */
+/**
+ * A pending inline action cannot be identified: its state has several similar ones, or code that
+ * may belong to another action.
+ */
 export function ambiguousAction(stored: string, name: string): Incompatibility {
   return {
     ...unknownAction(stored, name),

@@ -13,7 +13,10 @@ export type StatePath<TMachine> = TMachine extends AnyStateMachine
   ? PathsBelow<StateSchemaFrom<TMachine>>
   : never;
 
-/** Falls back to `string` for a machine without `setup`, whose states XState's types omit. */
+/**
+ * The paths of the states below `TState`. It falls back to `string` for a machine without `setup`,
+ * whose states XState's types omit.
+ */
 type PathsBelow<TState> = 0 extends 1 & TState
   ? string
   : TState extends { readonly states: infer TInner }
@@ -40,11 +43,20 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
  * Migrates from one version to the next. It runs no actions, and keeps whatever it does not name.
  */
 export interface Migration<TMachine = AnyStateMachine> {
-  /** Maps old paths to new paths. Child states, history states, delays and invocations follow. */
+  /**
+   * Maps old state paths to new ones. A state's children, history, delays and invocations move with
+   * it.
+   */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
-  /** Maps old names in `setup` to new names; null drops the work. Running work keeps its key. */
+  /**
+   * Maps the old names of actors in `setup` to new names. Null drops the actor's work. Running work
+   * keeps its idempotency key.
+   */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
-  /** Maps old names in `setup`, or old numbers, to new names; null drops. Deadlines are kept. */
+  /**
+   * Maps the old names of delays in `setup`, or old durations in ms, to new names. Null drops the
+   * delay. A running delay keeps its deadline.
+   */
   readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
   /** Converts the context. Annotate `old` with the type of the old context. */
   readonly context?: (old: never) => Context<TMachine>;
@@ -60,7 +72,10 @@ export interface Migration<TMachine = AnyStateMachine> {
       ? TName
       : never]?: Migration<Actors<TMachine>[TName]>;
   };
-  /** New `after` and `invoke` entries to start now for entities that are already in their state. */
+  /**
+   * Names the new `after` delays and `invoke` actors to start for entities that are already in
+   * their state. Otherwise they start only when an entity enters it.
+   */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
     readonly actors?: readonly ActorName<TMachine>[];
@@ -81,7 +96,10 @@ export interface UntypedMigration {
 /** The state that a migration function receives. */
 export interface OldState {
   readonly value: unknown;
-  /** With `fromTransition` logic this is the whole state, which need not be an object. */
+  /**
+   * The stored context. For `fromTransition` logic this is the whole state, which need not be an
+   * object.
+   */
   readonly context: Readonly<Record<string, unknown>>;
 }
 
@@ -90,7 +108,10 @@ export interface MigratedState {
   readonly context: unknown;
 }
 
-/** For changes that renaming cannot express, such as a state that depends on the context. */
+/**
+ * A migration as a function, for changes that renaming cannot express, such as a state that depends
+ * on the context.
+ */
 export type MigrationFunction = (old: OldState) => MigratedState;
 
 /**
@@ -100,15 +121,17 @@ export type MigrationFunction = (old: OldState) => MigratedState;
  */
 export type Migrations = Readonly<Record<number, UntypedMigration | MigrationFunction>>;
 
-/** `Migrations` in which the two entries that lead to the machine are typed by it. */
+/**
+ * Like `Migrations`, but the entries for the versions just below and above `TVersion` are
+ * type-checked against the machine.
+ */
 export type MigrationsTo<TMachine, TVersion extends number> = {
   readonly [TFrom in Beside<TVersion>]?: Migration<TMachine> | MigrationFunction;
 } & Migrations;
 
 /**
- * `N - 1
- *
- * N + 1`. The compiler counts with tuple lengths, which works up to about 500.
+ * The union of `N - 1` and `N + 1`. The compiler counts with tuple lengths, which works up to about
+ * 500.
  */
 type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
   ? never
@@ -136,7 +159,10 @@ export function checkMigrations(migrate: unknown): void {
 
 const PARTS = ['states', 'actors', 'delays', 'context', 'inputs', 'children', 'start'];
 
-/** `outer` stops the recursion: the migration of a self-spawning machine may be its own child. */
+/**
+ * Validates one migration and those of its children. `outer` lists the enclosing migrations, and
+ * stops the recursion: a machine that spawns itself may list its migration as its own child.
+ */
 function checkMigration(migration: unknown, place: string, outer: readonly unknown[]): void {
   if (outer.includes(migration)) return;
   const parts = tableAt(place, migration, PARTS);
@@ -172,7 +198,10 @@ function tableAt(place: string, value: unknown, known?: readonly string[]): Tabl
   return value;
 }
 
-/** Checks the tag, since a `Map` or a promise would otherwise pass as an empty object. */
+/**
+ * Whether the value is an ordinary object or a module. A `Map` or a promise is refused, since it
+ * would pass as an empty object.
+ */
 function isTable(value: unknown): value is Table {
   return ['[object Object]', '[object Module]'].includes(Object.prototype.toString.call(value));
 }

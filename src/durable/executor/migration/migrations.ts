@@ -13,7 +13,11 @@ export interface Stage {
   readonly change: MigrationFunction | null;
 }
 
-/** @throws IncompatibilityError when a migration is missing */
+/**
+ * The migrations that lead from the `stored` version to the `present` one, in order.
+ *
+ * @throws IncompatibilityError when a migration is missing
+ */
 export function stagesOf(migrations: Migrations, stored: number, present: number): Stage[] {
   const stages: Stage[] = [];
   for (let from = stored; from !== present; from += Math.sign(present - stored)) {
@@ -30,7 +34,7 @@ export function own<T>(table: Readonly<Record<string, T>> | undefined, key: stri
   return table && Object.hasOwn(table, key) ? table[key] : undefined;
 }
 
-/** The name of an actor or a delay after the stages; null when one of them drops it. */
+/** The name of an actor or a delay after all migration stages; null if one of them drops it. */
 export function renamed(part: 'actors' | 'delays', name: string, stages: readonly Stage[]) {
   let present: string | null = name;
   for (const { names } of stages) {
@@ -41,7 +45,7 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
   return present;
 }
 
-/** The current names of the actors or delays that the stages start. */
+/** The current names of the actors or delays that the migrations list under `start`. */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
     (names.start?.[part] ?? []).flatMap((name) => renamed(part, name, stages.slice(at + 1)) ?? []),
@@ -51,7 +55,10 @@ export function started(part: 'actors' | 'delays', stages: readonly Stage[]): re
 /** The keys from the root of a machine to a state. */
 export type Path = readonly string[];
 
-/** Migrates a state path. The longest matching prefix in `states` wins, and descendants follow. */
+/**
+ * Migrates a state path. The longest prefix that `states` lists is replaced, so descendants move
+ * with their ancestor.
+ */
 export function movedPath(path: Path, { states }: UntypedMigration): Path {
   for (let length = states ? path.length : 0; length > 0; length -= 1) {
     const target = own(states, path.slice(0, length).join('.'));
@@ -63,11 +70,15 @@ export function movedPath(path: Path, { states }: UntypedMigration): Path {
 /** An active state without active child states. */
 export interface Leaf {
   readonly path: Path;
-  /** The path before the last stage. */
+  /** The state's path before the last migration stage. */
   readonly before: Path;
 }
 
-/** @throws IncompatibilityError when a migration function fails */
+/**
+ * Applies the migrations to an actor's state value and context.
+ *
+ * @throws IncompatibilityError when a migration function fails
+ */
 export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
   let { value, context } = stored;
   let leaves = leavesOf(value);
@@ -95,7 +106,12 @@ export function migratedContext(context: unknown, stages: readonly Stage[]): unk
   return stages.reduce((old, { from, names }) => rewritten(from, names.context, old), context);
 }
 
-/** Returns the migrated child with its own stages; null if dropped. @throws IncompatibilityError */
+/**
+ * Applies the migrations to a stored child. Returns its new name and snapshot, with the stages for
+ * its own states, or null if a migration drops it.
+ *
+ * @throws IncompatibilityError
+ */
 export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
   let [src, snapshot] = [name, stored];
   const inner: Stage[] = [];
@@ -113,11 +129,11 @@ function rewritten(from: number, change: ((old: never) => unknown) | undefined, 
   if (change === undefined) return old;
   const next = guarded(from, old, () => change(old as never));
   if (next instanceof Promise) {
-    // An unhandled rejection would crash the process.
+    // The promise is refused below. Catch its rejection, which would otherwise crash the process.
     next.catch(() => {});
     throw new IncompatibilityError(failedMigration(from, 'has an async function'));
   }
-  // A forgotten `return` would erase the context of each entity.
+  // Refuse `undefined`: a forgotten `return` would erase the context of each entity.
   if (next === undefined && old !== undefined) {
     throw new IncompatibilityError(failedMigration(from, 'has a function that returns nothing'));
   }

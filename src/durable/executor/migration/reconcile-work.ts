@@ -28,13 +28,16 @@ import { chartOf, pathString, type Traced } from './reconcile-states.ts';
 
 /** What is known about one actor of an entity while it is reconciled. */
 export interface Scene {
-  /** Null for logic without states. */
+  /** The actor's current machine. Null for logic without states. */
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
   /** The stored leaf states. The current machine may have new states inside them. */
   readonly leaves: readonly Leaf[];
-  /** The states from `Chart.hiddenBeside`. Their stored work continues, but none is started. */
+  /**
+   * States that XState may have entered although the stored value omits them (see
+   * `Chart.hiddenBeside`). Their stored work continues, but no new work is started in them.
+   */
   readonly hidden: readonly StateNode[];
   /** The actor's context after the migrations. */
   readonly context: unknown;
@@ -42,14 +45,20 @@ export interface Scene {
   /** False for a finished actor, which waits for nothing and gets no new work. */
   readonly isActive: boolean;
   readonly removedWork: Policies['removedWork'];
-  /** A newer version wrote the record, and may be deployed again. */
+  /** True for a downgrade: a newer version wrote the record, and may be deployed again. */
   readonly isWayDown: boolean;
-  /** True for `check`. A normal load skips the search for ambiguities that would not halt it. */
+  /**
+   * True for `check`, which also searches for ambiguous invocations that would not halt the entity.
+   * A normal load skips that search.
+   */
   readonly reportsAmbiguities: boolean;
   tell(incompatibility: incompatibilities.Incompatibility): void;
 }
 
-/** Pairs stored work one-to-one with slots, which are the chart's `after` or `invoke` entries. */
+/**
+ * Pairs stored delays or children one-to-one with their places in the chart: its `after` or
+ * `invoke` entries.
+ */
 class Pairs<TWork, TPlace> {
   readonly placeOf = new Map<TWork, TPlace>();
   readonly free: Set<TPlace>;
@@ -62,7 +71,7 @@ class Pairs<TWork, TPlace> {
     if (!this.placeOf.has(work) && this.free.delete(place)) this.placeOf.set(work, place);
   }
 
-  /** Pairs each unpaired item with the free slot that suits it, if there is exactly one. */
+  /** Pairs each unpaired item with the free place that suits it, if there is exactly one. */
   pairSingle(all: readonly TWork[], suits: (work: TWork, place: TPlace) => boolean): void {
     for (const work of all) {
       if (this.placeOf.has(work)) continue;
@@ -97,7 +106,11 @@ interface FittedDelays {
   readonly starts: readonly After[];
 }
 
-/** `waiting` and `spent` are stored event types. `spent` is null if the record does not have it. */
+/**
+ * Matches an actor's stored delays to the `after` entries of its states. `waiting` has the event
+ * types of the pending delays, and `spent` those of the fired ones, or null if the record does not
+ * list them.
+ */
 export function reconcileDelays(
   scene: Scene,
   waiting: readonly string[],
@@ -117,7 +130,8 @@ export function reconcileDelays(
     const name = renamed('delays', delay, stages);
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };
-  // Types may repeat: XState restarts a delay when it enters its state without leaving it.
+  // Deduplicate the event types. They may repeat, because XState starts a delay again when it
+  // re-enters its state without leaving it.
   const [running, fired] = [[...new Set(waiting)].flatMap(read), [...new Set(spent)].flatMap(read)];
   const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
   pairs.pairSingle(
@@ -125,8 +139,8 @@ export function reconcileDelays(
     ({ name, state }, place) => name === place.name && state.node === place.node,
   );
   for (const place of hidden) pairs.free.delete(place);
-  // A remaining delay continues in another state that has a delay of the same name. The most
-  // similar paths are paired first, so that parallel states keep their own delays.
+  // A delay that is still unmatched continues in another state that has a delay of the same name.
+  // The most similar paths are paired first, so that parallel states keep their own delays.
   for (const delays of [running, fired]) {
     const ways = delays.flatMap((delay) =>
       [...pairs.free]
@@ -149,7 +163,8 @@ export function reconcileDelays(
     const place = pairs.placeOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
     if (place) types.set(delay.type, place.type);
-    // An unmatched `after` may be this delay under a new name, so halt rather than drop it.
+    // Halt if the policy says so, or if the chart has an unmatched `after`, which may be this delay
+    // under a new name. Otherwise drop the delay.
     else if (scene.removedWork === 'halts' || idle.length > 0) {
       tell(incompatibilities.unknownDelay(delay.name, delay.type, state));
     } else tell(incompatibilities.droppedDelay(delay.name, state));
@@ -168,7 +183,7 @@ export function reconcileDelays(
   return { types, spent: over.map(({ type }) => type), starts };
 }
 
-/** An `after` with several guarded transitions has one delay. */
+/** The delays of a state. An `after` with several guarded transitions counts as one delay. */
 function aftersOf(node: StateNode): readonly After[] {
   const names = new Map(node.after.map(({ eventType, delay }) => [eventType, String(delay)]));
   return [...names].map(([type, name]) => ({ name, type, node }));
@@ -210,7 +225,12 @@ export interface ReconciledChild {
   readonly stages: readonly Stage[];
 }
 
-/** @throws IncompatibilityError when a migration function fails */
+/**
+ * Matches an actor's stored children to the current chart. Returns them under their current names,
+ * with the invocations that a migration starts.
+ *
+ * @throws IncompatibilityError when a migration function fails
+ */
 export function reconcileChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
   const read = Object.entries(stored).flatMap(([id, child]) => readChild(scene, id, child) ?? []);
   const all = read.map((child) => tracedToRoot(scene, child, read));
@@ -245,7 +265,8 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
     place && { index: place.index, ...traceIn(scene, place.stateId) };
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
-  // Format 1 does not store `isInvoked`. Its children with custom ids count as spawned.
+  // Storage format 1 has no `isInvoked`, so infer it from the id that XState generates for an
+  // `invoke`. Children with custom ids then count as spawned.
   const machineIds = [scene.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -255,9 +276,9 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
 }
 
 /**
- * Assigns a child with an unknown state id to the root state, unless another state could own it.
- * Duplicate invokes are matched by their state, but at the root their ids contain only the machine
- * id, which may have changed.
+ * Assigns a child whose id names an unknown state to the root state, unless another state could own
+ * it. Several invokes of one actor are matched by their state. The id of an invoke at the root
+ * contains only the machine id, which a new version may have changed.
  */
 function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -270,9 +291,13 @@ function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Ch
   return isOfRoot ? { ...child, byId: { ...byId, node: root } } : child;
 }
 
-/** XState allows numeric ids, while a record uses them as string keys. */
+/**
+ * The id of an `invoke` as a string. XState allows numeric ids, but a record has them as string
+ * keys.
+ */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// An unknown id without a path may be the machine's previous id, and so matches the root state.
+// Whether a child's generated id points to this `invoke`. An unknown state id without a path may be
+// the machine's previous id, and so matches the root state.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, place: Invocation) =>
@@ -297,14 +322,15 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     const child = all.find((each) => !isTaken && isSame(each, place));
     if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
   }
-  // Running children are matched first.
+  // Match the remaining invoked children to invokes that have moved, starting with running ones.
   const movable = all
     .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
-  // The state may invoke another actor now. A running child continues with the old logic, which
-  // `setup` must still have. An ended child whose logic is gone may just have been renamed.
+  // Finally match by id alone, since the state may invoke another actor now. A running child then
+  // continues with the old logic, which `setup` must still have. An ended child whose logic is gone
+  // may just have been renamed.
   const keepsPlace = (child: Child) =>
     isRunning(child)
       ? child.byId === null || scene.removedWork === 'continues'
@@ -333,11 +359,13 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
 }
 
 /**
- * Reports a running child that may belong to another `invoke`. A new version may have split work
- * among states anywhere in the machine, so every other `invoke` of the same actor is a candidate
- * for the result. A slot that the application has declared, by its id or in a migration, is trusted
- * unless the stored input points to another candidate. Otherwise the input has to confirm the slot.
- * In an unchanged machine the ids match, so ordinary loads report nothing.
+ * Reports a running child that may belong to another `invoke` than the one it was paired with. A
+ * new version may have split work among states anywhere in the machine, so every other `invoke` of
+ * the same actor is a candidate.
+ *
+ * If the application has confirmed the pairing, by an id or in a migration, it is trusted unless
+ * the stored input points to another candidate. Otherwise the stored input has to confirm it. In an
+ * unchanged machine the ids match, so ordinary loads report nothing.
  */
 function reportAmbiguities(
   scene: Scene,
@@ -355,12 +383,13 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // A child stored without an input is no sign of a split: its invoke may have gained an input.
+  // Accept a child that is still in its place if its input matches, or if it has no stored input.
+  // In that case its `invoke` may simply have gained one.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.placeOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // `pairDuplicates` reports the invokes without ids in the stored state.
+  // Leave out other invokes without ids in the same state, since `pairDuplicates` reports those.
   const isTwin = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const rivals = all.filter((each) => !served.includes(each.definition) && !isTwin(each));
@@ -369,7 +398,9 @@ function reportAmbiguities(
   const fitsHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const rival = likely[0] ?? rivals[0];
   if (fitsHere || rival === undefined) return;
-  // An input function may return something else by now, and a matching id is authoritative.
+  // Halt only if the child has certainly moved, and otherwise just warn. For a child that is still
+  // in its place, only constant inputs prove that: an input function may return something else by
+  // now. An explicit id that matches always wins.
   const isSure = hasStayed
     ? scene.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -382,7 +413,7 @@ function reportAmbiguities(
   scene.tell(incompatibility(src, id, pathString(node), pathString(rival.node)));
 }
 
-/** Whether the last migration maps one of this actor's stored states to the node. */
+/** Whether the last migration maps one of this actor's stored states to the state `node`. */
 function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
   return Object.entries(stages.at(-1)?.names.states ?? {}).some(
     ([from, to]) =>
@@ -391,7 +422,10 @@ function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
   );
 }
 
-/** Pairs duplicates (invokes of one actor in one state, without ids) by input and order. */
+/**
+ * Pairs the children of a state that invokes one actor several times without ids. They are matched
+ * by their inputs and their order.
+ */
 function pairDuplicates(
   scene: Scene,
   all: readonly Child[],
@@ -410,7 +444,8 @@ function pairDuplicates(
     if (matching) pairInOrder(twins, matching, pairs);
     const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
     if (!scene.isActive || !matters || matching?.length === 1) continue;
-    // Without a version change, the counts may differ merely because of `stopChild`.
+    // Halt over different counts only if the version has changed. Otherwise they may differ merely
+    // because the machine has used `stopChild`.
     const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
     const incompatibility = isChanged
       ? incompatibilities.unknownTwin
@@ -419,7 +454,10 @@ function pairDuplicates(
   }
 }
 
-/** A constant input takes precedence over the order, which a new version may have changed. */
+/**
+ * Pairs children with invokes of the same actor in order. A matching constant input takes
+ * precedence over the order, which a new version may have changed.
+ */
 function pairInOrder(
   twins: readonly Child[],
   places: readonly Invocation[],
@@ -430,7 +468,8 @@ function pairInOrder(
     const place = places[at];
     if (place && suits(twin, place)) pairs.pair(twin, place);
   }
-  // If the old slot's input is a function, an equal input elsewhere may be a coincidence.
+  // Move a child only if its old place has a different constant input. If that input is a function,
+  // an equal input elsewhere may be a coincidence.
   const moved = twins.filter((twin, at) => places[at] && suits(twin, places[at]) === false);
   pairs.pairSingle(moved, (twin, place) => places.includes(place) && suits(twin, place) === true);
   const free = places.filter((place) => pairs.free.has(place));
@@ -454,7 +493,10 @@ function logicOf({ machine }: Scene, src: string): AnyActorLogic | undefined {
 
 const isRunning = ({ snapshot }: Child) => snapshot.status === 'active';
 
-/** Null for a child that is incompatible, or that has ended and is no longer needed. */
+/**
+ * Returns a stored child under its current id, name and logic. Null for a child that is
+ * incompatible, or that has ended and is no longer needed.
+ */
 function reconcileChild(
   scene: Scene,
   child: Child,
@@ -482,7 +524,8 @@ function reconcileChild(
       systemId: definition.systemId,
       syncSnapshot: definition.onSnapshot !== undefined,
     };
-    // XState would register an ended child's `systemId`, which another actor may have by now.
+    // Drop the `systemId` of an ended child. XState would register it, although another actor may
+    // have it by now.
     const ended = !isRunning(child) && { systemId: undefined };
     const fitted = { ...stored, ...listening, ...ended, src, snapshot };
     return { storedId: id, id: place ? idAt(place) : id, child: fitted, logic, stages };
@@ -490,9 +533,12 @@ function reconcileChild(
   return null;
 }
 
-/** Compares the type of logic: machines have states, code a key, and `fromTransition` neither. */
+/**
+ * Whether the stored snapshot is of the same type of logic. A machine has a state value, invoked
+ * code has a `key`, and `fromTransition` logic has neither.
+ */
 function isSameSort(snapshot: StoredActor, logic: AnyActorLogic): boolean {
-  // An actor that failed at its start has only an error, so its type is unknown.
+  // Accept an actor that failed at its start. It has only an error, so its type is unknown.
   if (snapshot.status === 'error' && snapshot.value === undefined) return true;
   if (isMachine(logic)) return snapshot.value !== undefined;
   return snapshot.value === undefined && 'key' in snapshot === (logic.start !== undefined);

@@ -1,8 +1,8 @@
 /**
  * Migrates a record, and reconciles all its parts with the current machine. Loading an entity,
  * `check` and `migrateAll` all call `reconcileRecord`, so they cannot disagree. The only
- * application code that runs is migration functions, and input functions where invokes could be
- * confused.
+ * application code that runs is that of migrations, and of input functions where they are needed to
+ * tell invokes apart.
  */
 
 import type { AnyActorLogic } from 'xstate';
@@ -69,15 +69,19 @@ export interface Start {
 }
 
 export interface Reconciliation {
-  /** The record with current names. After a halting incompatibility it is only fit for display. */
+  /**
+   * The record with current names. If an incompatibility halts the entity, it may only be
+   * displayed.
+   */
   readonly record: EntityRecord;
   readonly misfits: readonly Placed[];
   readonly starts: readonly Start[];
 }
 
 /**
- * `version` is the machine version that wrote the record. `reportsAmbiguities` also searches for
- * ambiguous invocations that would not halt the entity.
+ * Migrates a record, and matches it against the current machine. `version` is the machine version
+ * that wrote the record. With `reportsAmbiguities`, it also searches for ambiguous invocations that
+ * would not halt the entity.
  */
 export function reconcileRecord(
   record: EntityRecord,
@@ -107,11 +111,17 @@ interface Spot {
 interface FittedActor extends Spot {
   /** Maps the stored event type of each `after` to its current type. */
   readonly types: ReadonlyMap<string, string>;
-  /** Null if the chart does not show which events the actor handles. */
+  /**
+   * The actor's chart, for checking its delayed events. Null if the chart does not show which
+   * events the actor handles.
+   */
   readonly chart: Chart | null;
 }
 
-/** Normalises a path. Earlier releases stored a child's id as a number if it was given as one. */
+/**
+ * Converts an actor path to a map key. Ids become strings, since earlier releases stored a numeric
+ * id as a number.
+ */
 const keyOf = (path: ActorPath) => (path.length === 0 ? '' : JSON.stringify(path.map(String)));
 
 class Reconciler {
@@ -119,7 +129,10 @@ class Reconciler {
   readonly #version: number;
   readonly #kind: ReconciledKind;
   readonly #reportsAmbiguities: boolean;
-  /** Deduplicated by message, since thousands of delayed events or children may have the same. */
+  /**
+   * The incompatibilities found so far. They are deduplicated by message, since thousands of
+   * delayed events or children may have the same one.
+   */
   readonly #misfits = new Map<string, Placed>();
   readonly #starts: Start[] = [];
   readonly #spent: SpentDelay[] = [];
@@ -196,8 +209,9 @@ class Reconciler {
     const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // A function migration can also leave work in states that it exits. That work must be reported
-    // as incompatible, so no state counts as hidden.
+    // Work in a state that the stored value omits is normally tolerated (see `hiddenBeside`). After
+    // a migration by function it is not: the function may have left that state, and its work must
+    // be reported as incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -232,7 +246,8 @@ class Reconciler {
     const delays = reconcileDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
     const { children, starts } = reconcileChildren(scene, stored.children ?? {});
     const { machine, nodes, isActive } = scene;
-    // Any event can trigger an `always` transition, so none counts as unhandled then.
+    // Check for unhandled delayed events only where the chart shows what is handled. It does not if
+    // `transition` is wrapped, or with an `always` transition, which any event can trigger.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
     const chart = isActive && isPlain ? chartOf(machine) : null;
     this.#actors.set(key, { ...spot, types: delays.types, chart });
@@ -260,7 +275,10 @@ class Reconciler {
     return this.#actors.get(keyOf(stored))?.path ?? null;
   }
 
-  /** A delayed event is dropped together with its sender or its receiver. */
+  /**
+   * Returns a delayed event under its current names. It is dropped if its sender or its receiver
+   * was.
+   */
   #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
     const sender = this.#actors.get(keyOf(delay.from));
     const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
@@ -289,7 +307,10 @@ class Reconciler {
     return { ...effect, name, ...(signature && { signature }), context, at: actor?.path ?? null };
   }
 
-  /** The current action. Null if a migration drops its actor, or if it is gone or ambiguous. */
+  /**
+   * Finds a stored action in the current machine. Null if a migration drops its actor, or if the
+   * action is gone or ambiguous.
+   */
   #matchOf(
     { name: stored, signature }: StoredAction,
     stages: readonly Stage[],

@@ -1,4 +1,7 @@
-/** Implements `Searches` on the rows in memory, including the equivalent of `chartmesh_field`. */
+/**
+ * Implements `Searches` on the rows in memory. It also keeps the field index, which the databases
+ * store in the table `chartmesh_field`.
+ */
 
 import { byAge, compareStrings } from '../comparators.ts';
 import type { LeaseId, ShardRow, WriteRequest } from '../entity-store.ts';
@@ -20,7 +23,10 @@ import {
 import type { Row } from './row.ts';
 
 export interface SearchedTables {
-  /** Includes tombstones, because they count towards `steps` in a database, too. */
+  /**
+   * The rows of a kind. Tombstones are included, because a database also counts them against a
+   * search's limit of `steps`.
+   */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
   shardsOf(kind: string): readonly Pick<ShardRow, 'life' | 'isMarked'>[];

@@ -20,7 +20,10 @@ type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[
 /** The `order by` column that makes the planner use each index; `statement.ts` explains why. */
 const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
 
-/** `offset 0` is an optimization fence: outer conditions cannot change the subquery's index. */
+/**
+ * Builds a subquery that scans the given index. `offset 0` is an optimization fence: it keeps outer
+ * conditions from making the planner choose another index.
+ */
 const along = (index: keyof typeof ORDERS, condition: string) =>
   `(select * from chartmesh_entity e where ${condition} order by ${ORDERS[index]} offset 0) e`;
 

@@ -50,7 +50,10 @@ export class SqliteHistory {
     this.#statements.run(ADD, { kind, key, born, seq, at, body: blobOf(body) });
   }
 
-  /** Reads the sizes first, so that bodies beyond the byte limit are never loaded. */
+  /**
+   * Reads a page of history. It reads the row sizes first, so that bodies beyond the byte limit are
+   * never loaded.
+   */
   read({ kind, key, after, since, limit, maxBytes }: HistoryQuery): readonly HistoryRow[] {
     const values = { kind, key, after, since, limit };
     const sizes = this.#statements.all<{ bytes: number }>(SIZES, values);

@@ -144,6 +144,11 @@ const SUMMARIES: Readonly<Record<string, Summary>> = {
     goal: 'steps that are called twice',
     figure: 'steps that called it more than once',
   },
+  'entities-limits': {
+    about: '5,000 calls for three tenants keep a limit for the whole cluster through kills',
+    goal: 'calls in any second',
+    figure: 'calls in any second',
+  },
   networks: {
     about: 'Hosts lose power, freeze, move; networks part, reset, lose and delay packets',
     goal: 'scenarios that fail',

@@ -571,6 +571,38 @@ export const STEPS = {
   maxSetBackMs: 604_800_000,
 } as const;
 
+/** Timing and limits of `limit()`, and of steps that wait for a permit. */
+export const PERMITS = {
+  /** Default time for which a silent node keeps its permits: longer than most calls. */
+  graceMs: 6_000,
+  /** A shorter grace would let one late heartbeat take the permits of a healthy node. */
+  minGraceMs: 3_000,
+  /** A node that holds or wants permits writes to the ledger at least this often. */
+  heartbeatMs: 1_000,
+  /** The most that the gap between two writes adds to a node's silence. */
+  maxGapMs: 1_500,
+  /** A node that has missed two heartbeats gets no more turns. */
+  unresponsiveMs: 2_500,
+  /** An attempt may start only within this share of `graceMs` after its node's last write. */
+  validShare: 0.75,
+  /**
+   * A start counts from this much later, or from the end of its attempt, because the provider
+   * counts a request when it arrives. In a short window the time is at most `transitShare` of it.
+   */
+  transitMs: 50,
+  transitShare: 0.05,
+  /** The starts of a window are stored in this many steps, so that a daily quota stays small. */
+  windowSteps: 250,
+  /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
+  maxUnstarted: 256,
+  /** A node reports this many of its waiting groups, which bounds the size of the ledger. */
+  maxWantedGroups: 64,
+  /** The length of a group's name, which the ledger contains. */
+  maxGroupLength: 200,
+  /** An entity with more queued steps stays loaded, since each permit would restore all of them. */
+  maxSleepingSteps: 8,
+} as const;
+
 /** Timing and limits of node discovery through a store. */
 export const LISTING = {
   /** Interval at which a node renews its discovery entry. Each renewal is one small write. */

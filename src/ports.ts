@@ -216,6 +216,8 @@ export interface Probe {
   delay(lateMs: number, kind: string): void;
   /** An attempt of a step has failed. `isRetried`: another attempt follows. */
   attemptFailed(kind: string, step: string, isRetried: boolean): void;
+  /** An attempt of a step with a limit or `concurrency` has started, after this wait. */
+  stepWaited(kind: string, step: string, waitedMs: number): void;
   /** `outcome`: `ok`, or the reason of the failure. */
   store(operation: string, outcome: string, tookMs: number): void;
 }

@@ -12,7 +12,7 @@ export class Diary {
   calls = [];
   /** `{ id, step, key, at }` for each run of an action or a promise. */
   effects = [];
-  /** `{ id, step, ms, node, process, at }` for each attempt of a `step`. */
+  /** `{ id, step, ms, node, process, hasLimit, at, abortedAt }` for each attempt of a `step`. */
   attempts = [];
   /** `{ process, life, sentAt, at }` for each renewal of a lease that the store has confirmed. */
   renewals = [];

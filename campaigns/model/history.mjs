@@ -119,7 +119,7 @@ class History {
     const note = (kind, rule) =>
       this.#find(kind, rule, this.entity, `${step.id}, due at ${owed.due}, ended at ${step.at}`);
     if (step.at < owed.due - ROUNDING_MS) note('order', 'own work ended before its time');
-    if (step.at > this.#weather.deadline(this.entity, owed.due))
+    if (step.at > this.#weather.deadline(this.entity, this.#weather.afterQueue(owed)))
       note('stalling', 'own work was late');
     const isEarlier = ({ isDelay, due }) => isDelay && due < owed.due - ROUNDING_MS;
     if (owed.isDelay && [...model.owed.values()].some(isEarlier)) {

@@ -7,6 +7,7 @@
 //   loss      something stored or sent is gone, and nobody was told
 //   wrong     any other difference from the model
 import { groupBy, historiesOf } from './history.mjs';
+import { judgeLimit } from './limits.mjs';
 import { judgeAttempts } from './rules/attempts.mjs';
 import { judgeCall } from './rules/calls.mjs';
 import { judgeFate, judgeOrder, offersOf } from './rules/events.mjs';
@@ -65,6 +66,7 @@ export function judge(plan, diary) {
     if (history.design.isKind) judgeFeeds(own, fed.get(history.entity) ?? []);
   }
   judgeLists(facts);
+  ofAttempts.limited = judgeLimit(facts);
   // A passed question is judged with the places that `judgeOrder` has found at other entities.
   for (const history of sound) {
     const own = factsOf(history);

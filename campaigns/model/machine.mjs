@@ -3,6 +3,7 @@
 // The machine notes each step that it computes in the diary, and keeps the number of the last step
 // in its context. Answers, messages and effects carry such a number. So whatever leaves an entity
 // proves that this step and all steps before it were stored.
+import { limitOptions } from './limits.mjs';
 import { DONE, FIRST } from './model.mjs';
 
 export function padding({ bytes = 0, values = 0 } = {}) {
@@ -148,7 +149,8 @@ function actionsOf({ xstate, reply }, { diary, refTo }, emitted) {
   };
 }
 
-function jobOf({ xstate, invocationKey, step }, { hasSteps }, { node, process, clock, diary }) {
+function jobOf(chartmesh, { hasSteps, hasLimit }, { node, process, clock, diary }) {
+  const { xstate, invocationKey, step } = chartmesh;
   const run = ({ id, step, ms }, key, signal) => {
     diary.effect({ id, step, key });
     return new Promise((resolve) => {
@@ -159,10 +161,20 @@ function jobOf({ xstate, invocationKey, step }, { hasSteps }, { node, process, c
   if (!hasSteps) {
     return xstate.fromPromise(({ input, self, signal }) => run(input, invocationKey(self), signal));
   }
-  return step(({ input, key, signal }) => {
-    diary.attempts.push({ ...input, node, process, at: diary.now() });
-    return run(input, key, signal);
-  });
+  const runAttempt = ({ input, key, signal }) => {
+    const attempt = { ...input, node, process, hasLimit, at: diary.now() };
+    diary.attempts.push(attempt);
+    if (!hasLimit) return run(input, key, signal);
+    // An aborted attempt keeps its permit until it settles.
+    return new Promise((resolve, reject) => {
+      run(input, key, signal).then(resolve);
+      signal.addEventListener('abort', () => {
+        attempt.abortedAt = diary.now();
+        reject(signal.reason);
+      });
+    });
+  };
+  return step(runAttempt, hasLimit ? limitOptions(chartmesh) : {});
 }
 
 function helperOf({ xstate: { setup, sendParent } }, job) {

@@ -1,6 +1,7 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
 import { Diary } from './diary.mjs';
 import { consume, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './kinds.mjs';
+import { withLimits } from './limits.mjs';
 import { machineOf, named } from './machine.mjs';
 import { DONE, exceedsMessage } from './model.mjs';
 import { LONGEST_DELAY_MS, planOf } from './plan.mjs';
@@ -74,12 +75,13 @@ const FAULTS = {
   },
 };
 
-/** The plan of the seed, with kinds and steps if that chartmesh has them. */
-export function planFor({ seededRandom, defineKind }, seed) {
+/** The plan of the seed, with kinds, steps and limits if that chartmesh has them. */
+export function planFor({ seededRandom, defineKind, limit }, seed) {
   const plan = planOf(seededRandom(seed).fork('plan'));
   if (!defineKind) return plan;
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
-  return withSteps(ofKinds, seededRandom(seed).fork('steps'));
+  const ofSteps = withSteps(ofKinds, seededRandom(seed).fork('steps'));
+  return limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
 }
 
 /** Resolves to the diary. */

@@ -44,6 +44,7 @@ report({
     unjudged('stored steps replayed on the model', sum('steps')),
     unjudged('steps that feeds have written', sum('fed')),
     unjudged('attempts of steps', sum('attempts')),
+    unjudged('attempts under a limit', sum('limited')),
     unjudged('attempts that must not be repeated', sum('judged')),
     unjudged('of these, attempts that met a fault', sum('judgedInFaults')),
     unjudged('faults of nodes, links and the store', sum('faults')),

@@ -46,6 +46,12 @@ export class Weather {
     return !this.hasFault(from, to) && !this.mayBeHalted(entity, from, to);
   }
 
+  /** When own work is due. Under a limit, that counts from the start of its last attempt. */
+  afterQueue({ id, due }) {
+    const attempt = this.#diary.attempts.findLast((each) => each.hasLimit && each.id === id);
+    return attempt ? Math.max(due, attempt.at + attempt.ms) : due;
+  }
+
   /** By when the entity must have done what became due at that time. */
   deadline(entity, due) {
     const excuses = [...this.#faults, ...this.#haltsOf(entity)].sort((a, b) => a.from - b.from);

@@ -11,6 +11,7 @@ export const COMMANDS = {
     'entities-database': 'campaigns/entities/database.mjs',
     'entities-frozen': 'campaigns/entities/frozen.mjs',
     'entities-idle': 'campaigns/entities/idle.mjs',
+    'entities-limits': 'campaigns/entities/limits.mjs',
     'entities-locked': 'campaigns/entities/locked.mjs',
     'entities-rolling': 'campaigns/entities/rolling.mjs',
     'entities-steps': 'campaigns/entities/steps.mjs',

@@ -52,6 +52,8 @@ export interface Serving {
   readonly obstacle: Obstacle | null;
   /** The number of shards of this node, by the attribute that names them. */
   readonly shards: readonly (readonly [attribute: ShardAttribute, shards: number])[];
+  /** The steps that wait for a permit on this node, by the name of their limit or step. */
+  readonly queues?: readonly (readonly [name: string, length: number])[];
 }
 
 /** The name of a kind of entity, or of a mesh transport. */

@@ -227,8 +227,8 @@ export class Inventory implements RecordHost {
     const { declaredMs } = patience;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
-    // Entities need a declared limit to count as stuck here: only the store knows all their timers.
-    const isJudged = declaredMs !== null || !(isEntity || patience.isTimed);
+    // The store judges entities, since only it knows all their timers, queues and progress.
+    const isJudged = !isEntity && (declaredMs !== null || !patience.isTimed);
     const stuck = isJudged ? stuckIn(state, now - stuckAfterMs(usualMs, declaredMs)) : 0;
     return { ...counts, stuck, ...(declaredMs !== null && { declaredMs }) };
   }

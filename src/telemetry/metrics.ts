@@ -25,7 +25,7 @@ const BOUNDARIES = [
   0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 ];
 
-/** After a downtime, delays are late by minutes or days. */
+/** After a downtime, delays are late by minutes or days. A backlog takes as long. */
 const LATE_BOUNDARIES = [...BOUNDARIES, 30, 60, 300, 900, 3_600, 14_400, 86_400];
 
 const DURATIONS = {
@@ -33,6 +33,7 @@ const DURATIONS = {
   heartbeat: ['chartmesh.heartbeat.rtt', 'The way to a node and back, measured at each heartbeat'],
   delay: ['chartmesh.delay.lateness', 'Between the due time of a delay of an entity and its event'],
   store: ['chartmesh.store.duration', 'Calls of the store of entities, with the wait for others'],
+  wait: ['chartmesh.step.wait', 'The wait of an attempt for its permit'],
 } as const;
 
 export type Duration = keyof typeof DURATIONS;
@@ -61,6 +62,7 @@ export class Metrics {
       heartbeat: this.#histogram('heartbeat'),
       delay: this.#histogram('delay'),
       store: this.#histogram('store'),
+      wait: this.#histogram('wait'),
     };
     this.#gauges();
     this.#counts();
@@ -81,7 +83,8 @@ export class Metrics {
 
   #histogram(name: Duration): Histogram {
     const [metric, description] = DURATIONS[name];
-    const advice = { explicitBucketBoundaries: name === 'delay' ? LATE_BOUNDARIES : BOUNDARIES };
+    const isLong = name === 'delay' || name === 'wait';
+    const advice = { explicitBucketBoundaries: isLong ? LATE_BOUNDARIES : BOUNDARIES };
     return this.#meter.createHistogram(metric, { description, unit: 's', advice });
   }
 
@@ -110,6 +113,18 @@ export class Metrics {
         for (const [attribute, count] of shards) tell(count, attribute);
       }
     });
+    gauge(
+      'chartmesh.step.queued',
+      '{step}',
+      'Steps that wait for a permit on this node',
+      (tell) => {
+        const lengths = new Map<string, number>();
+        for (const { queues = [] } of this.#inside.actors.serving) {
+          for (const [name, length] of queues) lengths.set(name, (lengths.get(name) ?? 0) + length);
+        }
+        for (const [queue, length] of lengths) tell(length, { queue });
+      },
+    );
     const { inventory } = this.#inside.actors;
     if (inventory === null) return;
     gauge('chartmesh.entity.active', '{entity}', 'Entities that run on this node', (tell) =>

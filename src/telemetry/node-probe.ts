@@ -89,6 +89,10 @@ export class NodeProbe implements Probe {
     this.#metrics.attemptFailed({ entity: kind, step, outcome: isRetried ? 'retried' : 'final' });
   }
 
+  stepWaited(kind: string, step: string, waitedMs: number): void {
+    this.#metrics.took('wait', waitedMs, { entity: kind, step });
+  }
+
   store(operation: string, outcome: string, tookMs: number): void {
     this.#metrics.took('store', tookMs, { operation, ...endedAs(outcome) });
   }

@@ -66,6 +66,18 @@ test('its import continues at the page that failed', async () => {
   expect(await run('import.mjs', source)).toBe('0,1,1,2\n');
 });
 
+test('its limit lets ten mails through, and then serves the other tenant', async () => {
+  const source = `${blockOf('docs/machines.md', '// send-mail.mjs')}
+    import { createActor, toPromise } from 'xstate';
+    const sent = [];
+    const logic = sendMail(async ({ tenant }) => void sent.push(tenant));
+    const start = (tenant) => toPromise(createActor(logic, { input: { tenant } }).start());
+    await Promise.all([...'aaaaaaaaaaaaaab'].map(start));
+    console.log(sent.join(''));
+  `;
+  expect(await run('mail.mjs', source)).toBe('aaaaaaaaaaabaaa\n');
+});
+
 test('its types compile', async () => {
   const tsc = [`${root}node_modules/typescript/bin/tsc`, '--ignoreConfig', '--noEmit', '--strict'];
   const source = blockOf('docs/machines.md', 'interface Kinds');

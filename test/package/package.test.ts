@@ -28,6 +28,7 @@ describe('the tarball', () => {
       'SECURITY.md',
       'package.json',
       'prometheus/alerts.yml',
+      'sql/postgres-limits.sql',
       'sql/postgres.sql',
     ]);
     expect(
@@ -36,6 +37,7 @@ describe('the tarball', () => {
       'LICENSE',
       ...FONT,
       'prometheus/alerts.yml',
+      'sql/postgres-limits.sql',
       'sql/postgres-links.sql',
       'sql/postgres.sql',
     ]);

@@ -23,7 +23,13 @@ const bell = setup({ delays: { soon: 20 } }).createMachine({
 
 /** Fails twice, and gives up. */
 const mail = setup({
-  actors: { send: step(() => Promise.reject(new Error('down')), { retries: 1, minDelayMs: 0 }) },
+  actors: {
+    send: step(() => Promise.reject(new Error('down')), {
+      retries: 1,
+      minDelayMs: 0,
+      concurrency: 1,
+    }),
+  },
 }).createMachine({ invoke: { src: 'send', onError: {} }, on: { begin: { actions: () => {} } } });
 
 async function startPair() {
@@ -101,6 +107,10 @@ test('a node tells what it does, in seconds and without keys', async () => {
     const attributes = { entity: 'mails', step: 'send', outcome };
     await expect.poll(() => measured('chartmesh.step.failures', attributes)).toBe(1);
   }
+  expect(await measured('chartmesh.step.queued', { queue: 'send' })).toBe(0);
+  expect(await measured('chartmesh.step.wait', { entity: 'mails', step: 'send' })).toMatchObject({
+    count: 2,
+  });
 
   const all = await collected.metrics();
   expect(JSON.stringify([...all])).not.toContain('a secret key');

@@ -31,7 +31,6 @@ import {
 import { HISTORY } from '../../limits.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { AT_ONCE } from '../executor/execution.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
@@ -39,6 +38,7 @@ import { openWorkOf } from '../executor/shown-work.ts';
 import { type ListHost, listEntities } from '../query/listing.ts';
 import { listOldestFirst } from '../query/oldest-first.ts';
 import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
+import { AT_ONCE } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
@@ -315,9 +315,9 @@ function instanceOf(actor: AnyActorRef): Instance | null {
   return recorder instanceof Instance ? recorder : null;
 }
 
-/** The due time to display. Null for running work, which is stored as due at once. */
+/** The due time to display. Null for running or queued work, which is stored as due at once. */
 export function delayIn(due: number | null): number | null {
-  return due === AT_ONCE ? null : due;
+  return due !== null && due > AT_ONCE ? due : null;
 }
 
 function cursorOf({ since, key }: { readonly since: number; readonly key: string }): string {

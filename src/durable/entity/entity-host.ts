@@ -6,7 +6,7 @@ import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import type { NodePermits } from '../machine/permits.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
 import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
@@ -36,7 +36,7 @@ export interface EntityHost {
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly crashIsolation: CrashIsolation;
-  readonly turns: NodePermits;
+  readonly turns: PermitSource;
   readonly attempts: RunningAttempts;
   readonly idle: IdleCache;
   readonly refusals: Refusals;

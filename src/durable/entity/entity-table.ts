@@ -3,7 +3,9 @@ import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits.ts';
+import type { QueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { Ticket } from '../machine/permits.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import type { ShardHost, StoreReach } from '../ownership/shard-host.ts';
 import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
@@ -11,6 +13,7 @@ import type { ShardClaim } from '../store/entity-store.ts';
 import { Alarm, atMost, pause } from '../support/timers.ts';
 import { Alarms } from './alarms.ts';
 import { AwakeSlots } from './awake-slots.ts';
+import { BacklogScan } from './backlog-scan.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
 import { Entity, type EntityOwner } from './entity.ts';
@@ -21,6 +24,7 @@ import { failed, MOVED, type Outcome } from './outcome.ts';
 import { ShardGates } from './shard-gates.ts';
 import { shardOf } from './shard-of.ts';
 import { type ShownState, shownState } from './shown-state.ts';
+import { Sleepers } from './sleepers.ts';
 import { MovedError, type Row, StoredEntity } from './stored-entity.ts';
 import { Waking } from './waking.ts';
 import { Watchers } from './watchers.ts';
@@ -38,6 +42,12 @@ export interface TableHost extends EntityHost {
   waiting(kinds: readonly string[], packed: readonly string[]): void;
 }
 
+interface Wakers {
+  readonly waking: Waking;
+  readonly alarms: Alarms;
+  readonly backlog: BacklogScan;
+}
+
 export class EntityTable implements ShardHost, EntityOwner {
   readonly poll: InboxPoll;
   readonly #host: TableHost;
@@ -49,7 +59,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly watchers: Watchers;
   readonly #gates: ShardGates;
   /** Wakes sleeping entities. There is one entry for each kind that this node has ever served. */
-  readonly #wakers = new Map<string, { readonly waking: Waking; readonly alarms: Alarms }>();
+  readonly #wakers = new Map<string, Wakers>();
+  readonly #sleepers: Sleepers;
   /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
   readonly #duePoll: DuePoll;
@@ -66,6 +77,13 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#ownership = ownership;
     this.watchers = new Watchers(clock);
     this.#gates = new ShardGates(clock);
+    this.#sleepers = new Sleepers({
+      clock,
+      wake: (kind, key) => {
+        if (!this.#wake(kind, key, false)) this.#sleepers.remove(kind, shardOf(key), key);
+      },
+      wakeDue: (kind, key) => this.#wakers.get(kind)?.waking.add(key, false) ?? true,
+    });
     this.poll = new InboxPoll({
       store,
       clock,
@@ -91,7 +109,14 @@ export class EntityTable implements ShardHost, EntityOwner {
         (key, hasRows) => this.#wake(name, key, hasRows),
         (key) => this.#entities.get(name, shardOf(key), key),
       );
-      this.#wakers.set(name, { waking, alarms: new Alarms(store, clock, waking) });
+      const backlog = new BacklogScan({
+        store,
+        clock,
+        waking,
+        isUnknown: ({ shard, key }) =>
+          !this.#sleepers.get(name, shard, key) && !this.#entities.get(name, shard, key),
+      });
+      this.#wakers.set(name, { waking, backlog, alarms: new Alarms(backlog, clock, waking) });
     }
     if (Number.isFinite(kind.maxAwake)) {
       const report = (entity: Entity) =>
@@ -120,6 +145,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   /** The kind is stopping on this node, so no attempt of its steps starts here any more. */
   stopAttempts(kind: string): void {
     this.#gates.stop(kind);
+    for (const shard of this.shardsOf(kind)) this.#sleepers.dequeue(kind, shard);
   }
 
   /**
@@ -262,20 +288,28 @@ export class EntityTable implements ShardHost, EntityOwner {
     return this.#slots.get(entity.place.kind)?.enter(entity) ?? null;
   }
 
+  claim({ kind, shard, key }: EntityPlace, path: string): Ticket | undefined {
+    return this.#sleepers.get(kind.name, shard, key)?.claim(path);
+  }
+
   rested(entity: Entity): boolean {
-    const slots = this.#slots.get(entity.place.kind);
-    const waking = this.#wakers.get(entity.place.kind.name)?.waking;
+    const { kind, shard, key } = entity.place;
+    this.#sleepers.remove(kind.name, shard, key);
+    const slots = this.#slots.get(kind);
+    const waking = this.#wakers.get(kind.name)?.waking;
     const mustMakeRoom = waking?.hasBacklog === true && !entity.wasAsked;
     slots?.rested(entity);
     if (entity.isQuiet) waking?.done(entity);
     return mustMakeRoom || slots?.areWanted === true;
   }
 
-  gone(entity: Entity, due: number | null): void {
+  gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void {
     const { kind, shard, key } = entity.place;
     if (this.#entities.get(kind.name, shard, key) === entity) {
       this.#entities.delete(kind.name, shard, key);
     }
+    if (queued) this.#sleepers.add(kind.name, shard, key, queued);
+    else this.#sleepers.remove(kind.name, shard, key);
     const { alarms, waking } = this.#wakers.get(kind.name) ?? {};
     if (due !== null) alarms?.set(kind.name, shard, key, due);
     this.#slots.get(kind)?.leave(entity);
@@ -299,6 +333,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   lost(kind: string, shard: number): void {
     this.#owned.delete(idOf(kind, shard));
     this.#wakers.get(kind)?.alarms.remove(kind, shard);
+    this.#sleepers.removeShard(kind, shard);
     for (const entity of this.#entities.take(kind, shard)) entity.drop();
     this.#gates.remove(kind, shard);
     this.watchers.lost(kind, shard);
@@ -307,6 +342,7 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   drain(kind: string, shard: number): void {
     this.#gates.of(kind, shard).drain();
+    this.#sleepers.dequeue(kind, shard);
   }
 
   isPinned(kind: string, shard: number): boolean {
@@ -327,6 +363,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     for (const shard of shards) {
       this.#wakers.get(kind)?.alarms.remove(kind, shard);
       this.#gates.of(kind, shard).close();
+      this.#sleepers.removeShard(kind, shard);
     }
     const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
     await Promise.all(entities.map((entity) => entity.leave()));
@@ -346,6 +383,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
+    // The sleepers may have given up their tickets. The poll of the alarms finds them again.
+    this.#sleepers.removeShard(kind, shard);
+    this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);
     this.poll.gained();
     for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
@@ -382,8 +422,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#cleaning.stop();
     this.#duePoll.stop();
     this.poll.stop();
-    for (const { alarms, waking } of this.#wakers.values()) {
+    this.#sleepers.stop();
+    for (const { alarms, backlog, waking } of this.#wakers.values()) {
       alarms.stop();
+      backlog.stop();
       waking.stop();
     }
     for (const entity of this.#entities.all()) entity.drop();

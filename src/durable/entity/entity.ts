@@ -9,9 +9,11 @@ import { explainedText, thrownText } from '../../errors/short-text.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
-import { AT_ONCE, type Execution, type Refusal, type Written } from '../executor/execution.ts';
-import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
+import type { Execution, Refusal, Written } from '../executor/execution.ts';
+import { hasOnlyQueuedSteps, type QueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { Ticket } from '../machine/permits.ts';
+import { AT_ONCE, isQueuedDue } from '../record/due-times.ts';
 import { isPersistent } from '../record/request-id.ts';
 import { Deferred } from '../support/deferred.ts';
 import { Alarm, backoffMs, pause } from '../support/timers.ts';
@@ -55,8 +57,13 @@ export interface EntityOwner {
   admit(entity: Entity): Promise<void> | null;
   /** Called when the entity becomes idle. Returns true if it should sleep at once, if it can. */
   rested(entity: Entity): boolean;
-  /** Called when the entity is unloaded. `due` is when it next has work, in ms since 1970. */
-  gone(entity: Entity, due: number | null): void;
+  /**
+   * Called when the entity is unloaded. `due` is when it next has work, in ms since 1970. `queued`
+   * is set if it sleeps with queued steps.
+   */
+  gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void;
+  /** Removes and returns the ticket that the step at this path kept while the entity slept. */
+  claim(assignment: EntityPlace, path: string): Ticket | undefined;
   changed(assignment: EntityPlace, record: StoredEntity): void;
 }
 
@@ -136,6 +143,17 @@ export class Entity {
 
   get #isKeptAwake(): boolean {
     return this.place.kind.keepAwake.has(this.place.key);
+  }
+
+  /**
+   * Under `maxAwake` queued steps keep their entity awake. Otherwise a sleeper could wait for a
+   * slot while it has the permit for which the holders of the slots wait.
+   */
+  get #isBusy(): boolean {
+    const execution = this.#execution;
+    if (execution === null) return false;
+    const isBounded = Number.isFinite(this.place.kind.maxAwake);
+    return isBounded ? execution.hasRunningCode : execution.needsMemory;
   }
 
   get #isIdle(): boolean {
@@ -364,7 +382,8 @@ export class Entity {
 
   /** A step that had not started cannot have ended the last process. */
   #wasOnlyQueued(): boolean {
-    if (this.#record.row?.due !== AT_ONCE) return false;
+    const due = this.#record.row?.due;
+    if (due !== AT_ONCE && !isQueuedDue(due)) return false;
     try {
       const record = this.#record.envelope?.record;
       return (
@@ -509,7 +528,8 @@ export class Entity {
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
     // Only a new record clears the due time or the halted mark, even if no work comes of it.
-    if (isDue || isStopped) this.#execution.touch();
+    const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
+    if ((isDue && !isStillQueued) || isStopped) this.#execution.touch();
     return null;
   }
 
@@ -689,6 +709,7 @@ export class Entity {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
       gate: this.#gate,
+      claim: (path) => this.#owner.claim(this.place, path),
       failedReleases: this.#failedReleases,
       wake: this.#wake,
       lent: (replyTo, until) => this.#delegated.add(replyTo, until, this.#host.clock.wallNow()),
@@ -848,7 +869,7 @@ export class Entity {
    */
   #scheduleSleep(): void {
     const isWanted = this.#owner.rested(this);
-    if (this.#isKeptAwake || this.#execution?.hasRunningCode) return this.#host.idle.delete(this);
+    if (this.#isKeptAwake || this.#isBusy) return this.#host.idle.delete(this);
     // A finished entity takes no more events, so keeping it loaded would save nothing.
     const idleMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
     const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
@@ -871,17 +892,19 @@ export class Entity {
     const now = this.#host.clock.wallNow();
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#crashes.attempts > 0) return false;
-    if (execution?.hasRunningCode || this.#delegated.areOpen(now)) return false;
+    if (this.#isBusy || this.#delegated.areOpen(now)) return false;
     // An entity may sleep for years, so first write a record without the expired receipts.
     if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
       execution.touch();
       return false;
     }
-    this.#end(this.#state === 'haltedIdle' ? null : (this.#record.row?.due ?? null));
+    const queued = execution?.takeQueuedSteps() ?? null;
+    const isDue = this.#state !== 'haltedIdle' && queued === null;
+    this.#end(isDue ? (this.#record.row?.due ?? null) : null, queued);
     return true;
   }
 
-  #end(due: number | null): void {
+  #end(due: number | null, queued: QueuedSteps | null = null): void {
     if (this.#record.isClosed) return;
     this.#state = 'gone';
     this.#record.isClosed = true;
@@ -891,7 +914,7 @@ export class Entity {
     this.#discard(this.#gate.isClosed ? 'hand_over' : 'interrupted');
     this.#delegated.cancelAll();
     this.#queue.close(MOVED);
-    this.#owner.gone(this, due);
+    this.#owner.gone(this, due, queued);
     this.#leaving?.resolve();
   }
 }

@@ -3,6 +3,7 @@ import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { StepLog } from '../executor/step-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import type { Repair } from './repair/request.ts';
@@ -22,6 +23,7 @@ export function launch(
   input: () => unknown,
   given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered' | 'failedReleases'> & {
     readonly gate: AttemptGate;
+    readonly claim: NonNullable<PermitSource['claim']>;
     readonly repair: Repair | undefined;
   },
 ): Execution {
@@ -48,7 +50,11 @@ export function launch(
     self: host.refTo(kind.name, key),
     clock,
     random,
-    turns: host.turns,
+    turns: {
+      of: (...step) => host.turns.of(...step),
+      claim: given.claim,
+      waited: (step, waitedMs) => counters.probe?.stepWaited(kind.name, step, waitedMs),
+    },
     gate: given.gate,
     attempts: host.attempts,
     ownedSince: since,

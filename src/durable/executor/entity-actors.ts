@@ -18,7 +18,7 @@ import { isTarget, relay } from '../../xstate/systems.ts';
 import { unsupported } from '../../xstate/unsupported.ts';
 import type { Policies } from '../compat/policies.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
-import type { NodePermits } from '../machine/permits.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
 import type { ActorPath, EntityRecord, SpentDelay, StoredDelay } from '../record/entity-record.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
@@ -42,7 +42,7 @@ export interface ActorsHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly form: RecordForm;
-  readonly turns: NodePermits;
+  readonly turns: PermitSource;
   /** Absent when no node runs the entity, as in a dry run. */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
@@ -261,7 +261,7 @@ export class EntityActors implements EffectHost {
     return this.#host.clock;
   }
 
-  get turns(): NodePermits {
+  get turns(): PermitSource {
     return this.#host.turns;
   }
 

@@ -32,13 +32,11 @@ import { STEP_EVENT } from './logic/step-attempt.ts';
 import { halts, loss, unreadable } from './migration/incompatibilities.ts';
 import type { Reconciliation } from './migration/reconcile.ts';
 import { NestedRequests } from './nested-requests.ts';
+import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
 import type { Places, RecordForm } from './record-form.ts';
 import type { Refusal } from './refusal.ts';
 import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
-
-/** The `due` time of a record with unfinished work, so that a new owner resumes it immediately. */
-export const AT_ONCE = 1;
 
 /**
  * A write takes no more events once it has this many effects and messages, or this many bytes of
@@ -214,6 +212,18 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   get hasRunningCode(): boolean {
     return this.#actors.tree.hasRunningCode;
+  }
+
+  /** Whether code runs, other than a few steps that wait for permits. */
+  get needsMemory(): boolean {
+    return this.hasRunningCode && !maySleepQueued(this.#actors.tree);
+  }
+
+  /** Called before the entity sleeps. Null if no step is queued. */
+  takeQueuedSteps(): QueuedSteps | null {
+    const { tree, delays } = this.#actors;
+    if (!tree.hasRunningCode) return null;
+    return { tickets: takeTickets(tree), nextDelay: delays.all[0]?.due ?? null };
   }
 
   get hasRunningPromise(): boolean {
@@ -416,9 +426,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#hasActions = effects.some(({ kind }) => kind !== 'start');
     this.isDirty = false;
     this.isUnsettled = false;
-    const isBusy = this.#hasActions || areDue || tree.hasRunningCode;
     const nextDelay = this.#actors.delays.all[0]?.due ?? null;
-    const due = isBusy ? AT_ONCE : nextDelay;
+    const due = dueOfWork(tree, this.#hasActions || areDue) ?? nextDelay;
     return {
       body,
       format: deferred ? 3 : 2,

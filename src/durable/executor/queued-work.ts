@@ -1,6 +1,59 @@
-/** Determines from a stored record what work its last owner may have been running. */
+/** Determines whether the unfinished work of an entity runs, or only waits for permits. */
+import type { AnyActorRef } from 'xstate';
+import { PERMITS } from '../../limits.ts';
+import type { Ticket } from '../machine/permits.ts';
+import { AT_ONCE, advancedDue, queuedDue } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../record/entity-record.ts';
+import type { ActorTree } from './actor-tree.ts';
+import { isInvokedCode } from './logic/invoked-logic.ts';
 import { needsNoProcess } from './logic/invoked-state.ts';
+import { latestAttempts } from './logic/step-attempt.ts';
+
+/** What an entity with queued steps leaves in memory while it sleeps. */
+export interface QueuedSteps {
+  /** A step whose shard admits no attempts has no ticket. */
+  readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
+  /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
+  readonly nextDelay: number | null;
+}
+
+/** The `due` of a record with running code or other work, such as actions; null with neither. */
+export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
+  const code = tree.running(isInvokedCode);
+  if (code.length === 0) return hasOtherWork ? AT_ONCE : null;
+  let [isQueued, queuedAt, advancedAt] = [!hasOtherWork, Number.POSITIVE_INFINITY, 0];
+  for (const actor of code) {
+    const since = queuedSince(actor);
+    if (since === undefined) isQueued = false;
+    else queuedAt = Math.min(queuedAt, since);
+    advancedAt = Math.max(advancedAt, latestAttempts.get(actor)?.advancedAt ?? 0);
+  }
+  if (isQueued) return queuedDue(queuedAt);
+  return advancedAt > 0 ? advancedDue(advancedAt) : AT_ONCE;
+}
+
+/** Whether all running code is queued steps, and so few that restoring the entity is cheap. */
+export function maySleepQueued(tree: ActorTree): boolean {
+  const code = tree.running(isInvokedCode);
+  const isFew = code.length <= PERMITS.maxSleepingSteps;
+  return isFew && code.every((actor) => queuedSince(actor) !== undefined);
+}
+
+/** Takes the tickets from the queued steps, so that they outlive the execution. */
+export function takeTickets(tree: ActorTree): QueuedSteps['tickets'] {
+  const tickets = tree.running(isInvokedCode).flatMap((actor) => {
+    const attempt = latestAttempts.get(actor);
+    const ticket = attempt?.takeTicket();
+    return attempt && ticket ? [{ path: attempt.path, ticket }] : [];
+  });
+  // A copy has no spare capacity, which would count in a long backlog.
+  return tickets.slice();
+}
+
+function queuedSince(actor: AnyActorRef): number | undefined {
+  const { step }: Pick<StoredActor, 'step'> = actor.getSnapshot();
+  return step?.status === 'queued' ? step.queuedAt : undefined;
+}
 
 /**
  * Whether all unfinished work before the wall-clock time `until` was steps that had not started.

@@ -46,6 +46,7 @@ export function openWorkOf(root: StoredActor): OpenWork {
 function withoutBookkeeping({
   uncounted: _u,
   hasAdvanced: _a,
+  queuedAt: _q,
   ...shown
 }: StoredStep): StepProgress {
   return shown;

@@ -2,6 +2,7 @@
 import { type AbortCause, abortError, StepError } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
 import { FIXED, STEPS } from '../../limits.ts';
+import type { Limit } from './limit.ts';
 
 export interface StepArgs<TInput, TProgress = unknown> {
   readonly input: TInput;
@@ -39,6 +40,13 @@ export interface StepRules {
   readonly timeoutMs: number;
   readonly reportMs: number;
   readonly concurrency: number;
+  readonly limit?: Limit | undefined;
+  readonly group?: ((args: { readonly input: unknown }) => string) | undefined;
+}
+
+/** Whether the attempts of the step may have to queue for a permit. */
+export function isLimited({ concurrency, limit }: StepRules): boolean {
+  return limit !== undefined || Number.isFinite(concurrency);
 }
 
 export interface Timers<TTimer> {

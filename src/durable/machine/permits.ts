@@ -1,62 +1,87 @@
-/** A semaphore for a step's `concurrency`: an attempt needs a permit to run, or queues for one. */
+/** A semaphore for the attempts of steps: an attempt needs a permit to run, or queues for one. */
+import { STEPS } from '../../limits.ts';
+import type { Timers } from './attempts.ts';
+import { type Queued, TicketQueue } from './ticket-queue.ts';
 
-export interface Permit {
-  /** Called when a queued request gets its permit, and not if `enter` granted it at once. */
-  begin(): void;
+export interface TicketHolder {
+  /** Called when a queued ticket gets its permit, and not if `enter` granted it at once. */
+  granted(): void;
+  /** Called now and then while the holder has its permit and others wait. */
+  checkOverdue?(): void;
 }
 
-export class Permits {
-  readonly #limit: number;
-  readonly #running = new Set<Permit>();
-  /**
-   * The queued requests, in arrival order. The queue needs no limit of its own, because each
-   * request belongs to a running actor.
-   */
-  readonly #waiting = new Set<Permit>();
-  #isAdmitting = false;
+/** A place in the queue, and then the permit. It changes holder when its entity sleeps or wakes. */
+export class Ticket implements Queued {
+  readonly permits: Permits;
+  readonly group: string;
+  readonly queuedAt: number;
+  holder: TicketHolder;
+  arrival = 0;
+  index = -1;
 
-  constructor(limit: number) {
-    this.#limit = limit;
+  constructor(permits: Permits, group: string, queuedAt: number, holder: TicketHolder) {
+    this.permits = permits;
+    this.group = group;
+    this.queuedAt = queuedAt;
+    this.holder = holder;
   }
 
-  get running(): Iterable<Permit> {
-    return this.#running;
-  }
-
-  /** Returns true if the permit is granted at once. Otherwise the request is queued. */
-  enter(request: Permit): boolean {
-    const isFree = this.#running.size < this.#limit && this.#waiting.size === 0;
-    (isFree ? this.#running : this.#waiting).add(request);
-    return isFree;
+  get isWaiting(): boolean {
+    return this.index >= 0;
   }
 
   /** Releases the permit, or cancels the wait for it. A second call has no effect. */
-  leave(request: Permit): void {
-    this.#waiting.delete(request);
-    // `begin` may call `leave` again at once. `#isAdmitting` prevents that recursion, which would
-    // overflow the stack on a long queue.
-    if (!this.#running.delete(request) || this.#isAdmitting) return;
-    this.#isAdmitting = true;
-    try {
-      for (const next of this.#waiting) {
-        if (this.#running.size >= this.#limit) break;
-        this.#waiting.delete(next);
-        this.#running.add(next);
-        next.begin();
-      }
-    } finally {
-      this.#isAdmitting = false;
-    }
+  release(): void {
+    this.permits.leave(this);
   }
 }
 
-/** The semaphores of all steps on one node. */
-export class NodePermits {
-  readonly #permits = new WeakMap<object, Permits>();
+export abstract class Permits {
+  protected readonly queue = new TicketQueue<Ticket>();
+  readonly #timers: Timers<unknown> | null;
+  #watch: { readonly timer: unknown } | null = null;
 
-  of(step: { readonly concurrency: number }): Permits {
-    const permits = this.#permits.get(step) ?? new Permits(step.concurrency);
-    this.#permits.set(step, permits);
-    return permits;
+  /** Without `timers`, nobody checks for overdue holders. */
+  constructor(timers: Timers<unknown> | null) {
+    this.#timers = timers;
+  }
+
+  /** The number of tickets that wait. */
+  get queued(): number {
+    return this.queue.size;
+  }
+
+  /** Returns true if the permit is granted at once. Otherwise the ticket is queued. */
+  abstract enter(ticket: Ticket): boolean;
+
+  /**
+   * Called right before the attempt starts. If it returns false the permit has expired, and the
+   * attempt has to queue again.
+   */
+  abstract start(ticket: Ticket): boolean;
+
+  abstract leave(ticket: Ticket): void;
+
+  /** The tickets that have a permit. */
+  protected abstract get running(): Iterable<Ticket>;
+
+  /**
+   * Call it when the queue has changed. While tickets wait, the holders of permits are checked: an
+   * attempt that ignores its abort signal could keep its permit forever.
+   */
+  protected watchHolders(): void {
+    const timers = this.#timers;
+    if (timers === null || this.queue.size > 0 === (this.#watch !== null)) return;
+    if (this.#watch) {
+      timers.clearTimeout(this.#watch.timer);
+      this.#watch = null;
+      return;
+    }
+    const check = () => {
+      this.#watch = null;
+      for (const { holder } of this.running) holder.checkOverdue?.();
+      this.watchHolders();
+    };
+    this.#watch = { timer: timers.setTimeout(check, STEPS.unsettledMs) };
   }
 }

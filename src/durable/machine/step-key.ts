@@ -1,7 +1,7 @@
-/** Evaluates the option `key` of a step, which computes an idempotency key from the input. */
+/** Computes the idempotency key and the group of a step from its input, and validates them. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
-import { STEPS } from '../../limits.ts';
+import { PERMITS, STEPS } from '../../limits.ts';
 import type { StepRules } from './attempts.ts';
 
 /**
@@ -17,4 +17,17 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
   if (isValid) return key;
   const rule = `a string of 1 to ${STEPS.maxKeyLength} characters`;
   throw new InvalidArgumentError(`the key of a step must be ${rule}, got ${preview(key)}`, 'key');
+}
+
+/**
+ * The group in which the step queues; the empty string without the option.
+ *
+ * @throws InvalidArgumentError, and what the option throws
+ */
+export function groupOf({ group: compute }: StepRules, input: unknown): string {
+  const group: unknown = compute ? compute({ input }) : '';
+  if (typeof group === 'string' && group.length <= PERMITS.maxGroupLength) return group;
+  const rule = `a string of at most ${PERMITS.maxGroupLength} characters`;
+  const reason = `the group of a step must be ${rule}, got ${preview(group)}`;
+  throw new InvalidArgumentError(reason, 'group');
 }

@@ -8,8 +8,8 @@ import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { FIXED, STEPS } from '../../limits.ts';
-import { plainKey } from '../../system/plain.ts';
-import { clockOf } from '../../xstate/actors.ts';
+import { plainDate, plainKey } from '../../system/plain.ts';
+import { type ActorClock, clockOf } from '../../xstate/actors.ts';
 import {
   isLastError,
   retryDelayMs,
@@ -18,8 +18,10 @@ import {
   type StepRules,
   type Timers,
 } from './attempts.ts';
-import { type Permit, Permits } from './permits.ts';
-import { ownKeyOf } from './step-key.ts';
+import { isLimit, type Limit } from './limit.ts';
+import { LocalPermits } from './local-permits.ts';
+import { type Permits, Ticket } from './permits.ts';
+import { groupOf, ownKeyOf } from './step-key.ts';
 
 export interface StepOptions<TInput = unknown> {
   /**
@@ -33,12 +35,16 @@ export interface StepOptions<TInput = unknown> {
   readonly minDelayMs?: number | undefined;
   /** The longest backoff. Default: five minutes. */
   readonly maxDelayMs?: number | undefined;
-  /** The timeout of one attempt, not counting its wait for `concurrency`. Default: a minute. */
+  /** The timeout of one attempt, not counting its wait for a permit. Default: a minute. */
   readonly timeoutMs?: number | undefined;
   /** Progress passed to `report` is written at most once in this interval. Default: a second. */
   readonly reportMs?: number | undefined;
   /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
+  /** A `limit()` for the whole cluster, in place of `concurrency`. Several steps may share it. */
+  readonly limit?: Limit | undefined;
+  /** Computes a group, such as a tenant. Groups that wait for permits are served in turn. */
+  readonly group?: ((args: { readonly input: TInput }) => string) | undefined;
 }
 
 /**
@@ -61,10 +67,11 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
     throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
   }
   const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
-  const permits = new Permits(rules.concurrency);
   const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
-    return (await runWithRetries(rules, permits, clockOf(self), { input, key, signal })) as TOutput;
+    const clock = clockOf(self);
+    const permits = plainPermitsOf(rules, clock);
+    return (await runWithRetries(rules, permits, clock, { input, key, signal })) as TOutput;
   });
   // Put the idempotency key into the snapshot, so that it survives XState's persist and restore.
   const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
@@ -77,6 +84,23 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
   return Reflect.get(logic, RULES);
 }
 
+/** The permits in plain XState, by step or limit. A rate counts on one clock, as in one test. */
+const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
+
+function plainPermitsOf(rules: StepRules, clock: ActorClock): Permits {
+  const owner = rules.limit ?? rules;
+  const scope = rules.limit?.rate ? clock : owner;
+  const byScope = plainPermits.get(owner) ?? new WeakMap<object, Permits>();
+  const permitClock = {
+    now: () => clock.now?.() ?? plainDate(),
+    setTimeout: (fire: () => void, delayMs: number) => clock.setTimeout(fire, delayMs),
+    clearTimeout: (timer: unknown) => clock.clearTimeout(timer),
+  };
+  const permits = byScope.get(scope) ?? new LocalPermits(owner, permitClock, false);
+  plainPermits.set(owner, byScope.set(scope, permits));
+  return permits;
+}
+
 /** Runs all attempts in memory. The backoff has no jitter, so that tests can predict it. */
 function runWithRetries(
   rules: StepRules,
@@ -85,6 +109,7 @@ function runWithRetries(
   { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
 ): Promise<unknown> {
   return new Promise((succeeded, reject) => {
+    const group = groupOf(rules, input);
     let cancel: () => void;
     let progress: unknown;
     const reported = (value: unknown) => {
@@ -99,9 +124,10 @@ function runWithRetries(
         );
         cancel = () => timers.clearTimeout(timer);
       };
-      const leave = () => permits.leave(request);
-      const request: Permit = {
-        begin: () => {
+      const leave = () => ticket.release();
+      // All tickets have the same time, so they are served in the order of their arrival.
+      const ticket = new Ticket(permits, group, 0, {
+        granted: () => {
           const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};
           const abort = runAttempt(rules, { input, key, attempt, progress }, timers, owner);
@@ -109,9 +135,9 @@ function runWithRetries(
           // `run` itself may have made the machine leave the state.
           if (signal.aborted) cancel();
         },
-      };
+      });
       cancel = leave;
-      if (permits.enter(request)) request.begin();
+      if (permits.enter(ticket)) ticket.holder.granted();
     };
     signal.addEventListener('abort', () => cancel());
     queue(1);
@@ -126,7 +152,7 @@ const DELAY_RULE = [
 ] as const;
 
 const NUMBERS: Record<
-  Exclude<keyof StepOptions, 'key'>,
+  Exclude<keyof StepOptions, 'key' | 'group' | 'limit'>,
   readonly [(value: number) => boolean, string]
 > = {
   retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
@@ -141,24 +167,47 @@ function checked(options: StepOptions): StepOptions {
   if (typeof options !== 'object' || options === null) {
     throw new InvalidArgumentError(`the options of step are an object, got ${preview(options)}`);
   }
-  const unknown = unknownName(Object.keys(options), ['key', ...Object.keys(NUMBERS)]);
+  const names = ['key', ...Object.keys(NUMBERS), 'limit', 'group'];
+  const unknown = unknownName(Object.keys(options), names);
   if (unknown !== null) throw new InvalidArgumentError(`step has an ${unknown}`);
-  if (options.key !== undefined && typeof options.key !== 'function') {
-    const reason = `key must be a function of the input, got ${preview(options.key)}`;
-    throw new InvalidArgumentError(reason, 'key');
+  for (const name of ['key', 'group'] as const) {
+    if (options[name] === undefined || typeof options[name] === 'function') continue;
+    const reason = `${name} must be a function of the input, got ${preview(options[name])}`;
+    throw new InvalidArgumentError(reason, name);
   }
   for (const [name, [isValid, rule]] of Object.entries(NUMBERS)) {
     const value = fieldsOf(options)[name];
     if (value === undefined || (typeof value === 'number' && isValid(value))) continue;
     throw new InvalidArgumentError(`${name} must be a number ${rule}, got ${preview(value)}`, name);
   }
+  checkQueueing(options);
   return options;
+}
+
+function checkQueueing({ concurrency, limit, group }: StepOptions): void {
+  if (limit !== undefined && !isLimit(limit)) {
+    const reason = `limit must come from limit(name, options), got ${preview(limit)}`;
+    throw new InvalidArgumentError(reason, 'limit');
+  }
+  if (limit !== undefined && concurrency !== undefined) {
+    const reason = 'a step has either limit or concurrency: move concurrency into its limit()';
+    throw new InvalidArgumentError(reason, 'concurrency');
+  }
+  if (group !== undefined && limit === undefined && concurrency === undefined) {
+    throw new InvalidArgumentError('group needs limit or concurrency, or no step waits', 'group');
+  }
+  if (limit?.perGroup !== undefined && group === undefined) {
+    const reason = `the limit '${limit.name}' has perGroup, so the step needs a group`;
+    throw new InvalidArgumentError(reason, 'group');
+  }
 }
 
 /** If only one of `minDelayMs` and `maxDelayMs` is given, the other's default adapts to it. */
 function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   const {
     key,
+    limit,
+    group,
     retries = STEPS.retries,
     minDelayMs = Math.min(STEPS.minDelayMs, options.maxDelayMs ?? STEPS.minDelayMs),
     maxDelayMs = Math.max(STEPS.maxDelayMs, minDelayMs),
@@ -167,7 +216,7 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
     concurrency = Number.POSITIVE_INFINITY,
   } = options;
   if (maxDelayMs >= minDelayMs) {
-    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, concurrency };
+    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, concurrency, limit, group };
   }
   const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
   throw new InvalidArgumentError(reason, 'maxDelayMs');

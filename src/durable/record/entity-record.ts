@@ -30,7 +30,7 @@ export interface StoredActor {
 }
 
 export interface StepProgress {
-  /** `queued`: the step waits for a `concurrency` permit. `paused`: it waits for `retryAt`. */
+  /** `queued`: the step waits for a permit. `paused`: it waits for `retryAt`. */
   readonly status: 'queued' | 'running' | 'paused';
   /** The number of the last attempt that has started; 0 before the first. */
   readonly attempt: number;
@@ -54,6 +54,8 @@ export interface StoredStep extends StepProgress {
    * not count against `retries`.
    */
   readonly hasAdvanced?: boolean;
+  /** When a step with a limit or `concurrency` began to wait for its latest attempt. */
+  readonly queuedAt?: number;
 }
 
 /** The states that each history state remembers, keyed by its id. */

@@ -31,6 +31,8 @@ export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** Called when the inbox has new rows for these entities. */
   nudged(kind: string, keys: readonly string[]): void;
+  /** Called when permits of a limit are free for this node. */
+  offered(limit: string): void;
   heard(message: unknown, from: string): void;
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
@@ -162,6 +164,12 @@ export class EntityMesh implements EndpointHandler {
     if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
   }
 
+  /** Notifies a node that permits of a limit are free for it. It may be lost. */
+  offerPermits(node: string, limit: string): void {
+    const endpoint = this.routes.endpointOf(node);
+    if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit]);
+  }
+
   /** Sends an ownership message to one node, or to all others if `to` is null. It may be lost. */
   say(message: OwnershipMessage, to: string | null): void {
     if (message.type === 'hello') this.#leaseId = message.life;
@@ -189,6 +197,7 @@ export class EntityMesh implements EndpointHandler {
     if (frame === FRAME.notice) {
       return this.#waiting.get(number)?.listener.noticed?.(readDelivered(third), fourth);
     }
+    if (frame === FRAME.permits && isString(third)) return this.#host.offered(third);
     if (frame === FRAME.nudge && isString(third) && Array.isArray(fourth)) {
       return this.#host.nudged(
         third,

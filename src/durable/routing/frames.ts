@@ -14,7 +14,14 @@ import type { AdminCommand } from '../entity/queue.ts';
 import type { ShownDelay, ShownState } from '../entity/shown-state.ts';
 import { isOnce } from '../record/request-id.ts';
 
-export const FRAME = { request: 1, answer: 2, ownership: 3, notice: 4, nudge: 5 } as const;
+export const FRAME = {
+  request: 1,
+  answer: 2,
+  ownership: 3,
+  notice: 4,
+  nudge: 5,
+  permits: 6,
+} as const;
 /**
  * `ask`: the event gets a `replyTo`. `once`: an ask whose id is the user's idempotency key. `send`:
  * the reply only confirms that the event is stored. `create`: the event holds the `input` of a new

@@ -30,13 +30,14 @@ import { noState, type ShownState } from '../entity/shown-state.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
 import { Relay } from '../inbox/relay.ts';
-import type { NodePermits } from '../machine/permits.ts';
+import type { NodePermits } from '../machine/node-permits.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
 import { fixedLeaseWarning } from '../ownership/lease.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { GRACE_PERIOD_SHARE, timingFor } from '../ownership/timing.ts';
+import { StorePermits } from '../permits/store-permits.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { isOnce } from '../record/request-id.ts';
@@ -53,6 +54,7 @@ import {
 } from '../routing/frames.ts';
 import { answerQuery, type ServedKind } from '../routing/queries.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { missingLimitSession } from '../store/limit-session.ts';
 import { measured } from '../store/measured.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { Alarm, pause } from '../support/timers.ts';
@@ -100,6 +102,7 @@ export class EntityServer {
   readonly ownership: Ownership;
   readonly table: EntityTable;
   readonly health: StoreHealth;
+  readonly permits: StorePermits;
   readonly #storeName: string;
   readonly #store: StoreSession;
   readonly #life: Life;
@@ -148,6 +151,10 @@ export class EntityServer {
     this.#form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
     this.#postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
+    const notify = (to: string, limit: string) => mesh.offerPermits(to, limit);
+    const ledgers = Reflect.has(opened, 'swapLimit') ? store : missingLimitSession(name);
+    const limitHost = { node: nodeId, store: ledgers, clock, random, notify, troubled };
+    this.permits = new StorePermits(host.turns, limitHost);
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -159,7 +166,7 @@ export class EntityServer {
         form,
         envelopes,
         crashIsolation,
-        turns: host.turns,
+        turns: this.permits,
         attempts: host.attempts,
         idle: host.idle,
         refusals: new Refusals(),
@@ -494,8 +501,10 @@ export class EntityServer {
     this.#sweep.stop();
     this.health.stop();
     const fed = this.#feeds.stop();
+    const returned = this.permits.stop();
     await this.ownership.leave(0);
     await fed;
+    await returned;
     await this.#store.close();
   }
 

@@ -82,6 +82,9 @@ export class EntityService {
       get obstacle() {
         return session()?.obstacle ?? null;
       },
+      get queues() {
+        return session()?.queues ?? [];
+      },
       get shards() {
         return session()?.shards ?? [];
       },

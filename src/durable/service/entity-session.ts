@@ -6,7 +6,7 @@ import { BlockReports } from '../admin/block-reports.ts';
 import { CrashIsolation } from '../entity/crash-isolation.ts';
 import { defaultBudget, IdleCache } from '../entity/idle-cache.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { NodePermits } from '../machine/permits.ts';
+import { NodePermits } from '../machine/node-permits.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
 import { EntityMesh } from '../routing/entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
@@ -86,6 +86,7 @@ export class EntitySession {
         if (keys.length === 0) this.#serving.get(kind)?.table.poll.soon();
         for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
       },
+      offered: (limit) => this.#each(({ permits }) => permits.notified(limit)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
         // Outgoing messages may have been waiting for a node that serves a kind in another store.
@@ -188,6 +189,12 @@ export class EntitySession {
       { entity },
       server.table.shardsOf(entity).length,
     ]);
+  }
+
+  get queues(): NonNullable<Serving['queues']> {
+    return [this.#permits, ...[...this.#opened].map(({ permits }) => permits)].flatMap(
+      ({ queues }) => queues,
+    );
   }
 
   /** Why entities of this node cannot answer now, or null. */

@@ -16,6 +16,7 @@ import type {
   TakeDeadRequest,
   TakeDeadResult,
 } from './letters.ts';
+import type { LimitSession } from './limit-session.ts';
 import type { FieldChanges, Fields, Searches } from './search.ts';
 import type { Statistics } from './statistics.ts';
 
@@ -252,7 +253,10 @@ export interface WriteRequest extends EntityName {
    * so that a delayed write cannot revive the entity.
    */
   readonly body: Uint8Array | null;
-  /** Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. */
+  /**
+   * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. It may
+   * be negative: see `record/due-times.ts`.
+   */
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
@@ -440,7 +444,7 @@ export interface EntityStore extends ClusterStore {
  * whose `outcome` is `undone` if the store changed nothing, and `unknown` if no reply arrived.
  * Methods that take strings reject with `UnstorableTextError` before they send anything.
  */
-export interface StoreSession extends NodeList, Statistics, FeedSession, Searches {
+export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSession, Searches {
   /** Identifies the store. All sessions on the same tables have the same id. */
   readonly id: string;
   /**

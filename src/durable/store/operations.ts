@@ -124,6 +124,10 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   shapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
   noteShapes: { access: 'write', monitoring: 'metrics', check: kindFirst },
 
+  // Limits. `limit()` has checked the name.
+  readLimit: { access: 'read', monitoring: 'health' },
+  swapLimit: { access: 'write', monitoring: 'health' },
+
   // Statistics
   states: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },
   count: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },

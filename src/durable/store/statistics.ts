@@ -57,7 +57,10 @@ export interface StuckQuery {
 }
 
 export interface StuckCount {
-  /** The number of matching entities, excluding halted, unreadable and finished ones. */
+  /**
+   * The number of matching entities. It excludes halted, unreadable, finished and queued ones, and
+   * those whose step has advanced since `before`.
+   */
   readonly count: number;
   /** True if the query stopped at `maxRows`, so `count` may be too low. */
   readonly isCut: boolean;

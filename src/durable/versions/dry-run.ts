@@ -24,7 +24,8 @@ import {
 import { entryFor, reconcileRecord } from '../executor/migration/reconcile.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { StepLog } from '../executor/step-log.ts';
-import { NodePermits, Permits } from '../machine/permits.ts';
+import { LocalPermits } from '../machine/local-permits.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import { type Envelope, EnvelopeCodec } from '../record/envelope.ts';
 import type { ScannedRecord } from '../store/entity-store.ts';
@@ -39,11 +40,9 @@ export interface DryRunResult extends Verdict {
 }
 
 /** Grants no permits, so a step that a migration starts waits for a node and uses no attempt. */
-class NoTurns extends NodePermits {
-  override of(): Permits {
-    return new Permits(0);
-  }
-}
+const NO_PERMITS: PermitSource = {
+  of: (_step, _name, clock) => new LocalPermits({ concurrency: 0 }, clock, false),
+};
 
 export class DryRun {
   readonly #references = new InertReferences();
@@ -66,7 +65,7 @@ export class DryRun {
       watchesContext: false,
       wasHalted: false,
       policies: kind.policies,
-      turns: new NoTurns(),
+      turns: NO_PERMITS,
       trace: () => undefined,
       wake: ignore,
       lent: ignore,

@@ -20,7 +20,7 @@ import {
 import type { Migrations } from '../../../src/durable/executor/migration/migration.ts';
 import { RecordForm } from '../../../src/durable/executor/record-form.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
-import { NodePermits } from '../../../src/durable/machine/permits.ts';
+import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import type { EntityRecord } from '../../../src/durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
@@ -256,6 +256,7 @@ export class Shop {
     this.entity = new Entity(place, this.#host(memory), {
       gateOf: () => new AttemptGate(clock),
       admit: () => null,
+      claim: () => undefined,
       rested: () => false,
       gone: () => {
         this.isGone = true;

@@ -20,7 +20,7 @@ import type { Effect, EffectHost } from '../../../src/durable/executor/logic/eff
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
-import { NodePermits } from '../../../src/durable/machine/permits.ts';
+import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
 import { VirtualClock } from './world.ts';

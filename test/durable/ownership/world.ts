@@ -255,6 +255,8 @@ export class World {
       delist: (uid) => session.delist(uid),
       nodes: () => session.nodes(),
       mark: (...args) => call('mark', () => session.mark(...args)),
+      readLimit: (name) => session.readLimit(name),
+      swapLimit: (swap) => session.swapLimit(swap),
       feedLag: () => session.feedLag(),
       firstSteps: (...args) => session.firstSteps(...args),
       endFeed: (...args) => session.endFeed(...args),

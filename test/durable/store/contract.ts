@@ -21,6 +21,7 @@ import { DURABLE } from '../../../src/limits.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { systemRandom } from '../../../src/system/random.ts';
 import { feedContract } from './feed-contract.ts';
+import { limitContract } from './limit-contract.ts';
 import { searchContract } from './search-contract.ts';
 
 const HOUR_MS = 3_600_000;
@@ -110,6 +111,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
 
   feedContract(() => store, newRecord);
   searchContract(session, newRecord);
+  limitContract(session, newRecord);
 
   describe('the list of nodes', () => {
     const entry = { id: 'a@10.0.0.1:1', since: null, founded: null, links: 0, yields: false };

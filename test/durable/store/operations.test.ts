@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { createMachine } from 'xstate';
+import { createMachine, setup } from 'xstate';
 import { defineKind, entities, memoryStore, StoreError } from '../../../src/durable/index.ts';
 import type { StoreSession } from '../../../src/durable/store/entity-store.ts';
 import { measured } from '../../../src/durable/store/measured.ts';
@@ -8,6 +8,7 @@ import {
   OPERATION_NAMES,
   type OperationName,
 } from '../../../src/durable/store/operations.ts';
+import { limit, step } from '../../../src/machine.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
@@ -42,14 +43,33 @@ test('a store with only the released methods serves a kind', async () => {
   await order.ask({ type: 'pay' });
   expect(await orders.list({ in: 'paid' })).toMatchObject([{ key: 'o-1' }]);
   expect(await order.history()).toMatchObject([{ to: 'open' }, { to: 'paid' }]);
-  expect(OPERATION_NAMES.filter((name) => !RELEASED.includes(name))).toEqual([]);
+});
+
+test('a step with a limit waits on such a store, and the node says why', async () => {
+  const memory = memoryStore();
+  const open = async (name: string, clock: Clock) => sessionOfUser(await memory.open(name, clock));
+  const { cluster } = await LocalNode.start({ nodeName: 'a', store: { name: 'custom', open } });
+  const errors: unknown[] = [];
+  cluster.events$.subscribe(
+    (event) => event.type === 'entity.troubled' && errors.push(event.error),
+  );
+  const call = step(async () => {}, { limit: limit('mail', { concurrency: 1 }) });
+  const machine = setup({ actors: { call } }).createMachine({ invoke: { src: 'call' } });
+  const mail = await entities(cluster, defineKind({ name: 'mails', machine })).create('m-1');
+  await expect
+    .poll(() => errors)
+    .toMatchObject([{ code: 'STORE_SETUP', hint: expect.stringContaining('swapLimit') }]);
+  expect(await mail.snapshot()).toMatchObject({ steps: [{ status: 'queued' }] });
 });
 
 test('only failures of the work that a node does by itself count for health', async () => {
   const session = await memoryStore().open('default', systemClock);
   onTestFinished(() => session.close());
   const fail = () => Promise.reject(new StoreError('custom', 'timeout', 'unknown'));
-  const failing = { ...session, ...Object.fromEntries(RELEASED.map((name) => [name, fail])) };
+  const failing = {
+    ...session,
+    ...Object.fromEntries(OPERATION_NAMES.map((name) => [name, fail])),
+  };
   const [timed, failed]: [string[], string[]] = [[], []];
   const counters = Object({ probe: { store: (name: string) => timed.push(name) } });
   const watch = { succeeded: () => {}, failed: (name: string) => failed.push(name) };
@@ -58,7 +78,7 @@ test('only failures of the work that a node does by itself count for health', as
   const call = (name: OperationName) => invoke<OperationName, unknown>(store, { name, args: [] });
   await Promise.allSettled(OPERATION_NAMES.map(call));
   expect(failed.sort().join(' ')).toBe(
-    'claim clean due end give keepHistory mark pack park read renew shards unpack waiting waitingKinds write',
+    'claim clean due end give keepHistory mark pack park read readLimit renew shards swapLimit unpack waiting waitingKinds write',
   );
   expect(OPERATION_NAMES.filter((name) => !timed.includes(name))).toEqual([
     'enlist',

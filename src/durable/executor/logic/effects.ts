@@ -6,7 +6,7 @@ import type { Clock } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
-import type { NodePermits } from '../../machine/permits.ts';
+import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
@@ -68,7 +68,7 @@ export interface EffectHost {
   /** The record being restored was marked as halted or unreadable. */
   readonly wasHalted: boolean;
   readonly clock: Clock;
-  readonly turns: NodePermits;
+  readonly turns: PermitSource;
   readonly gate: AttemptGate;
   readonly attempts: RunningAttempts;
   /** Encodes values that contain no actors of the entity. */

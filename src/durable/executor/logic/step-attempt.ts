@@ -1,13 +1,13 @@
 /**
  * One attempt of a step in an entity, from its wait for admission until its outcome is stored. It
- * needs a permit of the step's `concurrency`, and has to pass the gate of its shard.
+ * needs a permit of the step's limit or `concurrency`, and has to pass the gate of its shard.
  */
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits.ts';
 import type { Timer } from '../../../ports.ts';
-import { type AttemptArgs, runAttempt, type StepRules } from '../../machine/attempts.ts';
-import type { Permit } from '../../machine/permits.ts';
+import { type AttemptArgs, isLimited, runAttempt, type StepRules } from '../../machine/attempts.ts';
+import { Ticket, type TicketHolder } from '../../machine/permits.ts';
 import type { EffectHost } from './effects.ts';
 import { sendToSelf } from './invoked-state.ts';
 
@@ -19,7 +19,7 @@ export const STEP_EVENT = {
   reported: 'xstate.step.reported',
   succeeded: 'xstate.step.succeeded',
   failed: 'xstate.step.failed',
-  /** The shard is moving: the attempt is left to the next owner. */
+  /** The shard is moving, or the permit has expired: the attempt has to queue again. */
   handedOver: 'xstate.step.handedOver',
   /** The step gets all its retries again. */
   reset: 'xstate.step.reset',
@@ -30,7 +30,17 @@ export function stepName({ src, id }: AnyActorRef): string {
   return typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
 }
 
-export class StepAttempt implements Permit {
+/** The latest attempt of each step. A restored step has none until it is queued again. */
+export const latestAttempts = new WeakMap<object, StepAttempt>();
+
+/** A shorter wait for a permit cannot make an entity look stuck. */
+const NOTABLE_WAIT_MS = 1_000;
+
+export class StepAttempt implements TicketHolder {
+  /** When the attempt left a long queue or last reported progress; null if it has done neither. */
+  advancedAt: number | null = null;
+  readonly #place: Pick<Ticket, 'group' | 'queuedAt'>;
+  #ticket: Ticket | null = null;
   readonly #rules: StepRules;
   readonly #scope: AnyActorScope;
   readonly #host: EffectHost;
@@ -41,10 +51,15 @@ export class StepAttempt implements Permit {
   /** The latest encoded progress report, until it is copied into the step's state. */
   #report: Uint8Array | null = null;
   #reportTimer: Timer = null;
-  #watchTimer: Timer = null;
   #isReportedAsUnsettled = false;
 
-  constructor(rules: StepRules, scope: AnyActorScope, host: EffectHost) {
+  constructor(
+    rules: StepRules,
+    scope: AnyActorScope,
+    host: EffectHost,
+    place: Pick<Ticket, 'group' | 'queuedAt'>,
+  ) {
+    this.#place = place;
     this.#rules = rules;
     this.#scope = scope;
     this.#host = host;
@@ -52,21 +67,42 @@ export class StepAttempt implements Permit {
 
   /** True when the attempt is admitted at once. Otherwise the step gets `admitted` later. */
   request(): boolean {
-    const { gate, turns } = this.#host;
-    if (!gate.admits(this.#rules.timeoutMs)) gate.wait(this.#resume);
-    else if (turns.of(this.#rules).enter(this)) return true;
-    else this.#watchPermits();
-    return false;
+    const { gate, turns, clock } = this.#host;
+    if (!gate.admits(this.#rules.timeoutMs)) {
+      gate.wait(this.#resume);
+      return false;
+    }
+    const permits = turns.of(this.#rules, stepName(this.#scope.self), clock);
+    const { group, queuedAt } = this.#place;
+    const kept = isLimited(this.#rules) ? turns.claim?.(this.path) : undefined;
+    if (kept?.permits === permits && kept.group === group && kept.queuedAt === queuedAt) {
+      kept.holder = this;
+      this.#ticket = kept;
+      return !kept.isWaiting;
+    }
+    kept?.release();
+    this.#ticket = new Ticket(permits, group, queuedAt, this);
+    return permits.enter(this.#ticket);
+  }
+
+  /** Identifies the step within its entity. */
+  get path(): string {
+    return JSON.stringify(this.#host.pathOf(this.#scope.self));
+  }
+
+  /** Removes and returns the ticket, which the caller then has to release. */
+  takeTicket(): Ticket | null {
+    const ticket = this.#ticket;
+    this.#ticket = null;
+    return ticket;
   }
 
   readonly #resume = (): void => {
-    if (this.request()) this.begin();
+    if (this.request()) this.granted();
   };
 
-  /** Called when the attempt gets its permit. */
-  begin(): void {
-    const { gate, clock } = this.#host;
-    clock.clearTimeout(this.#watchTimer);
+  granted(): void {
+    const { gate } = this.#host;
     if (this.#host.pathOf(this.#scope.self) === null) this.#releasePermit();
     else if (gate.admits(this.#rules.timeoutMs)) this.#send(STEP_EVENT.admitted);
     else {
@@ -76,13 +112,16 @@ export class StepAttempt implements Permit {
   }
 
   runOnceStored(args: AttemptArgs): void {
+    const now = this.#host.clock.wallNow();
+    if (now - this.#place.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
       // During the write, the machine may have left the state or the shard may have started to
       // move.
       if (!this.#isActive || this.#leaveGate === null) return;
-      if (this.#host.gate.isClosed) this.#send(STEP_EVENT.handedOver);
-      else this.#run(args);
+      const ticket = this.#ticket;
+      if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
+      else this.#send(STEP_EVENT.handedOver);
     });
     // Clean up if the record is never stored: only `stop` effects run in that case.
     this.#hold('stop', () => this.#started ?? this.#close());
@@ -96,6 +135,9 @@ export class StepAttempt implements Permit {
     const copy = progress === undefined ? undefined : codec.read(this.#encode(progress));
     this.#started = { key, attempt, at: clock.now() };
     host.openAttempts += 1;
+    if (isLimited(this.#rules)) {
+      host.turns.waited?.(name.step, Math.max(0, clock.wallNow() - this.#place.queuedAt));
+    }
     this.#abort = attempts.begin(name, () =>
       runAttempt(this.#rules, { input, key, attempt, progress: copy }, clock, {
         succeeded: (output) => this.#finish(STEP_EVENT.succeeded, output),
@@ -135,6 +177,7 @@ export class StepAttempt implements Permit {
   takeReport(): { readonly progress: unknown } | null {
     const bytes = this.#report;
     this.#dropReport();
+    if (bytes) this.advancedAt = this.#host.clock.wallNow();
     return bytes && { progress: this.#host.codec.read(bytes) };
   }
 
@@ -175,8 +218,7 @@ export class StepAttempt implements Permit {
   }
 
   #releasePermit(): void {
-    this.#host.clock.clearTimeout(this.#watchTimer);
-    this.#host.turns.of(this.#rules).leave(this);
+    this.takeTicket()?.release();
   }
 
   #hold(kind: 'start' | 'stop', run: () => void): void {
@@ -197,26 +239,10 @@ export class StepAttempt implements Permit {
     if (!this.#host.isDeaf && this.#isActive) sendToSelf(this.#scope, { type, data });
   }
 
-  /**
-   * Runs while this attempt waits for a permit, and reports overdue permit holders. An attempt that
-   * ignores its abort signal could keep its permit forever.
-   */
-  #watchPermits(): void {
-    const { clock, turns } = this.#host;
-    const check = () => {
-      const before = clock.now() - this.#rules.timeoutMs - STEPS.unsettledMs;
-      for (const holder of turns.of(this.#rules).running) {
-        if (holder instanceof StepAttempt) holder.#reportIfStartedBefore(before);
-      }
-      if (this.#host.pathOf(this.#scope.self) === null) this.#releasePermit();
-      else this.#watchPermits();
-    };
-    this.#watchTimer = clock.setTimeout(check, STEPS.unsettledMs);
-  }
-
-  #reportIfStartedBefore(time: number): void {
+  checkOverdue(): void {
     const started = this.#started;
-    if (started === null || started.at > time || this.#isReportedAsUnsettled) return;
+    const before = this.#host.clock.now() - this.#rules.timeoutMs - STEPS.unsettledMs;
+    if (started === null || started.at > before || this.#isReportedAsUnsettled) return;
     this.#isReportedAsUnsettled = true;
     this.#host.warn(new StepError(started.key, started.attempt, 'unsettled'));
   }

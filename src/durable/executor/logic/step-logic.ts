@@ -15,30 +15,59 @@ import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits.ts';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
-import { isLastError, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
-import { ownKeyOf } from '../../machine/step-key.ts';
+import { isLastError, isLimited, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
+import { groupOf, ownKeyOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
-import { STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
+import { latestAttempts as attempts, STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
 
 const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
-  /** The latest attempt of each actor. A restored step has none until it is queued again. */
-  const attempts = new WeakMap<object, StepAttempt>();
-
-  const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
-    const attempt = new StepAttempt(rules, scope, hostOf(scope));
+  /** @throws what the option `group` throws */
+  const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
+    const place = { group: groupOf(rules, input), queuedAt };
+    const attempt = new StepAttempt(rules, scope, hostOf(scope), place);
     attempts.set(scope.self, attempt);
-    const { hasAdvanced: _, ...kept } = step;
-    const queued = { ...state, step: { ...kept, status: 'queued', retryAt: null } } as const;
+    return attempt;
+  };
+
+  /** An attempt that was interrupted keeps its `queuedAt`, and so its place in the queue. */
+  const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
+    const now = Math.floor(hostOf(scope).clock.wallNow());
+    const { hasAdvanced: _, queuedAt = now, ...kept } = step;
+    let attempt: StepAttempt;
+    try {
+      attempt = newAttempt(state, queuedAt, scope);
+    } catch (error) {
+      return ended(state, { error });
+    }
+    const place = isLimited(rules) && { queuedAt };
+    const next = { ...kept, ...place, status: 'queued', retryAt: null } as const;
+    const queued = { ...state, step: next };
     return attempt.request() ? begin(queued, scope) : queued;
+  };
+
+  /**
+   * Puts a restored step back into its queue, which needs no write. False if the step has to go on
+   * at once: it has its permit, or was not queued.
+   */
+  const keepsWaiting = (state: CodeState, scope: AnyActorScope): boolean => {
+    const { status, queuedAt } = state.step ?? {};
+    if (status !== 'queued' || queuedAt === undefined || !isLimited(rules)) return false;
+    try {
+      return !newAttempt(state, queuedAt, scope).request();
+    } catch {
+      // `queue` gets the same error, and ends the step with it.
+      return false;
+    }
   };
 
   /** Starts the step, or continues it after a backoff or a restore. */
   const resume = (state: CodeState, scope: AnyActorScope): CodeState => {
     const { step = UNSTARTED } = state;
+    if (step.status === 'queued' && attempts.has(scope.self)) return begin(state, scope);
     if (step.status !== 'running') return queue(state, step, scope);
     const error = new StepError(state.key, step.attempt, 'interrupted');
     const interrupted = step.hasAdvanced ? withUncounted(step) : step;
@@ -70,7 +99,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   const fail = (state: CodeState, scope: AnyActorScope, error: unknown): CodeState => {
     attempts.get(scope.self)?.closeOnceStored();
     const host = hostOf(scope);
-    const step = withReport(state, scope);
+    // A retry goes to the end of the queue.
+    const { queuedAt: _, ...step } = withReport(state, scope);
     const counted = countOf(step);
     const retryAt = isLastError(rules, counted, error)
       ? null
@@ -104,9 +134,10 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     },
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (stored) => without(stored, 'asked'),
-    start: ({ status, step }: CodeState, scope) => {
-      if (status !== 'active') return;
+    start: (state: CodeState, scope) => {
+      const { status, step } = state;
       const host = hostOf(scope);
+      if (status !== 'active' || (host.isRestoring && keepsWaiting(state, scope))) return;
       // The parent receives no events while it is restored, so the step resumes afterwards.
       if (host.isRestoring) host.goOnAt(scope.self, step?.retryAt ?? host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });

@@ -32,6 +32,7 @@ import type {
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
+import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type {
   KindTrouble,
   StuckCount,
@@ -47,6 +48,7 @@ import { Inbox } from './inbox.ts';
 import { ListedNodes } from './listed-nodes.ts';
 import { Mailboxes } from './mailboxes.ts';
 import { MemoryFeeds } from './memory-feeds.ts';
+import { MemoryLimits } from './memory-limits.ts';
 import { MemorySearches } from './memory-searches.ts';
 import { ReceiptTable } from './receipts.ts';
 import { Row } from './row.ts';
@@ -92,6 +94,7 @@ export class MemoryTables implements Tables {
     shardsOf: (kind) => this.#shards.values().filter((row) => row.kind === kind),
     isLeaseActive: (life) => this.#leases.has(life),
   });
+  readonly #limits = new MemoryLimits();
   readonly #dead = new DeadLetters();
   readonly #history = new History();
   /** Erased entities with rows that `clean` has yet to remove. */
@@ -358,6 +361,14 @@ export class MemoryTables implements Tables {
     const deadLetters = this.#dead.count(query.kind);
     const messages = this.#inbox.firstOf(query.kind, query.maxMessages);
     return { ...troubleOf(this.#present(query.kind), messages, query), deadLetters };
+  }
+
+  readLimit(name: string): LimitRow {
+    return this.#limits.read(name, this.now);
+  }
+
+  swapLimit(swap: LimitSwap): LimitRow {
+    return this.#limits.swap(swap, this.now);
   }
 
   stays(query: StuckQuery): StuckCount {

@@ -1,6 +1,8 @@
 /**
  * Implements `Statistics` in memory. Each function takes the rows of one kind, without tombstones.
  */
+
+import { isExcused } from '../../record/due-times.ts';
 import { compareStrings } from '../comparators.ts';
 import {
   FIRST_DELAY,
@@ -65,7 +67,9 @@ export function countStuck(rows: readonly Row[], query: StuckQuery): StuckCount 
     .sort(byAge)
     .slice(0, maxRows);
   const isPlanned = ({ due }: Row) => plannedAfter !== null && due !== null && due > plannedAfter;
-  const count = old.filter((row) => isActive(row) && !isPlanned(row)).length;
+  const count = old.filter(
+    (row) => isActive(row) && !isPlanned(row) && !isExcused(row.due, before),
+  ).length;
   return { count, isCut: old.length === maxRows };
 }
 

@@ -50,6 +50,7 @@ import { byShard, readDue } from './due-pages.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
 import * as letters from './letters.ts';
+import { PostgresLimits } from './limit-rows.ts';
 import { PostgresMailbox } from './mailbox.ts';
 import { Reads } from './reads.ts';
 import { inAscii, storableRelayRow } from './sanitize.ts';
@@ -122,6 +123,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly #others: Connections;
   readonly #feeds: Connections;
   readonly #inbox: string;
+  readonly #limits: PostgresLimits;
   readonly #reads: Reads;
   readonly #searches: PostgresSearches;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
@@ -142,6 +144,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     this.#others = others;
     this.#feeds = connections.feeds;
     this.#inbox = `${quoted(tables.schema)}.chartmesh_inbox`;
+    this.#limits = new PostgresLimits(cluster, others);
     this.#reads = new Reads(
       cluster,
       clock,
@@ -424,6 +427,9 @@ class Statements implements Omit<StoreSession, 'list'> {
     const target = { cluster: this.#cluster, queue, table: this.#inbox };
     return PostgresFeedTransaction.begin(await this.#feeds.checkOut(), target, limitMs);
   }
+
+  readonly readLimit: StoreSession['readLimit'] = (name) => this.#limits.readLimit(name);
+  readonly swapLimit: StoreSession['swapLimit'] = (swap) => this.#limits.swapLimit(swap);
 
   readonly find: StoreSession['find'] = (...args) => this.#searches.find(...args);
   readonly scanShapes: StoreSession['scanShapes'] = (...args) => this.#searches.scanShapes(...args);

@@ -1,4 +1,5 @@
 /** Implements the statistics queries of the store port (`../survey.ts`) on PostgreSQL. */
+import { isExcusedSql } from '../../record/due-times.ts';
 import {
   FIRST_DELAY,
   type KindTrouble,
@@ -70,7 +71,8 @@ select halted, unreadable, count(*), min(key) from (
 const STAYS = `
 select count(*), count(*) filter (where stuck) from (
   select r.stuck from unnest($3::text[]) s (state) cross join lateral (
-    select ${IS_ACTIVE} and not coalesce(due > $5::bigint, false) stuck from chartmesh_entity
+    select ${IS_ACTIVE} and not coalesce(due > $5::bigint, false)
+      and not ${isExcusedSql('$4::bigint')} stuck from chartmesh_entity
     where ${OF_KIND} and state = s.state and since < $4::bigint order by since limit $6::integer
   ) r limit $6::integer
 ) found`;

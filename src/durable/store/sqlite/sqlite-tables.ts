@@ -28,6 +28,7 @@ import type {
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
+import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import { fieldsIn } from '../search.ts';
 import type {
   KindTrouble,
@@ -44,6 +45,7 @@ import * as feeds from './sqlite-feeds.ts';
 import { SqliteHistory } from './sqlite-history.ts';
 import { SqliteInbox } from './sqlite-inbox.ts';
 import * as letters from './sqlite-letters.ts';
+import { SqliteLimits } from './sqlite-limits.ts';
 import { SqliteSearches } from './sqlite-searches.ts';
 import { Statements } from './statements.ts';
 import { countStuck, troubleOf, versionsOf } from './survey.ts';
@@ -68,6 +70,7 @@ export class SqliteTables implements Tables {
   readonly #statements: Statements;
   readonly #inbox: SqliteInbox;
   readonly #history: SqliteHistory;
+  readonly #limits: SqliteLimits;
   readonly #searches: SqliteSearches;
 
   /** `id` is the store id, from the table chartmesh_store. */
@@ -78,6 +81,7 @@ export class SqliteTables implements Tables {
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);
+    this.#limits = new SqliteLimits(connection, this.#statements);
     this.#searches = new SqliteSearches(this.#statements);
   }
 
@@ -343,6 +347,14 @@ export class SqliteTables implements Tables {
 
   trouble(query: TroubleQuery): KindTrouble {
     return troubleOf(this.#statements, query);
+  }
+
+  readLimit(name: string): LimitRow {
+    return this.#limits.read(name);
+  }
+
+  swapLimit(swap: LimitSwap): LimitRow {
+    return this.#limits.swap(swap);
   }
 
   stays(query: StuckQuery): StuckCount {

@@ -2,6 +2,7 @@
  * Implements the statistics queries of the store port (`../survey.ts`) on SQLite. The caller
  * provides the transaction.
  */
+import { isExcusedSql } from '../../record/due-times.ts';
 import {
   FIRST_DELAY,
   type HaltedGroup,
@@ -66,7 +67,8 @@ from (select * from (${LATE_DELAYS}) union all ${LATE_MESSAGES})`;
 
 const STAYS = `
 select count(*) as seen, count(*) filter (where isStuck) as count from (
-  select ${IS_ACTIVE} and not coalesce(due > :plannedAfter, false) as isStuck
+  select ${IS_ACTIVE} and not coalesce(due > :plannedAfter, false)
+    and not ${isExcusedSql(':before')} as isStuck
   from chartmesh_entity indexed by chartmesh_entity_state
   where ${OF_KIND} and state in (select value from json_each(:states)) and since < :before
   limit :maxRows

@@ -1,0 +1,108 @@
+/**
+ * The sleeping entities whose steps are queued. Such an entity leaves only its tickets in memory.
+ * A ticket that gets its permit wakes the entity, and the restored step claims it.
+ *
+ * Tickets are not stored. If they are lost, `BacklogScan` finds the entities in the store again.
+ */
+import { FIXED } from '../../limits.ts';
+import type { Clock, Timer } from '../../ports.ts';
+import type { QueuedSteps } from '../executor/queued-work.ts';
+import type { Ticket, TicketHolder } from '../machine/permits.ts';
+import { ByShard } from './by-shard.ts';
+
+export interface SleeperHost {
+  readonly clock: Clock;
+  /** Wakes the entity at once, for a permit. */
+  wake(kind: string, key: string): void;
+  /** Wakes the entity for a delay, in turn with other due entities. False if too many wait. */
+  wakeDue(kind: string, key: string): boolean;
+}
+
+/** The delay before trying again when too many entities wait to be woken. */
+const RETRY_MS = 1_000;
+
+export class Sleeper implements TicketHolder {
+  readonly #host: SleeperHost;
+  readonly #kind: string;
+  readonly #key: string;
+  #tickets: QueuedSteps['tickets'];
+  #timer: Timer = null;
+
+  constructor(host: SleeperHost, kind: string, key: string, { tickets, nextDelay }: QueuedSteps) {
+    this.#host = host;
+    this.#kind = kind;
+    this.#key = key;
+    this.#tickets = tickets;
+    for (const { ticket } of tickets) ticket.holder = this;
+    // The column `due` marks the entity as queued, so no poll finds its delays.
+    if (nextDelay !== null) this.#wakeIn(nextDelay - host.clock.wallNow());
+  }
+
+  #wakeIn(waitMs: number): void {
+    const ring = () => this.#host.wakeDue(this.#kind, this.#key) || this.#wakeIn(RETRY_MS);
+    const boundedMs = Math.min(Math.max(0, Math.ceil(waitMs)), FIXED.maxTimerMs);
+    this.#timer = this.#host.clock.setTimeout(ring, boundedMs);
+  }
+
+  granted(): void {
+    this.#host.wake(this.#kind, this.#key);
+  }
+
+  /** Removes and returns the ticket of the step at this path. */
+  claim(path: string): Ticket | undefined {
+    const found = this.#tickets.find((each) => each.path === path);
+    this.#tickets = this.#tickets.filter((each) => each !== found);
+    return found?.ticket;
+  }
+
+  releaseTickets(): void {
+    const tickets = this.#tickets.map(({ ticket }) => ticket);
+    this.#tickets = [];
+    // Waiting tickets go first, so that none of them gets the permit of another.
+    for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
+    for (const ticket of tickets) ticket.release();
+  }
+
+  end(): void {
+    this.#host.clock.clearTimeout(this.#timer);
+    this.releaseTickets();
+  }
+}
+
+export class Sleepers {
+  readonly #host: SleeperHost;
+  readonly #sleepers = new ByShard<Sleeper>();
+
+  constructor(host: SleeperHost) {
+    this.#host = host;
+  }
+
+  get(kind: string, shard: number, key: string): Sleeper | undefined {
+    return this.#sleepers.get(kind, shard, key);
+  }
+
+  add(kind: string, shard: number, key: string, steps: QueuedSteps): void {
+    this.remove(kind, shard, key);
+    this.#sleepers.set(kind, shard, key, new Sleeper(this.#host, kind, key, steps));
+  }
+
+  /** Releases the tickets that no step has claimed. */
+  remove(kind: string, shard: number, key: string): void {
+    this.#sleepers.delete(kind, shard, key)?.end();
+  }
+
+  /** No attempt starts in the shard for now, so its entities give way. Their delays still run. */
+  dequeue(kind: string, shard: number): void {
+    for (const sleeper of this.#sleepers.of(kind, shard)) sleeper.releaseTickets();
+  }
+
+  removeShard(kind: string, shard: number): void {
+    for (const sleeper of this.#sleepers.take(kind, shard)) sleeper.end();
+  }
+
+  stop(): void {
+    const all = this.#sleepers.all();
+    this.#sleepers.clear();
+    for (const sleeper of all) sleeper.end();
+  }
+}

@@ -1,0 +1,248 @@
+/**
+ * The permits of one `limit()` on this node. Tickets wait in the node's own queue, and the ledger
+ * in the store decides how many may start. While nothing waits or runs, no statement is sent.
+ */
+import { StoreError } from '../../errors/stores.ts';
+import { PERMITS } from '../../limits.ts';
+import type { Timer } from '../../ports.ts';
+import type { Limit } from '../machine/limit.ts';
+import { Permits, type Ticket } from '../machine/permits.ts';
+import { randomId } from '../store/entity-store.ts';
+import { Alarm, backoffMs, pause } from '../support/timers.ts';
+import {
+  type GroupCounts,
+  graceMsOf,
+  heldByGroup,
+  isActive,
+  type Ledger,
+  limitsConcurrency,
+  lowest,
+  merged,
+  type Report,
+  type Rules,
+  updateLedger,
+} from './ledger.ts';
+import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
+
+export interface LimitHost extends LedgerHost {
+  readonly node: string;
+  /** Notifies a node that permits are free for it. If this is lost, its heartbeat finds them. */
+  notify(node: string, limit: string): void;
+  troubled(subject: string, error: unknown): void;
+}
+
+/**
+ * - `granted`: the attempt is about to start.
+ * - `revoked`: it may not start, because the other nodes have taken this node for dead.
+ * - `starting`: it has started, and its request may still be on the way to the provider.
+ * - `running`: its start is counted.
+ */
+type Phase = 'granted' | 'revoked' | 'starting' | 'running';
+
+export class SharedPermits extends Permits {
+  readonly #name: string;
+  readonly #host: LimitHost;
+  readonly #id: number;
+  readonly #ledger: StoredLedger;
+  readonly #held = new Map<Ticket, { phase: Phase; timer: Timer }>();
+  /** The definitions that steps have used since the limit was last idle, by their JSON. */
+  readonly #rules = new Map<string, Rules>();
+  readonly #alarm: Alarm;
+  #starts = 0;
+  /** The summary of this node's entry in the ledger; null without one, and '' if unknown. */
+  #stored: string | null = null;
+  #heartbeatAt = 0;
+  /** Until these times, by the monotonic and the wall clock, no node can take this one for dead. */
+  #validUntil = { now: 0, wallNow: 0 };
+  #hasChanged = false;
+  #mustRead = false;
+  #syncing: Promise<void> | null = null;
+  #isStopped = false;
+
+  constructor(name: string, host: LimitHost) {
+    super(host.clock);
+    this.#name = name;
+    this.#host = host;
+    this.#id = randomId(host.random);
+    this.#ledger = new StoredLedger(name, host);
+    this.#alarm = new Alarm(host.clock, () => this.refresh());
+  }
+
+  protected get running(): Iterable<Ticket> {
+    return this.#held.keys();
+  }
+
+  /** Call it before `enter`. If definitions of one name differ, the strictest values apply. */
+  use({ name: _, ...rules }: Limit): void {
+    if (this.queue.size + this.#held.size === 0 && this.#stored === null) this.#rules.clear();
+    this.#rules.set(JSON.stringify(rules), rules);
+  }
+
+  enter(ticket: Ticket): boolean {
+    this.queue.add(ticket);
+    this.#changed();
+    return false;
+  }
+
+  start(ticket: Ticket): boolean {
+    const { clock } = this.#host;
+    const permit = this.#held.get(ticket);
+    // The monotonic clock stops while the host is suspended, so the wall clock is checked too.
+    const { now, wallNow } = this.#validUntil;
+    if (permit?.phase !== 'granted' || clock.now() > now || clock.wallNow() > wallNow) return false;
+    const windowMs = Math.min(...this.#allRules.map(({ rate }) => rate?.perMs ?? Number.MAX_VALUE));
+    permit.phase = windowMs === Number.MAX_VALUE ? 'running' : 'starting';
+    if (permit.phase === 'running') return true;
+    const transitMs = Math.min(PERMITS.transitMs, windowMs * PERMITS.transitShare);
+    permit.timer = clock.setTimeout(() => {
+      permit.phase = 'running';
+      this.#starts += 1;
+      this.#changed();
+    }, Math.ceil(transitMs));
+    return true;
+  }
+
+  leave(ticket: Ticket): void {
+    const permit = this.#held.get(ticket);
+    if (!this.queue.remove(ticket) && permit === undefined) return;
+    if (permit?.phase === 'starting') this.#starts += 1;
+    this.#host.clock.clearTimeout(permit?.timer ?? null);
+    this.#held.delete(ticket);
+    this.#changed();
+  }
+
+  /** Reads the ledger again, because permits may have become free. */
+  refresh(): void {
+    this.#mustRead = true;
+    this.#changed();
+  }
+
+  /** Resolves after a last attempt to return the free permits. The others expire in `graceMs`. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#alarm.stop();
+    await this.#syncing;
+  }
+
+  get #allRules(): readonly Rules[] {
+    return [...this.#rules.values()];
+  }
+
+  #changed(): void {
+    this.watchHolders();
+    this.#hasChanged = true;
+    if (!this.#isStopped) this.#syncing ??= this.#syncWhileChanged();
+  }
+
+  async #syncWhileChanged(): Promise<void> {
+    const { clock, troubled } = this.#host;
+    let isReported = false;
+    for (let failures = 0; this.#hasChanged; ) {
+      // The changes of one tick share a write.
+      await new Promise<void>((resolve) => clock.endOfTurn(resolve));
+      try {
+        await this.#sync();
+        failures = 0;
+      } catch (error) {
+        if (this.#isStopped) break;
+        // The store's health monitor reports an outage.
+        const isOutage = error instanceof StoreError && error.retryable;
+        if (!isOutage && !isReported) troubled(`limit ${this.#name}`, error);
+        isReported ||= !isOutage;
+        this.#hasChanged = true;
+        await pause(clock, backoffMs(failures));
+        failures += 1;
+      }
+    }
+    this.#syncing = null;
+  }
+
+  /** Reports to the ledger, and takes the permits whose turn has come. */
+  async #sync(): Promise<void> {
+    const { clock, notify } = this.#host;
+    const mustRead = this.#mustRead;
+    this.#mustRead = false;
+    this.#hasChanged = false;
+    if (this.#stored === null && this.queue.size === 0 && !this.#holdsAny) return;
+    const { ledger: old, time } = await this.#ledger.get(mustRead);
+    const [now, wallNow] = [clock.now(), clock.wallNow()];
+    const isMember = old.members.some(({ id }) => id === this.#id);
+    if (!isMember) this.#revokeUnstarted();
+    const report = this.#report(old);
+    const { ledger, granted, entitled, rateWaitMs } = updateLedger(old, report, time);
+    const isSame = isMember && summaryOf(report) === this.#stored;
+    if (!isSame || granted.length > 0 || now >= this.#heartbeatAt) {
+      this.#stored = '';
+      if (!(await this.#ledger.swap(ledger))) return this.#changed();
+      const entry = ledger.members.find(({ id }) => id === this.#id);
+      this.#stored = entry ? summaryOf(entry) : null;
+      this.#heartbeatAt = now + PERMITS.heartbeatMs;
+      const validMs = graceMsOf(report) * PERMITS.validShare - (time.latest - time.earliest);
+      this.#validUntil = { now: now + validMs, wallNow: wallNow + validMs };
+      for (const node of entitled) notify(node, this.#name);
+      this.#grant(granted);
+    }
+    if (this.#stored === null || this.#isStopped) return this.#alarm.stop();
+    const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
+    this.#alarm.set(Math.max(0, Math.min(this.#heartbeatAt, rateAt) - clock.now()));
+  }
+
+  get #holdsAny(): boolean {
+    return isActive(this.#report(null));
+  }
+
+  #revokeUnstarted(): void {
+    for (const permit of this.#held.values()) {
+      if (permit.phase === 'granted') permit.phase = 'revoked';
+    }
+  }
+
+  #grant(groups: readonly string[]): void {
+    for (const group of groups) {
+      // If the ticket was cancelled during the write, the next report returns its permit.
+      const ticket = this.queue.take(group);
+      if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
+      ticket?.holder.granted();
+    }
+    if (groups.length > 0) this.#changed();
+  }
+
+  #report(ledger: Ledger | null): Report {
+    const rules = this.#allRules;
+    const permits = [...this.#held].filter(([, { phase }]) => phase !== 'revoked');
+    const count = (wanted: Phase) => permits.filter(([, { phase }]) => phase === wanted).length;
+    const unstarted = count('granted');
+    const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
+    // A node does not wake entities faster than it can start their steps.
+    const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
+    return {
+      id: this.#id,
+      node: this.#host.node,
+      rules,
+      held: [...held],
+      reserved: rules.some(({ rate }) => rate) ? unstarted + count('starting') : 0,
+      starts: this.#starts,
+      wants: ledger && room > 0 ? this.#wants(ledger, room) : [],
+    };
+  }
+
+  /** The next groups of this node's rotation. Those that are at `perGroup` use up no place. */
+  #wants({ members }: Ledger, most: number): GroupCounts {
+    const held = heldByGroup(members);
+    const perGroup = lowest([...this.#allRules, ...members.flatMap((m) => m.rules)], 'perGroup');
+    const wants: (readonly [string, number])[] = [];
+    let places: number = PERMITS.maxWantedGroups;
+    for (const [group, waiters] of this.queue.groups()) {
+      wants.push([group, Math.min(waiters, most)]);
+      if ((held.get(group) ?? 0) < perGroup) places -= 1;
+      if (places === 0) break;
+    }
+    return wants;
+  }
+}
+
+/** The parts of a report whose change is worth a write. A longer queue is not. */
+function summaryOf({ rules, held, reserved, starts, wants }: Report): string {
+  const groups = wants.map(([group]) => group);
+  return JSON.stringify([rules, held.toSorted(), reserved, starts, groups.sort()]);
+}

@@ -1,0 +1,41 @@
+/** The permits of the steps of one store on this node. */
+import type { StepRules } from '../machine/attempts.ts';
+import type { PermitClock } from '../machine/local-permits.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
+import type { Permits } from '../machine/permits.ts';
+import { type LimitHost, SharedPermits } from './shared-permits.ts';
+
+export class StorePermits implements PermitSource {
+  readonly #local: PermitSource;
+  readonly #host: LimitHost;
+  readonly #limits = new Map<string, SharedPermits>();
+
+  /** `local` has the permits of `concurrency`, which counts across all stores of the node. */
+  constructor(local: PermitSource, host: LimitHost) {
+    this.#local = local;
+    this.#host = host;
+  }
+
+  of(step: StepRules, name: string, clock: PermitClock): Permits {
+    const { limit } = step;
+    if (limit === undefined) return this.#local.of(step, name, clock);
+    const permits = this.#limits.get(limit.name) ?? new SharedPermits(limit.name, this.#host);
+    this.#limits.set(limit.name, permits);
+    permits.use(limit);
+    return permits;
+  }
+
+  /** Another node has seen that permits of the limit are free for this one. */
+  notified(limit: string): void {
+    this.#limits.get(limit)?.refresh();
+  }
+
+  /** The length of each queue, with the name of its limit. */
+  get queues(): readonly (readonly [name: string, length: number])[] {
+    return [...this.#limits].map(([name, { queued }]) => [name, queued]);
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#limits.values()].map((permits) => permits.stop()));
+  }
+}

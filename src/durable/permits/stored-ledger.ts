@@ -1,0 +1,74 @@
+/** This node's copy of the ledger of one limit, and its estimate of the store's clock. */
+import { UnreadableRecordError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { PERMITS } from '../../limits.ts';
+import type { Clock, Random } from '../../ports.ts';
+import { randomId } from '../store/entity-store.ts';
+import type { LimitRow, LimitSession } from '../store/limit-session.ts';
+import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger.ts';
+
+/** The body of a row is the JSON of `[format, ledger]`. */
+const LEDGER_FORMAT = 1;
+
+export interface LedgerHost {
+  readonly store: LimitSession;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+interface Copy {
+  readonly ledger: Ledger;
+  readonly tag: number | null;
+  /** The store's time at some moment between `sentAt` and `receivedAt` of the monotonic clock. */
+  readonly storeTime: number;
+  readonly sentAt: number;
+  readonly receivedAt: number;
+}
+
+export class StoredLedger {
+  readonly #name: string;
+  readonly #host: LedgerHost;
+  #copy: Copy | null = null;
+
+  constructor(name: string, host: LedgerHost) {
+    this.#name = name;
+    this.#host = host;
+  }
+
+  /** The ledger and the store's time. It reads them if `mustRead`, or if its copy is old. */
+  async get(mustRead: boolean): Promise<{ readonly ledger: Ledger; readonly time: StoreTime }> {
+    const { store, clock } = this.#host;
+    const known = this.#copy;
+    const isRecent = known !== null && clock.now() - known.sentAt < PERMITS.maxGapMs;
+    const { ledger, storeTime, sentAt, receivedAt } =
+      isRecent && !mustRead ? known : await this.#run(() => store.readLimit(this.#name));
+    const now = clock.now();
+    const earliest = Math.floor(storeTime + now - receivedAt);
+    // The store rounds its time down to whole milliseconds.
+    return { ledger, time: { earliest, latest: Math.ceil(storeTime + 1 + now - sentAt) } };
+  }
+
+  /** Replaces the ledger that `get` returned. False if another node has replaced it first. */
+  async swap(ledger: Ledger): Promise<boolean> {
+    const { store, random } = this.#host;
+    const body = Buffer.from(JSON.stringify([LEDGER_FORMAT, ledger]));
+    const swap = { name: this.#name, was: this.#copy?.tag ?? null, tag: randomId(random), body };
+    return (await this.#run(() => store.swapLimit(swap))).tag === swap.tag;
+  }
+
+  async #run(statement: () => Promise<LimitRow>): Promise<Copy> {
+    const { clock } = this.#host;
+    const sentAt = clock.now();
+    this.#copy = null;
+    const { tag, body, now: storeTime } = await statement();
+    const receivedAt = clock.now();
+    this.#copy = { ledger: body ? decode(body) : EMPTY_LEDGER, tag, storeTime, sentAt, receivedAt };
+    return this.#copy;
+  }
+}
+
+function decode(body: Uint8Array): Ledger {
+  const [format, ledger] = JSON.parse(Buffer.from(body).toString());
+  if (format === LEDGER_FORMAT) return ledger;
+  throw new UnreadableRecordError(`it has format ${preview(format)}, not ${LEDGER_FORMAT}`);
+}

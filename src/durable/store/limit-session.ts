@@ -1,0 +1,33 @@
+/** The store operations behind `limit()`. Each limit is one row, which any node may replace. */
+import { StoreSetupError } from '../../errors/stores.ts';
+
+export interface LimitRow {
+  /** The compare-and-swap tag. It is null, like `body`, if the limit has no row. */
+  readonly tag: number | null;
+  readonly body: Uint8Array | null;
+  /** The store's wall-clock time during the statement, rounded down to whole ms. */
+  readonly now: number;
+}
+
+export interface LimitSwap {
+  readonly name: string;
+  /** The tag that the row must have, if there is a row. */
+  readonly was: number | null;
+  readonly tag: number;
+  readonly body: Uint8Array;
+}
+
+/** Both operations create the table if it is missing, and may reject with `StoreSetupError`. */
+export interface LimitSession {
+  readLimit(name: string): Promise<LimitRow>;
+  /** Returns the row as it is afterwards. It has the new tag if it was replaced. */
+  swapLimit(swap: LimitSwap): Promise<LimitRow>;
+}
+
+/** Stands in for the operations in a session that a user has written for an earlier release. */
+export function missingLimitSession(store: string): LimitSession {
+  const problem = 'its sessions lack the operations of limit()';
+  const hint = 'Forward readLimit and swapLimit, too. Steps with a limit wait until then.';
+  const refuse = () => Promise.reject(new StoreSetupError(store, 'invalid', problem, hint));
+  return { readLimit: refuse, swapLimit: refuse };
+}

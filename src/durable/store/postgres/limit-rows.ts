@@ -1,0 +1,68 @@
+/** The table chartmesh_limit, which is created on first use. */
+import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
+import type { LimitRow, LimitSession, LimitSwap } from '../limit-session.ts';
+import { bytesIn, numberIn } from './columns.ts';
+import type { Connections } from './connections.ts';
+import { stateOf } from './failure.ts';
+import { LIMIT_SCHEMA } from './limit-schema.ts';
+
+const FILE = 'node_modules/chartmesh/sql/postgres-limits.sql';
+const UNDEFINED_TABLE = '42P01';
+const NOT_PERMITTED = '42501';
+
+const ROW = `tag, encode(body, 'base64'), floor(extract(epoch from clock_timestamp()) * 1000)`;
+
+const READ = `
+select ${ROW} from (select) one left join chartmesh_limit on cluster = $1 and name = $2`;
+
+/** A swap that loses also updates the row, because only then does it return the newest version. */
+const SWAP = `
+insert into chartmesh_limit as l (cluster, name, tag, body)
+values ($1, $2, $4::bigint, decode($5, 'base64'))
+on conflict (cluster, name) do update set
+  tag = case when l.tag = $3::bigint then excluded.tag else l.tag end,
+  body = case when l.tag = $3::bigint then excluded.body else l.body end
+returning ${ROW}`;
+
+export class PostgresLimits implements LimitSession {
+  readonly #cluster: string;
+  readonly #connections: Connections;
+
+  constructor(cluster: string, connections: Connections) {
+    this.#cluster = cluster;
+    this.#connections = connections;
+  }
+
+  readLimit(name: string): Promise<LimitRow> {
+    return this.#run(READ, [name]);
+  }
+
+  swapLimit({ name, was, tag, body }: LimitSwap): Promise<LimitRow> {
+    return this.#run(SWAP, [name, `${was ?? 0}`, `${tag}`, Buffer.from(body).toString('base64')]);
+  }
+
+  async #run(text: string, values: readonly string[]): Promise<LimitRow> {
+    const run = () => this.#connections.run(text, [this.#cluster, ...values], undefined, true);
+    const [[tag, body, now] = []] = await run().catch(async (error: unknown) => {
+      if (!hasState(error, UNDEFINED_TABLE)) throw error;
+      await this.#createTable();
+      return run();
+    });
+    return { tag: numberIn(tag), body: bytesIn(body), now: Number(now) };
+  }
+
+  async #createTable(): Promise<void> {
+    try {
+      await this.#connections.script(LIMIT_SCHEMA);
+    } catch (cause) {
+      if (!hasState(cause, NOT_PERMITTED)) throw cause;
+      const problem = 'limit() needs the table chartmesh_limit, which its user may not create';
+      const hint = `Run \`psql -f ${FILE}\` once, as the owner of the tables. Steps with a limit wait until then.`;
+      throw new StoreSetupError('postgres', 'tables', problem, hint, { cause });
+    }
+  }
+}
+
+function hasState(error: unknown, state: string): boolean {
+  return StoreError.is(error) && stateOf(error.cause) === state;
+}

@@ -1,0 +1,153 @@
+/** `limit()` in entities of simulated nodes. */
+import { describe, expect, test } from 'vitest';
+import { type LimitOptions, limit } from '../../../src/machine.ts';
+import { keysOf, startProvider, tenantOf } from './provider.ts';
+
+const limited = (options: LimitOptions) => () => ({
+  limit: limit('mail', options),
+  group: tenantOf,
+});
+const RATE = { count: 20, perMs: 1_000 };
+
+test('three nodes together keep the concurrency, and use all of it', { tags: 'slow' }, async () => {
+  const jobs = await startProvider(limited({ concurrency: 4 }), { nodes: 3 });
+  await jobs.send('go', keysOf('a', 60));
+  await jobs.untilCalled(60, 1_800);
+  expect(jobs.mostAtOnce()).toBe(4);
+  expect(new Set(jobs.calls.map(({ node }) => node)).size).toBe(3);
+});
+
+test('three nodes together keep the rate, and reach 90 % of it', { tags: 'slow' }, async () => {
+  const jobs = await startProvider(limited({ rate: RATE }), { nodes: 3 });
+  await jobs.send('go', keysOf('a', 120));
+  await jobs.untilCalled(120, 5_550);
+  expect(jobs.mostWithin(1_000)).toBe(20);
+});
+
+test('groups are served in turn', async () => {
+  const jobs = await startProvider(limited({ concurrency: 1 }), { callMs: 1_000 });
+  await jobs.enqueue([...keysOf('a', 4), ...keysOf('b', 2), 'c-0']);
+  await jobs.untilCalled(7);
+  expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'c-0', 'a-2', 'b-1', 'a-3']);
+});
+
+test('a group at `perGroup` holds up no other, however many there are', {
+  tags: 'slow',
+}, async () => {
+  const jobs = await startProvider(limited({ perGroup: 1 }), { nodes: 2, callMs: 5_000 });
+  const tenants = keysOf('t', 150).map((name) => name.replace('-', ''));
+  await jobs.send(
+    'go',
+    tenants.flatMap((tenant) => keysOf(tenant, 2)),
+  );
+  await jobs.sim.advance(1_000);
+  expect(
+    jobs
+      .keys()
+      .map((input) => tenantOf({ input }))
+      .sort(),
+  ).toEqual(tenants.sort());
+});
+
+test('the strictest of differing definitions applies', { tags: 'slow' }, async () => {
+  const optionsOf = (node: string) => limited({ concurrency: node === 'n1' ? 2 : 5 })();
+  const jobs = await startProvider(optionsOf, { nodes: 2, callMs: 1_000 });
+  await jobs.send('go', keysOf('a', 40));
+  await jobs.sim.advance(1_500);
+  jobs.calls.length = 0;
+  await jobs.sim.advance(5_000);
+  expect(jobs.mostAtOnce()).toBe(2);
+});
+
+test('a cancelled step uses none of the rate, and a restart forgets none', async () => {
+  const jobs = await startProvider(limited({ rate: { count: 2, perMs: 20_000 } }));
+  await jobs.enqueue(keysOf('a', 6));
+  await jobs.send('cancel', ['a-2', 'a-3']);
+  await jobs.sim.advance(1_000);
+  await jobs.site.crash('n1', 15_000);
+  expect(jobs.keys()).toEqual(['a-0', 'a-1']);
+  await jobs.sim.advance(5_000);
+  expect(jobs.keys().sort()).toEqual(['a-0', 'a-1', 'a-4', 'a-5']);
+});
+
+test('an idle limit sends no statement', async () => {
+  const jobs = await startProvider(limited({ concurrency: 2, rate: RATE }));
+  await jobs.send('go', keysOf('a', 3));
+  await jobs.sim.advance(1_000);
+  const operations = jobs.watchStore();
+  await jobs.sim.advance(10_000);
+  expect(operations).toContain('renew');
+  expect(operations.filter((name) => name.endsWith('Limit'))).toEqual([]);
+});
+
+test('an outage of the store frees no permit of a call that is still open', {
+  tags: 'slow',
+}, async () => {
+  const jobs = await startProvider(limited({ concurrency: 2 }), { nodes: 2, callMs: 30_000 });
+  await jobs.send('go', keysOf('a', 10));
+  await jobs.sim.advance(1_000);
+  jobs.sim.store.restart({ downMs: 10_000 });
+  await jobs.sim.advance(25_000);
+  expect(jobs.calls.length).toBe(2);
+});
+
+test('a node that hangs between its permit and the call does not call late', {
+  tags: 'slow',
+}, async () => {
+  const options = limited({ rate: { count: 1, perMs: 3_000 }, graceMs: 3_000 });
+  const jobs = await startProvider(options);
+  const operations = jobs.watchStore();
+  await jobs.send('go', ['a-0']);
+  await jobs.sim.until(() => operations.includes('swapLimit'));
+  jobs.sim.freeze('n1');
+  await jobs.sim.advance(2_500);
+  const before = operations.length;
+  jobs.sim.thaw('n1');
+  await jobs.untilCalled(1);
+  // The first write stored the attempt, whose permit had expired. It then got a new permit.
+  expect(operations.slice(before).filter((name) => name === 'write').length).toBe(3);
+});
+
+test('a node that stops returns its permits at once', { tags: 'slow' }, async () => {
+  const jobs = await startProvider(limited({ concurrency: 2, graceMs: 60_000 }), { nodes: 2 });
+  await jobs.send('go', keysOf('a', 40));
+  await jobs.sim.advance(250);
+  await jobs.sim.settle(jobs.sim.node('n2').cluster.stop());
+  await jobs.untilCalled(40, 3_000);
+  expect([jobs.calls.length, jobs.mostAtOnce()]).toEqual([40, 2]);
+});
+
+describe('under faults', { tags: 'slow' }, () => {
+  type Jobs = Awaited<ReturnType<typeof startProvider>>;
+  const faults: Record<string, (jobs: Jobs) => unknown> = {
+    'a kill': ({ sim }) => sim.kill('n2', { power: false }),
+    'a kill of all nodes': ({ site }) =>
+      ['n1', 'n2', 'n3'].map((node) => {
+        site.sim.kill(node, { power: false });
+        return site.sim.start(node);
+      }),
+    'a freeze': ({ sim }) => sim.freeze('n2'),
+    'a node without its store': ({ sim }) => sim.store.cut('n2'),
+    'lost statements': ({ sim }) =>
+      sim.store.degrade({ lostRequests: 0.02, lateRequests: 0.02, lostReplies: 0.02 }),
+  };
+
+  test.each(Object.keys(faults))('both limits hold and no permit leaks after %s', async (name) => {
+    const jobs = await startProvider(limited({ concurrency: 4, rate: RATE }), { nodes: 3 });
+    await jobs.send(
+      'go',
+      ['a', 'b', 'c'].flatMap((tenant) => keysOf(tenant, 40)),
+    );
+    await jobs.sim.advance(1_150);
+    faults[name]?.(jobs);
+    await jobs.sim.advance(10_000);
+    jobs.sim.restore();
+    await jobs.untilCalled(120);
+    await jobs.sim.advance(10_000);
+    expect(jobs.mostAtOnce()).toBe(4);
+    expect(jobs.mostWithin(1_000)).toBeLessThanOrEqual(20);
+    await jobs.send('go', keysOf('late', 8));
+    await jobs.sim.advance(1_000);
+    expect(jobs.mostAtOnce('late')).toBe(4);
+  });
+});

@@ -1,0 +1,123 @@
+/** Steps that wait for a permit, in entities of simulated nodes. */
+import { describe, expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { limit, type StepOptions, step } from '../../../src/machine.ts';
+import { Site } from '../entities/site.ts';
+import { insideOf, keysOf, startProvider, tenantOf } from './provider.ts';
+
+async function stuckIn(site: Site): Promise<unknown> {
+  const stored = insideOf(site).actors.inventory?.stored.get('entity:jobs');
+  return (await site.sim.settle(stored?.totals()))?.states['job.calling']?.stuck;
+}
+
+describe.each<[string, StepOptions<string>]>([
+  ['concurrency', { concurrency: 1, group: tenantOf }],
+  ['a limit', { limit: limit('mail', { concurrency: 1 }), group: tenantOf }],
+])('with %s', (_, options) => {
+  test('queued entities sleep, and keep their place when an event wakes them', async () => {
+    const jobs = await startProvider(() => options, { callMs: 2_000 });
+    await jobs.enqueue([...keysOf('a', 4), 'b-0']);
+    await jobs.sim.advance(200);
+    expect(jobs.loaded()).toBe(1);
+    expect([...insideOf(jobs.site).actors.serving].flatMap(({ queues }) => queues ?? [])).toEqual([
+      [options.limit ? 'mail' : 'call', 4],
+    ]);
+    await jobs.send('touch', ['a-1']);
+    await jobs.send('cancel', ['a-2']);
+    await jobs.sim.advance(10_000);
+    expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'a-3']);
+  });
+
+  test('they run oldest first after a crash, which rewrites none of them', async () => {
+    const jobs = await startProvider(() => options, { callMs: 10_000 });
+    const keys = ['a-9', 'a-3', 'a-7', 'a-1', 'a-5'];
+    await jobs.enqueue(keys);
+    jobs.sim.kill('n1', { power: false });
+    jobs.sim.start('n1');
+    await jobs.sim.advance(70_000);
+    expect(jobs.keys().filter((key) => key !== 'a-9')).toEqual(keys.slice(1));
+    const session = await jobs.sim.store.open('default', jobs.sim.clock);
+    const name = { kind: 'jobs', key: 'a-5', shard: 0, life: 1, was: null };
+    // Its writes: queued, running and called.
+    expect((await jobs.sim.settle(session.read(name))).columns?.revision).toBe(3);
+  });
+
+  test('their delays fire in their sleep, also after a crash', async () => {
+    const jobs = await startProvider(() => options, { callMs: 22_000, timeoutMs: 20_000 });
+    await jobs.enqueue(keysOf('a', 3));
+    await jobs.site.crash('n1', 19_000);
+    const stateOf = () => jobs.sim.settle(jobs.site.get('jobs', 'a-2').snapshot());
+    expect(await stateOf()).toMatchObject({ value: 'calling' });
+    await jobs.sim.advance(1_100);
+    expect(await stateOf()).toMatchObject({ value: 'expired' });
+  });
+
+  test('they are not stuck, and the time of a running step counts from its start', {
+    tags: 'slow',
+  }, async () => {
+    const jobs = await startProvider(() => options, { callMs: 30_000 });
+    await jobs.enqueue(keysOf('a', 3));
+    const counts = [];
+    for (const ms of [20_000, 15_000, 15_000]) {
+      await jobs.sim.advance(ms);
+      counts.push(await stuckIn(jobs.site));
+    }
+    expect(counts).toEqual([1, 0, 1]);
+  });
+
+  test('they move with their shards, and none is called twice', { tags: 'slow' }, async () => {
+    const jobs = await startProvider(() => options, { nodes: 2, callMs: 200 });
+    await jobs.send('go', keysOf('a', 80));
+    await jobs.sim.settle(jobs.sim.node('n2').cluster.stop());
+    jobs.sim.kill('n2');
+    jobs.sim.start('n2');
+    await jobs.untilCalled(80, 25_000);
+    expect(jobs.calls.length).toBe(80);
+    expect(jobs.calls.slice(-20).map(({ node }) => node)).toContain('n2');
+  });
+
+  test('they stay loaded under maxAwake, and all get their turn', async () => {
+    const jobs = await startProvider(() => options, { callMs: 500, kind: { maxAwake: 2 } });
+    const sent = keysOf('a', 4).map((key) => jobs.site.get('jobs', key).ask({ type: 'go' }));
+    await jobs.sim.advance(300);
+    expect(jobs.loaded()).toBe(2);
+    await jobs.sim.settle(Promise.all(sent));
+    await jobs.untilCalled(4, 2_000);
+  });
+});
+
+test('a group that cannot be computed fails the step', async () => {
+  const jobs = await startProvider(() => ({ concurrency: 1, group: () => Object(7) }));
+  const outcome = await jobs.site.outcome(jobs.site.get('jobs', 'a').ask({ type: 'go' }));
+  expect(outcome).toMatchObject({
+    cause: { message: expect.stringContaining('the group of a step must be a string') },
+  });
+  expect(jobs.calls).toEqual([]);
+});
+
+test('a step is not stuck while it reports progress', async () => {
+  const call = step(
+    ({ report }) =>
+      new Promise(() => {
+        const { clock } = site.sim.node('n1');
+        for (const second of [10, 20, 30]) clock.setTimeout(() => report(second), second * 1_000);
+      }),
+  );
+  const calling = { invoke: { src: 'call' }, meta: { stuckAfterMs: 15_000 } } as const;
+  const machine = setup({ actors: { call } }).createMachine({
+    id: 'job',
+    initial: 'idle',
+    states: { idle: { on: { go: 'calling' } }, calling },
+  });
+  const site: Site = await Site.start(() => [{ name: 'jobs', machine }]);
+  await site.sim.settle(site.get('jobs', 'a').ask({ type: 'go' }));
+  await site.sim.advance(40_000);
+  expect(await stuckIn(site)).toBe(0);
+  expect(
+    insideOf(site)
+      .actors.inventory?.counts()
+      .find(({ machine: id }) => id === 'entity:jobs')?.states['job.calling']?.stuck,
+  ).toBe(0);
+  await site.sim.advance(10_000);
+  expect(await stuckIn(site)).toBe(1);
+});

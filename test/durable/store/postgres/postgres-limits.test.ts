@@ -1,0 +1,42 @@
+/** The table of `limit()`, which is created on first use. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { LIMIT_SCHEMA } from '../../../../src/durable/store/postgres/limit-schema.ts';
+import { describePostgres } from '../../../support/postgres-server.ts';
+import { usePostgres } from './lab.ts';
+
+const FILE = readFileSync(new URL('../../../../sql/postgres-limits.sql', import.meta.url), 'utf8');
+const SWAP = { name: 'mail', was: null, tag: 1, body: Buffer.of(1) };
+
+test('the package has the table as a file', () => {
+  expect(FILE).toBe(LIMIT_SCHEMA);
+});
+
+describePostgres('the table of limits in PostgreSQL', () => {
+  const lab = usePostgres();
+
+  test('is created by many nodes at the same moment', async () => {
+    const database = await lab.database();
+    const sessions = await Promise.all([1, 2, 3].map(() => lab.open(database)));
+    const rows = await Promise.all(sessions.map((session) => session.swapLimit(SWAP)));
+    expect(rows.map(({ tag }) => tag)).toEqual([1, 1, 1]);
+  });
+
+  test('a role that may not create it gets the name of the file, which gives it its rights', async () => {
+    const database = await lab.database();
+    const user = await lab.role();
+    await lab.open(database);
+    await lab.sql(
+      database,
+      `grant select, insert, update, delete on all tables in schema public to ${user}`,
+    );
+    const session = await lab.open({ ...database, user });
+    await expect(session.readLimit('mail')).rejects.toMatchObject({
+      code: 'STORE_SETUP',
+      hint: expect.stringContaining('chartmesh/sql/postgres-limits.sql'),
+    });
+    await lab.sql(database, FILE);
+    await lab.sql(database, FILE);
+    expect(await session.swapLimit(SWAP)).toMatchObject({ tag: 1 });
+  });
+});

@@ -240,8 +240,8 @@ export function entities<TKind extends AnyKind>(
   options?: ServeOptions,
 ): EntitiesOf<TKind>;
 /**
- * Gives access to a kind that other nodes serve. It needs only the kind's type: `entities<typeof
- * orderKind>(c, { name: 'orders' })`.
+ * Gives access to a kind that other nodes serve. It needs only the kind's type:
+ * `entities<typeof orderKind>(c, { name: 'orders' })`.
  */
 export function entities<TKind extends AnyKind = never>(
   cluster: EntityCluster,

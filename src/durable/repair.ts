@@ -156,7 +156,10 @@ function checkArguments(changes: unknown, options: unknown): void {
   }
 }
 
-/** Whether a value was copied from a redacted view, such as a plan. */
+/**
+ * Whether the value contains a placeholder for hidden data, as when it was copied from a repair
+ * plan or another redacted view.
+ */
 export function hasPlaceholder(value: unknown): boolean {
   let isFound = false;
   const walk = new Walk({

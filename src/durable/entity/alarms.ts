@@ -120,7 +120,10 @@ export class Alarms {
     this.#isReading = false;
   }
 
-  /** Wakes due entities and sets timers for the others. Returns the time until it must go on. */
+  /**
+   * Wakes due entities and sets timers for the others. Returns the delay in ms until the read must
+   * continue, or Infinity if it is complete.
+   */
   async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
     const before = this.#clock.wallNow() + HORIZON_MS;
     let last: DueEntity | undefined;

@@ -231,7 +231,8 @@ export class Dispatcher {
 
   #defer(execution: Execution, event: EventObject, incoming: Incoming): Refusal | null {
     const { id, hash, expect } = incoming;
-    // The rules of a web request have judged the present state, so it must not run in a later one.
+    // Refuse to defer a web request. Its access rules were checked against the current state, so it
+    // must not run in a later one.
     if (expect !== undefined) {
       const cause = new TypeError(
         `the state defers "${event.type}", and a web request cannot wait`,

@@ -7,9 +7,15 @@ import type { StoreSession } from '../store/entity-store.ts';
 import { Alarm } from '../support/timers.ts';
 import { type Alarms, HORIZON_MS } from './alarms.ts';
 
-/** Two polls fit into the horizon of the timers, so a late poll misses no due time. */
+/**
+ * The poll interval is half of the time for which timers are set ahead, so that a late poll misses
+ * no due time.
+ */
 const POLL_MS = HORIZON_MS / 2;
-/** If more entities than this become due, the node is not idle, and each kind reads its own. */
+/**
+ * The maximum number of due entities that the shared poll reads. If it finds this many, it may have
+ * missed a kind, so every kind then polls for itself.
+ */
 const SAMPLE = 100;
 
 type AlarmsByKind = ReadonlyMap<string, { readonly alarms: Pick<Alarms, 'shards' | 'look'> }>;
@@ -20,7 +26,7 @@ export class DuePoll {
   readonly #kinds: AlarmsByKind;
   readonly #alarm: Alarm;
 
-  /** `kinds` is read again for each poll. */
+  /** `kinds` is a live map, so each poll covers the kinds that are served at that time. */
   constructor(store: Pick<StoreSession, 'due'>, clock: Clock, kinds: AlarmsByKind) {
     this.#store = store;
     this.#clock = clock;
@@ -38,7 +44,7 @@ export class DuePoll {
     const shards = [...this.#kinds.values()].flatMap(({ alarms }) => alarms.shards);
     if (shards.length === 0) return;
     const before = this.#clock.wallNow() + HORIZON_MS;
-    // After a failure all kinds read for themselves, and retry until the store is back.
+    // If this statement fails, each kind polls for itself, and retries until the store is back.
     const found = await this.#store.due(shards, before, SAMPLE).catch(() => null);
     for (const [name, { alarms }] of this.#kinds) {
       const mayBeDue = !found || found.length === SAMPLE || found.some(({ kind }) => kind === name);

@@ -257,9 +257,10 @@ export class Queue {
   }
 
   /**
-   * The latest deadline of the delays that may fire now. A row runs before the delays that became
-   * due after it was stored, so a payment that arrived in time beats its deadline. So a delay
-   * waits for a later row, or for a read of the inbox that began after its deadline.
+   * Delays with a deadline up to this wall-clock time may fire now. An inbox row runs before the
+   * delays that became due after it was stored, so that a payment that arrived in time beats its
+   * deadline. A delay therefore waits until the next row is newer than its deadline, or until a
+   * read of the inbox has begun after it.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;
@@ -267,10 +268,11 @@ export class Queue {
     return this.hasRows ? NEVER_READ.at : this.#inboxRead.at;
   }
 
-  /** The latest deadline of the delays that must fire before the entry runs. */
+  /** Delays with a deadline up to the returned wall-clock time must fire before the entry runs. */
   delaysPrecede(entry: Entry | undefined): number {
     if (entry?.request.type === 'row') return entry.request.row.at;
-    // A call need not wait for delays that became due after it, or they could starve it.
+    // A call that was queued before the last inbox read does not wait for delays that became due
+    // after that read. Otherwise a stream of delays could starve it.
     const wasQueued = entry !== undefined && entry.order <= this.#inboxRead.order;
     return wasQueued ? this.#inboxRead.at : Number.POSITIVE_INFINITY;
   }

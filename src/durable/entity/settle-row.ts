@@ -34,7 +34,8 @@ export function settleRow(
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
   if (decision.type === 'taken' && id !== null) {
-    // A deferred event gets its receipt when it runs.
+    // Write no receipt (the stored reply that deduplicates it) for a deferred event. It gets one
+    // when it runs.
     if (!execution?.deferred.receiptOf(id)) parts.addReceipt(id, hash, host.form.nothing);
     parts.noteRun(id);
   }

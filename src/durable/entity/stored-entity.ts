@@ -216,7 +216,8 @@ export class StoredEntity {
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // After a removal, the inbox row of a refused deferred event would start the entity anew.
+    // Do not schedule the deletion while deferred events remain. Those are refused through an inbox
+    // row, which would create the entity again if it had been deleted.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;

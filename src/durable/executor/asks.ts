@@ -119,7 +119,7 @@ export class Asks {
     this.#answeredBytes += reply.bytes.length;
   }
 
-  /** Replies to a request, and leaves its idempotency key unused. */
+  /** Replies to a request without storing the reply, so that its idempotency key stays unused. */
   closeWithoutReceipt(ask: Ask, reply: Reply): void {
     this.close(ask, reply);
     this.drop(ask.id);

@@ -2,9 +2,10 @@
  * The events that the states of one entity have deferred. They are part of its record, and run in
  * their order as soon as no active state defers them.
  *
- * A store makes dead letters only from inbox rows. So an event that is refused on release goes back
- * to the inbox with its id, and the record keeps the refusal until that row arrives. A resent
- * letter finds no refusal under its id, and runs like any other message.
+ * A store makes dead letters only from inbox rows. So a deferred event that is refused when it
+ * finally runs goes back to the inbox with its id, and the record keeps the refusal until that row
+ * arrives. If the dead letter is resent later, no refusal is left under its id, and it runs like
+ * any other message.
  */
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
@@ -28,7 +29,7 @@ import type { NestedRequests } from './nested-requests.ts';
 import type { Refusal } from './refusal.ts';
 import type { StepLog } from './step-log.ts';
 
-/** An event as it arrived, before the schema. */
+/** A deferred event as it arrived, before the kind's schema validated it. */
 export type Arrival = Pick<DeferredEvent, 'id' | 'once' | 'hash' | 'message'>;
 
 interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'policies'> {
@@ -53,13 +54,19 @@ interface Execution {
 }
 
 export class DeferredEvents {
-  /** A released event has invalidated the execution. The next execution refuses that event. */
+  /**
+   * True if a deferred event has run and left this execution invalid, as by throwing. The next
+   * execution refuses that event.
+   */
   hasFailed = false;
   readonly #execution: Execution;
   readonly #host: Host;
   #waiting: readonly DeferredEvent[];
   #refused: readonly RefusedEvent[];
-  /** The last snapshot that was found to defer all waiting events. */
+  /**
+   * The last snapshot that was found to defer all waiting events. They are not checked again until
+   * the snapshot changes.
+   */
   #deferringAll: unknown = null;
 
   constructor(execution: Execution, host: Host, stored: StoredDeferrals | undefined) {
@@ -69,13 +76,13 @@ export class DeferredEvents {
     this.#refused = stored?.refused ?? [];
   }
 
-  /** The part of the next record; undefined if there is nothing to store. */
+  /** The deferred events to store in the next record; undefined if there are none. */
   get stored(): StoredDeferrals | undefined {
     const [waiting, refused] = [this.#waiting, this.#refused];
     return waiting.length + refused.length > 0 ? { waiting, refused } : undefined;
   }
 
-  /** Whether an event waits that no active state defers. */
+  /** Whether a deferred event can run now, because no active state defers it any more. */
   get areDue(): boolean {
     return this.#next() !== undefined;
   }
@@ -86,12 +93,14 @@ export class DeferredEvents {
     return isMachineSnapshot(snapshot) && defers(snapshot, event);
   }
 
-  /** Whether the event of this pending request waits. */
+  /** Whether the event of the pending request with this id is among the deferred events. */
   hasRequest(id: string): boolean {
     return this.#waiting.some(({ event }) => this.#askOf(event)?.id === id);
   }
 
-  /** Keeps an event, or refuses it if too many wait. `event` is the output of the schema. */
+  /**
+   * Defers an event, or refuses it if too many are waiting. `event` is the output of the schema.
+   */
   add(event: EventObject, arrival: Arrival): Refusal | null {
     const { clock, form } = this.#host;
     const { asks } = this.#execution;
@@ -99,13 +108,17 @@ export class DeferredEvents {
     const cause = overflowOf(waiting);
     if (cause) return { reason: 'too_many_deferred', cause };
     this.#waiting = waiting;
-    // A `send` is complete now, but a receipt would use up its key before the event has run.
+    // A `send` is complete once its event is stored, so reply now. Store no receipt, which would
+    // mark its idempotency key as used before the event has run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
   }
 
-  /** Stands in for the receipt of an idempotency key, which is written when its event runs. */
+  /**
+   * The reply for a duplicate of a deferred event with this idempotency key. It stands in for the
+   * stored reply (receipt), which is written only when the event runs.
+   */
   receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
     const waiting = this.#waiting.find((each) => each.once === once);
     if (waiting) return { print: waiting.hash, answer: this.#host.form.nothing.bytes };
@@ -174,7 +187,8 @@ export class DeferredEvents {
     execution.steps?.expect(event, message.from);
     const refusal = execution.take(event, undefined, true);
     const after: unknown = execution.root.getSnapshot().context;
-    // Without this check, the write would blame an unstorable context on the event before this one.
+    // Check now that the new context can be stored. Otherwise the write would fail later, and blame
+    // the event that ran before this one.
     const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
     if (cause && !this.#faultOf(before)) execution.spoiled = { reason: 'not_storable', cause };
     return refusal;
@@ -197,7 +211,8 @@ export class DeferredEvents {
     this.#refused = [...this.#refused, refused];
     const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
     execution.addMessage({ kind: self.kind, key: self.key, once, body });
-    // Other entities get their replies when the row becomes a dead letter.
+    // Stop tracking the requests of other entities in this event. They get their replies when the
+    // inbox row becomes a dead letter.
     const replyTo = (request: StoredQuestion) => {
       execution.carried.settle(request.id);
       return request;

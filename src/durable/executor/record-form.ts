@@ -60,7 +60,10 @@ type AskParts = readonly [
   back: unknown,
 ];
 
-/** Formats 2 and 3 have three values. Only the first is the application's state. */
+/**
+ * A record of storage format 2 or 3 consists of three values. Only the first is the application's
+ * state.
+ */
 type RecordParts = readonly [
   Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent' | 'deferred'>>,
   EntityRecord['effects'],

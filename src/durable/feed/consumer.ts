@@ -70,7 +70,10 @@ export class Consumer {
     this.#fresh.soon();
   }
 
-  /** Called when the shared poll has seen transitions: failed ones if `isParked`. */
+  /**
+   * Wakes a sleeping scan, because the shared poll has seen transitions for this feed. `isParked`
+   * is true for failed transitions, which wake the scan for retries.
+   */
   wake(isParked: boolean): void {
     (isParked ? this.#retries : this.#fresh).wake();
   }

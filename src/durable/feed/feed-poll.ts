@@ -10,7 +10,7 @@ import { cooldownAfter, type NextScan, POLL_MS, ScanLoop } from './scan-loop.ts'
 export interface FeedPollHost {
   readonly store: Pick<StoreSession, 'waitingKinds'>;
   readonly clock: Clock;
-  /** Keyed by queue name, and read again for each poll. */
+  /** The consumers, by queue name. It is a live map, which each poll reads again. */
   readonly consumers: ReadonlyMap<string, Pick<Consumer, 'wake'>>;
 }
 
@@ -27,7 +27,8 @@ async function poll({ store, clock, consumers }: FeedPollHost): Promise<NextScan
       consumers.get(kind)?.wake(isParked);
     }
   } catch {
-    // Each consumer then scans for itself, and reports a lasting failure for its feed.
+    // The shared poll has failed, so wake every consumer. Each then scans for itself, and reports a
+    // lasting failure for its own feed.
     for (const consumer of consumers.values()) consumer.wake(false);
     return { delayMs: POLL_MS, cooldownMs: POLL_MS };
   }

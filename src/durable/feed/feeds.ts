@@ -123,7 +123,7 @@ export class StoreFeeds {
   /** The queues that have already been reported as having no consumer. */
   #reported = new Set<string>();
   #nextCheckAt: number;
-  /** Null until the first consumer starts. */
+  /** The poll that all consumers share. Null until the first consumer starts. */
   #poll: ScanLoop | null = null;
 
   constructor(feeds: Feeds, host: FeedsHost) {

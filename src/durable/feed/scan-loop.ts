@@ -1,15 +1,15 @@
-/** The pace at which feeds scan the store. */
+/** The loop that repeats a feed's scans of the store, and the delays between them. */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** How soon a node finds the transitions that other nodes have written. */
+/** The interval of the poll that finds the transitions which other nodes have written. */
 export const POLL_MS = 500;
 const COOLDOWN_FACTOR = 4;
 const MAX_COOLDOWN_MS = 15_000;
 
 /**
- * The wait after an empty scan, so that such scans use at most a fifth of the time. They are slow
- * while a backup holds a snapshot.
+ * How long to wait after an empty scan, so that empty scans use at most a fifth of the time. They
+ * can be slow while a database backup holds an old snapshot.
  */
 export function cooldownAfter(tookMs: number): number {
   return Math.min(COOLDOWN_FACTOR * tookMs, MAX_COOLDOWN_MS);
@@ -54,7 +54,10 @@ export class ScanLoop {
     if (this.#running === null) this.#schedule(0);
   }
 
-  /** Like `soon`, but leaves alone a loop that has its next scan planned. */
+  /**
+   * Starts a scan soon if the loop is asleep. Unlike `soon`, it does not bring forward a scan that
+   * is already scheduled.
+   */
   wake(): void {
     this.#isWoken = true;
     if (this.#isAsleep) this.#schedule(0);

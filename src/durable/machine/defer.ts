@@ -1,4 +1,7 @@
-/** `meta: { defer: [...] }`: the rule that entities apply, and the same rule for plain XState. */
+/**
+ * Decides which events a state defers through `meta: { defer: [...] }`. Entities apply this rule,
+ * and `withDeferred` applies it in plain XState.
+ */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { UnstorableMachineError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -23,7 +26,8 @@ export function defers(snapshot: AnyMachineSnapshot, event: EventObject): boolea
     const sources = transitionSourcesOf(snapshot, event);
     return sources.every((source) => states.some((state) => isInside(state, source)));
   } catch {
-    // A guard has thrown. It throws again when the event runs, which reports the error.
+    // A guard has thrown. Do not defer the event: the guard throws again when the event runs, and
+    // the error is reported then.
     return false;
   }
 }

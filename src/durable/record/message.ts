@@ -15,7 +15,10 @@ export interface EventMessage {
   readonly back: ReturnAddress | null;
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
-  /** The id of the `RefusedEvent`, in a row that is to become its dead letter. */
+  /**
+   * Set if this row carries a deferred event that was refused, and is to become its dead letter. It
+   * is the id of that `RefusedEvent`.
+   */
   readonly deferredId?: string;
 }
 

@@ -19,7 +19,10 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
  */
 const REPLY_HASH = '5lk8k7';
 
-/** Translates the name of a `reply` that 66eb89d5 has stored, and returns other names unchanged. */
+/**
+ * Translates the stored name of a `reply` action from release 66eb89d5, which used another hash.
+ * Other names are returned unchanged.
+ */
 export function withCurrentReplyHash(name: string): string {
   return name.replace(/:1lqko2p$/, `:${REPLY_HASH}`);
 }

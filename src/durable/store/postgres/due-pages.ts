@@ -1,9 +1,11 @@
 /**
- * Pages through the due entities of many shards, in the order of due time, kind, shard and key.
+ * Pages through the due entities of many shards, in the order of due time, kind, shard and key. The
+ * index orders each shard by due time alone, and millions of entities may be due, even at the same
+ * time.
  *
- * The index orders each shard by due time alone, and millions may be due, even at the same time. So
- * a page reads a small share of each shard, and more only of those that have used their share up.
- * Entities with the same due time are paged shard by shard, which sorts only one shard's at a time.
+ * So a page first reads only a few rows of each shard (its share), and then more of the shards that
+ * have used their share up. Entities with the same due time are paged shard by shard, so that only
+ * one shard's entities are sorted at a time.
  */
 import { compareStrings } from '../comparators.ts';
 import type { DueEntity, ShardName } from '../entity-store.ts';
@@ -40,10 +42,16 @@ cross join lateral (
 ) d
 order by s.n limit $6::integer`;
 
-/** A shard's first share is this much more than the average, so one statement usually suffices. */
+/**
+ * At first, each shard is read for this multiple of its even share of the page, plus `SPARE_ROWS`,
+ * so that one statement usually suffices.
+ */
 const SPARE_FACTOR = 1.5;
 const SPARE_ROWS = 8;
-/** A shard that has used up its share gets this many times as much in the next statement. */
+/**
+ * If a shard has returned all the rows that it was allowed, the next statement reads this many
+ * times as many.
+ */
 const GROWTH = 4;
 
 /** A position in the order. Without `entity`, it is before all entities with this due time. */
@@ -63,7 +71,7 @@ export async function readDue(
   const shards = given.toSorted(byShard);
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
-  // The second round fills the page, unless entities have changed between two statements.
+  // This loop ends in its second round at the latest, unless entities change between statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));
@@ -116,7 +124,8 @@ async function earliest(
     Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1),
     limit,
   ].map(String);
-  // Shares only grow, and one of `limit` rows cannot be used up, so the loop ends.
+  // This loop ends, because the number of rows read per shard only grows, and no shard can need
+  // more than `limit`.
   for (;;) {
     const found = (await run(EARLIEST, [...groupsOf(shares), ...bounds])).map(parseDue);
     const lastDue = found[limit - 1]?.due ?? Number.POSITIVE_INFINITY;

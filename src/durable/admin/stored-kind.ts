@@ -54,16 +54,19 @@ export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   ownerOf(kind: string, key: string): string | null;
   /** Whether the owner of the entity is reachable from this node. */
   isServed(kind: string, key: string): boolean;
-  /** The owner for each shard of the kind. */
+  /** The node that owns each shard of the kind; null where the owner is unknown. */
   owners(kind: string): readonly (string | null)[];
   /** The kinds that no node serves. All kinds of a store share this cached result. */
   readonly unserved: Pick<CachedResult<readonly Unserved[]>, 'get'>;
 }
 
-/** Minimum cache time of a stuck count. Open pages poll each second, but it changes slowly. */
+/**
+ * Minimum time for which a count of stuck entities is cached. The inspection page polls every
+ * second, but this count changes slowly.
+ */
 const STUCK_CACHE_MS = 5_000;
 
-/** Maximum of history entries, or of matches for a field value, to show: a few screens. */
+/** Maximum number of history entries, or of entities matching a field value, to show at once. */
 const MAX_SHOWN = 50;
 
 /** Placeholder for a record that cannot be read. */
@@ -73,7 +76,7 @@ export class StoredKind implements StoredInstances {
   readonly #kind: EntityKind;
   readonly #inventory: Inventory;
   readonly #host: StoredKindHost;
-  /** Null for logic without states. */
+  /** The inventory's record of the kind's machine. Null if the logic is not a state machine. */
   readonly #machine: MachineRecord | null;
   readonly #counts: CachedResult<KindTotals>;
   readonly #health: KindHealth;
@@ -139,7 +142,9 @@ export class StoredKind implements StoredInstances {
     return shards;
   }
 
-  /** Entities that entered the state before this wall-clock time may be stuck. */
+  /**
+   * The wall-clock time before which an entity must have entered the state `id` to count as stuck.
+   */
   #stuckBefore(id: string): number {
     const { usualMs = null, stuckRule } = this.#machine?.states.get(id) ?? {};
     const { declaredMs = null, isTimed = false } = stuckRule ?? {};
@@ -271,7 +276,10 @@ export class StoredKind implements StoredInstances {
     }
   }
 
-  /** Decodes what it can, and checks compatibility, which the store records only on waking. */
+  /**
+   * Decodes as much of a stored entity as possible, and checks whether it is compatible with the
+   * current machine. The store marks an incompatible entity only once a node has tried to wake it.
+   */
   #read(key: string, body: Uint8Array, isAwake: boolean) {
     const { form } = this.#host;
     let envelope: Envelope | undefined;
@@ -291,7 +299,10 @@ export class StoredKind implements StoredInstances {
     }
   }
 
-  /** The ids of the active states for a stored state string, after its declared renames. */
+  /**
+   * The ids of the active states for a stored state string, after the renames that the kind's
+   * migrations declare.
+   */
   #idsIn(stored: string): readonly string[] {
     const value = currentValueOf(this.#kind, stored);
     const text = positionText(value);

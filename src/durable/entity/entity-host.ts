@@ -47,7 +47,7 @@ export interface EntityHost {
   refTo(kind: string, key: string): EntityRef;
   /** Notifies the receivers of messages that were written to the inbox, or may have been. */
   posted(rows: readonly SentRow[]): void;
-  /** Called when the store says that the shard belongs to another lease. */
+  /** Called when a read or write finds that this node no longer owns the entity's shard. */
   refused(assignment: EntityPlace): void;
   /** Called when the store has lost commits. */
   rewound(): void;

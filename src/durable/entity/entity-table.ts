@@ -1,4 +1,7 @@
-/** The entities of this node's shards. The table finds a request's entity, and releases shards. */
+/**
+ * Holds the loaded entities of this node's shards. It finds the entity for a request, and unloads
+ * entities when their shard moves.
+ */
 import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -29,7 +32,7 @@ import { MovedError, type Row, StoredEntity } from './stored-entity.ts';
 import { Waking } from './waking.ts';
 import { Watchers } from './watchers.ts';
 
-/** How often a stopping kind is polled for promises that are still running. */
+/** While a kind is stopping, how often to check whether its entities still run promises. */
 const QUIET_POLL_MS = 50;
 /** The interval between deletions of expired rows from the store. */
 const CLEAN_MS = 60_000;
@@ -54,7 +57,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #ownership: () => Ownership;
   readonly #kinds = new Map<string, EntityKind>();
   readonly #entities = new ByShard<Entity>();
-  /** The slots of each kind that sets `maxAwake`. */
+  /** The `maxAwake` limiter of each kind that sets that option. */
   readonly #slots = new Map<EntityKind, AwakeSlots>();
   readonly watchers: Watchers;
   readonly #gates: ShardGates;
@@ -70,7 +73,10 @@ export class EntityTable implements ShardHost, EntityOwner {
   #cleanups = 0;
   #isStopped = false;
 
-  /** `ownership` is a function because it is created after the table, which is its host. */
+  /**
+   * `ownership` is passed as a function because the `Ownership` is created later: it needs this
+   * table as its host.
+   */
   constructor(host: TableHost, ownership: () => Ownership) {
     const { store, clock } = host;
     this.#host = host;
@@ -100,7 +106,8 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { name } = kind;
     this.#kinds.set(name, kind);
     this.#gates.start(name);
-    // A failure is harmless, since the next cleanup tries again.
+    // Store the history's retention time. A failure is harmless, since the next cleanup tries
+    // again.
     this.#keepHistory(kind).catch(() => {});
     if (!this.#wakers.has(name)) {
       const { store, clock } = this.#host;
@@ -142,7 +149,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     return [...this.#kinds.keys()];
   }
 
-  /** The kind is stopping on this node, so no attempt of its steps starts here any more. */
+  /** Prevents new attempts of the kind's steps on this node, because the kind is stopping. */
   stopAttempts(kind: string): void {
     this.#gates.stop(kind);
     for (const shard of this.shardsOf(kind)) this.#sleepers.dequeue(kind, shard);
@@ -178,8 +185,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   // ---- requests ---------------------------------------------------------------------------------
 
   /**
-   * Returns the entity, and creates its object if it is asleep. Null unless this node serves it
-   * now. The caller must use it in the same tick, since it may be unloaded afterwards.
+   * Returns the entity, and creates its object if it is not in memory. Null unless this node serves
+   * it now. The caller must use it in the same tick, since it may be unloaded afterwards.
    */
   entity(name: string, key: string): Entity | null {
     const shard = shardOf(key);
@@ -199,7 +206,8 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /** Wakes an entity because the inbox has rows for it. */
   nudge(kind: string, key: string): void {
-    // A node that acquires the shard later polls the inbox anyway.
+    // Ignore the notification if the shard is not this node's. Its owner polls the inbox when it
+    // acquires the shard.
     if (!this.#ownership().isMine(kind, shardOf(key))) return;
     if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();
   }
@@ -222,7 +230,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
   }
 
-  /** Waits for a state with another tag than `tag`. Null if none is stored within `timeoutMs`. */
+  /**
+   * Waits for a state whose tag (write id) differs from `tag`. Null if none is stored within
+   * `timeoutMs`.
+   */
   async next(
     kind: string,
     key: string,
@@ -260,7 +271,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
   }
 
-  /** Null unless this node serves the entity now. */
+  /**
+   * The entity's shard, with the lease and epoch under which this node owns it. Null unless this
+   * node serves the entity now.
+   */
   #assignmentOf(name: string, key: string): EntityPlace | null {
     const kind = this.#kinds.get(name);
     const ownership = this.#ownership();
@@ -395,7 +409,8 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   moved(kind: string, shard: number): void {
     this.#host.moved(kind, shard);
-    // The previous owner may have died between a write and its inbox notifications.
+    // Poll the inbox: the previous owner may have died after it wrote messages, and before it
+    // notified their receivers.
     this.poll.soon();
   }
 
@@ -446,8 +461,9 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { clock, store } = this.#host;
     try {
       let isFull = this.#owned.size > 0;
-      // A restore or a node with an older definition may have replaced a saved retention. The kinds
-      // take turns in saving theirs again, so that idle traffic does not grow with their number.
+      // Save the history's retention time again, since a database restore or a node with an older
+      // definition may have replaced it. Only one kind does so per cleanup, so that idle traffic
+      // does not grow with the number of kinds.
       const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
       this.#cleanups += 1;
       for (const [index, kind] of kinds.entries()) {
@@ -466,6 +482,6 @@ export class EntityTable implements ShardHost, EntityOwner {
 
 interface InspectedRow extends Row {
   readonly body: Uint8Array;
-  /** Null while the entity sleeps. */
+  /** The entity's running root actor. Null while the entity is not in memory. */
   readonly root: AnyActorRef | null;
 }

@@ -33,11 +33,14 @@ import { answerTo } from './repair.ts';
 import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-entity.ts';
 
-/** After effects have run, the entity waits this long for another write that can record that. */
+/**
+ * A later write must record that effects have run. The entity waits this long for a write that it
+ * needs anyway, before it makes one only for that.
+ */
 const RECORD_EFFECTS_MS = 50;
 /**
- * After a slower write, another node may have taken over and run its effects. The entity then
- * confirms its ownership with the store before it runs them.
+ * If a write takes longer than this, another node may have taken over and run the write's effects.
+ * The entity then confirms its ownership with the store before it runs them itself.
  */
 const CONFIRM_AFTER_MS = 1_500;
 /** How long after an entity's removal duplicates of its last requests may still arrive. */
@@ -45,7 +48,10 @@ const DUPLICATE_WINDOW_MS = 60_000;
 /** How often an entity with pending requests checks whether it may sleep. */
 const PENDING_POLL_MS = 1_000;
 
-/** Limits the events that throw in one batch, since each makes all earlier events run again. */
+/**
+ * Maximum number of events that may throw in one batch. Each one discards the machine, so that all
+ * earlier events of the batch run again.
+ */
 const MAX_FAILED_EVENTS = 8;
 
 const NO_IDS: readonly string[] = [];
@@ -55,7 +61,10 @@ export interface EntityOwner {
   gateOf(assignment: EntityPlace): AttemptGate;
   /** Resolves when `maxAwake` has a slot for the entity. Null if it need not wait. */
   admit(entity: Entity): Promise<void> | null;
-  /** Called when the entity becomes idle. Returns true if it should sleep at once, if it can. */
+  /**
+   * Called when the entity becomes idle. Returns true if other entities are waiting, so that this
+   * one should be unloaded as soon as possible.
+   */
   rested(entity: Entity): boolean;
   /**
    * Called when the entity is unloaded. `due` is when it next has work, in ms since 1970. `queued`
@@ -85,24 +94,36 @@ export class Entity {
   readonly #delegated = new DelegatedRequests();
   readonly #failedReleases = new Map<string, Refusal>();
   readonly #crashes: Suspect;
-  /** Triggers the write that records finished effects, and the check whether to sleep. */
+  /**
+   * The timer for two jobs: the write that records that effects have run, and the check whether the
+   * idle entity can be unloaded.
+   */
   readonly #alarm: Alarm;
   #state: State = 'asleep';
-  /** Null until the entity needs its machine, and after each failure. */
+  /** The running machine. Null until the entity needs it, and after each failure. */
   #execution: Execution | null = null;
   /** The batch and record that the state `running` has computed for the state `storing`. */
   #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
   /** Why the entity cannot run. A `retry`, a `forget` or a different stored record clears it. */
   #haltCause: HaltCause | null = null;
-  /** Entries up to this `order` were queued before the last read started. -1 before any read. */
+  /**
+   * The `order` of the newest entry that was queued before the last read of the store started. -1
+   * before any read.
+   */
   #readUpTo = -1;
-  /** The most entries in the next write. It is halved to find an event that cannot be stored. */
+  /**
+   * The maximum number of entries in the next write. It is halved after a refused write, to find
+   * the event that cannot be stored.
+   */
   #batchSize: number = DURABLE.maxEventsInWrite;
   /** The number of consecutive failures, which determines the backoff. */
   #failures = 0;
-  /** The store may have work that only a read can show. */
+  /** True if the store may have work for the entity, such as inbox rows, that it has to read. */
   #mustRead = false;
-  /** Set when a singleton has thrown on starting. It then waits for an event or a `retry`. */
+  /**
+   * Set when the machine of a `keepAwake` entity has thrown on starting. It then waits for an event
+   * or a `retry`.
+   */
   #startFailure: { readonly cause: unknown } | null = null;
   #usedAt: number;
   #leaving: Deferred<void> | null = null;
@@ -130,7 +151,7 @@ export class Entity {
     return this.#leaving !== null;
   }
 
-  /** Null while the machine is not in memory. */
+  /** The entity's root actor. Null while the machine is not in memory. */
   get root(): AnyActorRef | null {
     return this.#execution?.root ?? null;
   }
@@ -189,7 +210,8 @@ export class Entity {
   }
 
   /**
-   * Expires the requests whose callers have given up, and notifies the others of the delay's cause.
+   * Expires the requests whose callers have given up, and tells the other callers what their
+   * requests are waiting for.
    */
   sweep(now: number): void {
     if (this.#queue.hasCallers) this.#queue.expire(now, this.#delayCause());
@@ -201,7 +223,10 @@ export class Entity {
     return 'processes have died or lost their lease during its work, so the entity waits in crash-loop isolation';
   }
 
-  /** Aborts running code, which another node may run by now. It restarts when the store is back. */
+  /**
+   * Aborts the entity's running code, because this node has lost the store and another node may run
+   * that code by now. The code starts again when the store is back.
+   */
   suspend(): void {
     if (!this.#execution?.hasRunningCode) return;
     this.#discard();
@@ -284,7 +309,8 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
-    // The record may be unchanged while the store has lost a message, so read the inbox again.
+    // A write also fails as outdated if the store has lost one of its inbox rows. The record is
+    // then unchanged, so read the inbox again explicitly.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -302,7 +328,8 @@ export class Entity {
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // An entity that was never read and has no callers can go: `Alarms` wakes it for stored work.
+    // Unload an entity that was never read and has no callers. If it has stored work, `Alarms`
+    // wakes it again.
     const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
     return 'elapsed';
@@ -314,7 +341,9 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
-    // A delay is due by the monotonic clock, so its deadline may be ahead of the wall clock.
+    // Note the time at which this read begins: delays that were due by then may fire after it. A
+    // delay becomes due by the monotonic clock, so its deadline may be ahead of the wall clock. Use
+    // the later of the two.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -343,7 +372,8 @@ export class Entity {
   }
 
   /**
-   * The ids under which the store may have a receipt of the request, and that must be looked up.
+   * The ids to look up in the store, because it may have a receipt (the stored reply to an earlier
+   * run of the request) under them.
    */
   #receiptIds({ request, isRepeated, delivered }: Entry): readonly string[] {
     const id = requestIdOf(request);
@@ -370,7 +400,10 @@ export class Entity {
 
   // ---- crash-loop isolation ---------------------------------------------------------------------
 
-  /** Whether the entity had work before this node got its shard. */
+  /**
+   * Whether the entity has work from before this node got its shard. An earlier process may have
+   * died while it ran that work.
+   */
   #hasRecoveredWork(): boolean {
     const { row, attempts, isStopped } = this.#record;
     const { since } = this.place;
@@ -380,7 +413,10 @@ export class Entity {
     return hasOldRow || attempts > 0 || ((row?.due ?? since) < since && !this.#wasOnlyQueued());
   }
 
-  /** A step that had not started cannot have ended the last process. */
+  /**
+   * Whether the only unfinished work is steps that never started. Those cannot have killed the last
+   * process.
+   */
   #wasOnlyQueued(): boolean {
     const due = this.#record.row?.due;
     if (due !== AT_ONCE && !isQueuedDue(due)) return false;
@@ -390,7 +426,7 @@ export class Entity {
         record !== undefined && hasOnlyQueuedSteps(this.#host.form.read(record), this.place.since)
       );
     } catch {
-      // The restore reports that the record is unreadable.
+      // Ignore an unreadable record here. Restoring it reports the error.
       return false;
     }
   }
@@ -407,8 +443,8 @@ export class Entity {
   }
 
   /**
-   * Quarantines work that keeps killing its process. If the entity's own work is due, the entity
-   * halts. Otherwise the first inbox message is the cause, and is refused.
+   * Quarantines work that keeps killing its process. If the record has work that is due, the entity
+   * halts. Otherwise the first inbox message must be the cause, and is refused.
    */
   #quarantine(cause: PoisonError): Result<'isolating'> {
     const first = this.#queue.at(0);
@@ -422,7 +458,8 @@ export class Entity {
   }
 
   /**
-   * The attempt count for the next write. It returns to 0 once all recovered work has progressed.
+   * The count of crash-loop attempts to store in the next write. It returns to 0 once all work that
+   * an earlier process left unfinished has progressed.
    */
   #attempts(): number {
     if (this.#crashes.deaths === 0 || this.#leaving) return 0;
@@ -441,7 +478,8 @@ export class Entity {
   #run(): Result<'running'> {
     if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
     const first = this.#queue.at(0);
-    // Each preparation changes the fact that asked for it, so the loop runs at most three times.
+    // The actions `restore`, `start` and `runDelays` only prepare the machine, and the loop then
+    // decides again. None is chosen twice, so the loop runs at most three times.
     for (let hasRunDelays = false; ; ) {
       const action = nextAction(this.#factsOf(first, hasRunDelays));
       const result = this.#perform(action, first);
@@ -479,7 +517,10 @@ export class Entity {
     };
   }
 
-  /** Carries out the action. Returns null after a successful preparation of the machine. */
+  /**
+   * Carries out the action, and returns the result of the state `running`. Returns null if the
+   * action has only prepared the machine, so that another must be chosen.
+   */
   #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
     const execution = this.#execution;
     switch (action) {
@@ -527,14 +568,16 @@ export class Entity {
     }
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
-    // Only a new record clears the due time or the halted mark, even if no work comes of it.
+    // Force a write, even if the machine has nothing to do. Only a new record clears the stored due
+    // time or the halted mark.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.touch();
     return null;
   }
 
   /**
-   * Returns `recovered` if recovered code is about to start, whose attempt must be counted first.
+   * Fires the delays that are due. Returns `recovered` if that is about to start code that an
+   * earlier process left unfinished, because the store must count the attempt first.
    */
   #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
     const queue = this.#queue;
@@ -565,13 +608,14 @@ export class Entity {
   }
 
   /**
-   * Before a restart, a write must record that the actions have run, or the next machine would
-   * repeat them. Actions may cause further ones without end, so new work is stored only while the
-   * caller of `retry` waits.
+   * Prepares the restart of running code that `retry` has requested. A write must first record that
+   * the actions have run, or the restarted machine would repeat them. Actions may cause further
+   * actions without end, so new work is stored only while the caller of `retry` waits.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.isUnsettled;
-    // The record lists the code as running, so the next machine starts it again, after a write.
+    // Nothing is left to store, so discard the machine. The record lists the code as running, so
+    // the restored machine starts it again after its first write.
     if (!mustStore) return this.#discardBatch();
     execution.touch();
     return this.#compute(0);
@@ -588,8 +632,8 @@ export class Entity {
   }
 
   /**
-   * Runs up to `limit` entries, and builds the record with their results and the machine's own
-   * work.
+   * Runs up to `limit` queued entries, and builds the record to write. The record also includes
+   * what the machine has done without an entry, such as fired delays.
    */
   #compute(limit: number): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
@@ -608,12 +652,14 @@ export class Entity {
       else batch.add(entry);
       this.#execution?.deferred.release();
       const spoiled = this.#execution?.spoiled;
-      // A reply to an `askEntity` cannot be refused, so its failure counts as the entity's own.
+      // A reply to an `askEntity` cannot be refused like an event. If the machine throws on it, the
+      // entity halts.
       if (spoiled)
         return dispatcher.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#discardBatch();
     }
     if (!dispatcher.mustGoOn && this.#execution && this.#startsNewAttempt(this.#execution)) {
-      // The events run again when the store has counted the attempt.
+      // Discard the batch, because the store must count the attempt first. The events run again
+      // afterwards.
       this.#discardBatch();
       return 'recovered';
     }
@@ -656,7 +702,11 @@ export class Entity {
     return 'again';
   }
 
-  /** Halts, since the work would fail again. A singleton without a record has no row to mark. */
+  /**
+   * Halts the entity after its own work (not an event) has failed, since that work would fail
+   * again. A `keepAwake` entity without a record has no row to mark, so its failure is kept in
+   * memory.
+   */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
     if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
     if (this.#record.exists) return this.#requestHalt('halted', cause);
@@ -741,7 +791,8 @@ export class Entity {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // The write succeeded before the entity moved, so the next owner never sees these messages.
+      // The write succeeded, but the entity has moved since. The next owner never sees the refused
+      // messages, so report them here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write may have succeeded, and no node will find out, so report its dead letters now.
       else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
@@ -758,8 +809,9 @@ export class Entity {
     if (written === null) return 'stored';
     this.#startFailure = null;
     if (wasStopped) queue.dropRows(true);
-    // This process may have been paused while another node took the entity over. The monotonic
-    // clock stops while the host is suspended, so the wall clock is checked too.
+    // Check how long the write took: this process may have been paused while another node took the
+    // entity over. The monotonic clock stops while the host is suspended, so use the wall clock
+    // too.
     const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - wallSentAt);
     if (tookMs > CONFIRM_AFTER_MS) await record.confirm();
     if (batch.execution === this.#execution) batch.act(queue, opened);
@@ -774,7 +826,8 @@ export class Entity {
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
-    // Another node may have taken over, so confirm that the replies come from the current state.
+    // There is nothing to write, but another node may have taken over. Unless the last read started
+    // after these requests arrived, confirm that their replies come from the current state.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#readUpTo ? record.confirm() : null;
   }
@@ -787,7 +840,8 @@ export class Entity {
     const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      // Steps get `cancelled` only once it is certain that they do not run again.
+      // Only stop the machine's input for now. Its steps are aborted as `cancelled` after the
+      // removal is stored, when it is certain that they do not run again.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.place, record, this.#host, isRequested);
@@ -806,7 +860,7 @@ export class Entity {
       queue.settleOpen(failed('forgotten', 'yes', undefined));
     }
     if (isRequested) queue.take(1)[0]?.settle(DONE);
-    // Messages that are still in the inbox start the entity's next generation.
+    // Read the inbox again. Messages that are still in it go to a new entity with this key.
     queue.dropRows(true);
     return 'forgotten';
   }
@@ -816,14 +870,16 @@ export class Entity {
   async #halt(): Promise<Result<'halting'>> {
     const record = this.#record;
     const { reason: status, cause } = this.#haltCause ?? unreachable();
-    // The error of an unreadable record explains itself.
+    // Append the chain of causes only for `halted`. The message of an unreadable record is complete
+    // by itself.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
     const halted = text.replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
     // A halted entity stays `halted`, even if a new machine cannot read its record.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
-      // An unreadable record stays due: the next release may be able to read it.
+      // Clear the due time only for `halted`. An unreadable record stays due, because the next
+      // release may be able to read it.
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
       if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     }
@@ -865,7 +921,8 @@ export class Entity {
   // ---- sleep ------------------------------------------------------------------------------------
 
   /**
-   * Passivates the idle entity now, or sets a timer for it. It runs again when running code ends.
+   * Unloads the idle entity now, or sets a timer for that. While code is running it does neither,
+   * and is called again when that code ends.
    */
   #scheduleSleep(): void {
     const isWanted = this.#owner.rested(this);
@@ -874,7 +931,8 @@ export class Entity {
     const idleMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
     const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
-    // Pending requests also end by timeout, and the entity may then have to free its slot.
+    // Check again soon while requests are pending. They may end by timeout, after which the entity
+    // may have to free its `maxAwake` slot.
     const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#delegated.size > 0;
     const limitMs = isAwaiting ? PENDING_POLL_MS : FIXED.maxTimerMs;
     this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
@@ -886,14 +944,17 @@ export class Entity {
     else if (this.#isIdle) this.#scheduleSleep();
   }
 
-  /** Passivates the entity if it is idle. False if it must stay loaded, or has to write first. */
+  /**
+   * Unloads the entity if it is idle. Returns false if it must stay loaded, or has to write first.
+   */
   trySleep(): boolean {
     const execution = this.#execution;
     const now = this.#host.clock.wallNow();
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#crashes.attempts > 0) return false;
     if (this.#isBusy || this.#delegated.areOpen(now)) return false;
-    // An entity may sleep for years, so first write a record without the expired receipts.
+    // Write first if effects are not yet recorded as done, or if the record holds expired receipts.
+    // The entity may not be written again for years.
     if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
       execution.touch();
       return false;
@@ -919,7 +980,10 @@ export class Entity {
   }
 }
 
-/** Resets the steps' attempts before a `retry`'s first write, as the next one may fail at once. */
+/**
+ * Gives failed steps all their retries again, if the entry is a `retry` that asks for it. This
+ * happens before the first write of the `retry`, since the step's next attempt may fail at once.
+ */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;
   if (request.type !== 'retry' || !request.resetsAttempts || entry.resetIn === execution) return;

@@ -43,11 +43,15 @@ export interface ActorsHost {
   readonly random: Random;
   readonly form: RecordForm;
   readonly turns: PermitSource;
-  /** Absent when no node runs the entity, as in a dry run. */
+  /**
+   * Decides whether attempts of steps may start. Absent when no node runs the entity, as in a dry
+   * run.
+   */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
   /**
-   * Leave it unset if unused: an inspector makes XState allocate several objects per transition.
+   * An XState inspector. Leave it unset if unused, since it makes XState allocate several objects
+   * per transition.
    */
   readonly inspect?: Inspect | undefined;
   /** The last record is marked as halted or unreadable. */
@@ -57,7 +61,7 @@ export interface ActorsHost {
   /** Whether to check for actions that mutate a context. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
-  /** Null until the entity has a history or a feed. */
+  /** Collects the transitions for the history and the feeds. Null until the entity has either. */
   readonly steps: StepLog | null;
   /** Called when a delay fires, with the time since its deadline. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
@@ -80,7 +84,10 @@ export interface ActorsOwner {
   /** Notes that a transition has changed the state value of the root machine. */
   moved(): void;
   threw(error: unknown): void;
-  /** Whether the root survives an error that was thrown before its event had any effect. */
+  /**
+   * Called when the root machine throws before its event has had any effect. Returns true if the
+   * event is refused and the machine continues, false if the machine fails.
+   */
   refuses(error: unknown): boolean;
   /** Adds a message for another entity to the next write. */
   post(to: EntityRef, event: EventObject): void;
@@ -99,8 +106,9 @@ class MachineClock {
   }
 
   /**
-   * Does not go back before `firedAt`, so that a clock that is set back, or a node whose clock is
-   * behind, cannot repeat a scheduled time. A gap above `maxSetBackMs` is exempt.
+   * The wall-clock time, but never earlier than the last delay that has fired. So a clock that is
+   * set back, or a node whose clock is behind, cannot repeat a scheduled time. If the clock is
+   * behind by more than `maxSetBackMs`, its own time is used.
    */
   now(): number {
     const date = this.wallNow();
@@ -195,7 +203,7 @@ export class EntityActors implements EffectHost {
     this.touch();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
-    // Earlier releases stored delays without validating their target.
+    // The target is invalid. That can happen because earlier releases stored delays unchecked.
     else this.warn(noTarget(event));
     return true;
   }
@@ -365,7 +373,8 @@ export class EntityActors implements EffectHost {
     this.isRestoring = true;
     tree.root.start();
     this.isRestoring = false;
-    // The start of each running invocation is held by now, in the order of the actors.
+    // Starting the actors has queued a start effect for each running invocation, in the order of
+    // the actors. `repeat` moves those that the record lists into their stored order.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

@@ -132,7 +132,8 @@ function runWithRetries(
           cancel = () => {};
           const abort = runAttempt(rules, { input, key, attempt, progress }, timers, owner);
           cancel = () => abort('cancelled');
-          // `run` itself may have made the machine leave the state.
+          // The step's function may itself have made the machine leave the state, which aborts the
+          // signal.
           if (signal.aborted) cancel();
         },
       });

@@ -201,13 +201,19 @@ export interface StoredAsk {
 
 /** An event that waits until no active state defers it. */
 export interface DeferredEvent {
-  /** Unique within the entity, and the same if the event is deferred again after a failed write. */
+  /**
+   * The event's id. It is unique within the entity, and stays the same if the event is deferred
+   * again after a failed write.
+   */
   readonly id: string;
   /** The event for the machine: the output of the schema, with its `replyTo`. */
   readonly event: EventObject;
-  /** When it was deferred, in milliseconds since 1970. */
+  /** When the event was deferred, in milliseconds since 1970. */
   readonly at: number;
-  /** The id of its persistent receipt, and its payload hash; null without an idempotency key. */
+  /**
+   * `once` is the id under which the event is deduplicated, and `hash` the hash of its payload.
+   * Both are null without an idempotency key.
+   */
   readonly once: string | null;
   readonly hash: string | null;
   /** The event as it arrived, which becomes the dead letter if the event is refused. */
@@ -225,7 +231,7 @@ export interface RefusedEvent extends Pick<DeferredEvent, 'id' | 'once' | 'hash'
 }
 
 export interface StoredDeferrals {
-  /** The oldest comes first. */
+  /** The deferred events that have yet to run, oldest first. */
   readonly waiting: readonly DeferredEvent[];
   readonly refused: readonly RefusedEvent[];
 }
@@ -246,7 +252,9 @@ export interface EntityRecord {
   readonly carried?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
-  /** Missing if there are none. A record that has them is of format 3. */
+  /**
+   * The deferred events. Missing if there are none; a record that has them is of storage format 3.
+   */
   readonly deferred?: StoredDeferrals | undefined;
   /** The `after` delays that have already fired. Null in format 1, which does not record them. */
   readonly spent: readonly SpentDelay[] | null;

@@ -46,7 +46,7 @@ export interface MeshHost {
 
 /** Receives the outcome of a request. */
 export interface Listener {
-  /** `answer` is null if no reply will come, as after the loss of the link. */
+  /** Receives the reply. `answer` is null if none will come, as after the loss of the link. */
   answered(answer: EntityAnswer | null): void;
   /** Reports progress of a request that is still pending. `cause` is what it waits for. */
   noticed?(delivered: Delivered, cause: unknown): void;
@@ -224,7 +224,7 @@ export class EntityMesh implements EndpointHandler {
     this.#host.announced(nodeId, served);
   }
 
-  /** What each node has last announced. */
+  /** Yields each node with the kinds that it has last announced, and their store ids. */
   *announcements(): Iterable<readonly [node: string, stores: StoreIds]> {
     for (const node of this.routes.nodes) {
       const endpoint = this.routes.endpointOf(node);

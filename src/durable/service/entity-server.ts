@@ -76,7 +76,7 @@ export interface ServerHost {
   readonly mesh: EntityMesh;
   /** The lease ids of this process. Each `EntityServer` has one. */
   readonly lives: Set<number>;
-  /** Shared by all servers of this process. */
+  /** The crash-loop isolation, which all servers of this process share. */
   readonly crashIsolation: CrashIsolation;
   readonly turns: NodePermits;
   readonly attempts: RunningAttempts;
@@ -89,7 +89,7 @@ export interface ServerHost {
    * process, that server gets the message, too.
    */
   say(message: OwnershipMessage, to: string | null): void;
-  /** Whether the address of a node still answers. */
+  /** Resolves to false only if the node's address refuses connections. */
   probe(node: string): Promise<boolean>;
   /** Called when a shard has a new owner, so that waiting requests can be sent. */
   routed(): void;

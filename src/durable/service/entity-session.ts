@@ -44,7 +44,7 @@ export class EntitySession {
   readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
   /** The servers whose store is open. */
   readonly #opened = new Set<EntityServer>();
-  /** The lease ids of all servers. */
+  /** The lease ids of this process, one for each server. */
   readonly #leaseIds = new Set<number>();
   /** Kinds by name, from the call of `serve` to the call of `stop`. */
   readonly #wanted = new Map<string, Wanted>();
@@ -217,7 +217,8 @@ export class EntitySession {
           detail: `${kind} wait for the ${store.name} store: ${textOf(health.failure)}`,
         };
       }
-      // Without a lease id, other nodes have ended this node's lease, and it is registering again.
+      // A null lease id means that other nodes have ended this node's lease, and it is taking a new
+      // one.
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }

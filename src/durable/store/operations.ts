@@ -23,9 +23,10 @@ interface Declaration<Args> {
   /** Whether the operation writes. SQLite takes the write lock only for those that do. */
   readonly access: 'read' | 'write';
   /**
-   * `health`: calls are timed, and lasting failures make the node report its store as failing.
-   * `metrics`: calls are only timed, because the caller handles or reports their failures.
-   * `none`: the list of nodes has its own session and reports.
+   * How calls of the operation are monitored.
+   * - `health`: they are timed, and lasting failures make the node report its store as failing.
+   * - `metrics`: they are only timed, because the caller handles or reports their failures.
+   * - `none`: used for the list of nodes, which has its own session and reports.
    */
   readonly monitoring: 'health' | 'metrics' | 'none';
   /**
@@ -40,7 +41,10 @@ interface Declaration<Args> {
 
 const kindFirst = ([kind]: readonly [string, ...unknown[]]) => checkKind(kind);
 const kindInQuery = ([{ kind }]: readonly [{ readonly kind: string }]) => checkKind(kind);
-/** Unlike `checkKind`, a filter accepts a name of any length, which simply matches nothing. */
+/**
+ * Validates the kind and key of a filter. Unlike `checkKind`, it accepts names of any length: one
+ * that is too long simply matches nothing.
+ */
 const checkFilter = (kind: string, key = '') => checkQuery({ kind, limit: 0, text: key });
 
 function batchTimeoutMs({ rows }: RelayBatch): number {

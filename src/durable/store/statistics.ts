@@ -34,9 +34,8 @@ export interface KindTrouble {
   readonly deadLetters: number;
   /**
    * The number of keys with a late delay or message. Halted and unreadable entities are excluded,
-   * as are the delays of finished ones. A message inserted by plain SQL may name a cluster that has
-   * never had a shard in this store. No other count would show it, so it is counted for every
-   * cluster that has its kind.
+   * as are the delays of finished ones. It also counts messages for this kind that plain SQL
+   * addressed to a cluster without shards in this store, because no other count would show them.
    */
   readonly late: number;
   /**

@@ -11,7 +11,10 @@ import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 
-/** The events created by `effectFailed`. Matching by identity stops forged events. */
+/**
+ * The events that `effectFailed` has created. They are matched by identity, so that another event
+ * of the same type cannot fail an actor.
+ */
 const failures = new WeakSet<EventObject>();
 
 /** Creates the event that makes an actor fail after one of its effects has thrown. */
@@ -53,10 +56,15 @@ export interface RootState {
 /** Observes the transitions of the root machine. */
 export interface StepWatch {
   begin(): void;
-  /** The machine has taken an edge of the chart, which may leave the snapshot unchanged. */
+  /**
+   * Called when the machine takes a transition of its chart, even one that leaves the snapshot
+   * unchanged.
+   */
   tookEdge(): void;
   emit(event: unknown): void;
-  /** Called after a transition that did not throw. False if the machine ignored the event. */
+  /**
+   * Called after a transition that did not throw. Returns false if the machine ignored the event.
+   */
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean;
 }
 
@@ -75,16 +83,25 @@ export interface EffectHost {
   readonly codec: RecordCodec;
   /** The number of step attempts that have started and whose outcome is not stored yet. */
   openAttempts: number;
-  /** Why running code is stopped: `cancelled`, unless the whole execution is being discarded. */
+  /**
+   * The reason that stopped code gets in its abort signal: `cancelled`, unless the whole execution
+   * is being discarded.
+   */
   readonly abortCause: AbortCause;
-  /** True once the final record is taken. Events from running code are then dropped. */
+  /**
+   * True once the execution is about to write its last record. Events from running code are then
+   * dropped.
+   */
   readonly isDeaf: boolean;
-  /** Runs the deferred events that are due. Running code calls it after each of its events. */
+  /**
+   * Runs the deferred events that no state defers any more. It is called after each event from
+   * invoked code.
+   */
   releaseDeferred(): void;
   /** Whether to check for actions that mutate a context, which costs CPU time. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
-  /** Null until the entity has a history or a feed. From then on its transitions are counted. */
+  /** Observes the transitions for the history and the feeds. Null until the entity has either. */
   readonly steps: StepWatch | null;
   /** Identifies the current transition: the value of `Effect.step` for all of its effects. */
   readonly step: number;
@@ -108,7 +125,10 @@ export interface EffectHost {
   refuses(error: unknown): boolean;
   hold(effect: Effect): void;
   schedule(from: AnyActorRef, delayed: Delayed): void;
-  /** Sends `GO_ON` at that wall-clock time. The delay is not stored: the actor's state has it. */
+  /**
+   * Sends `GO_ON` to the actor at the wall-clock time `due`. This delay is not stored, because it
+   * can be rebuilt from the actor's state.
+   */
   goOnAt(actor: AnyActorRef, due: number): void;
   cancel(from: AnyActorRef, id: string): void;
   /** Cancels all events that the actor has scheduled. */

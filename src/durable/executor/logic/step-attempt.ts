@@ -44,7 +44,7 @@ export class StepAttempt implements TicketHolder {
   readonly #rules: StepRules;
   readonly #scope: AnyActorScope;
   readonly #host: EffectHost;
-  /** Null until `run` has been called. */
+  /** The details of the started attempt. Null until the step's function has been called. */
   #started: { readonly key: string; readonly attempt: number; readonly at: number } | null = null;
   #abort: ((cause: AbortCause) => void) | null = null;
   #leaveGate: (() => void) | null = null;
@@ -65,7 +65,10 @@ export class StepAttempt implements TicketHolder {
     this.#host = host;
   }
 
-  /** True when the attempt is admitted at once. Otherwise the step gets `admitted` later. */
+  /**
+   * Requests admission. Returns true if it is granted at once; otherwise the step gets the event
+   * `admitted` later.
+   */
   request(): boolean {
     const { gate, turns, clock } = this.#host;
     if (!gate.admits(this.#rules.timeoutMs)) {
@@ -131,7 +134,8 @@ export class StepAttempt implements TicketHolder {
     const host = this.#host;
     const { clock, attempts, codec } = host;
     const name = { entity: host.id, step: stepName(this.#scope.self) };
-    // The step may change its `progress` in place, which must not change the stored state.
+    // Pass a copy of `progress`. The step may change it in place, which must not change the stored
+    // state.
     const copy = progress === undefined ? undefined : codec.read(this.#encode(progress));
     this.#started = { key, attempt, at: clock.now() };
     host.openAttempts += 1;
@@ -156,7 +160,10 @@ export class StepAttempt implements TicketHolder {
     this.#hold('stop', () => this.#close());
   }
 
-  /** The step's actor has stopped: its state was left, or the execution is being discarded. */
+  /**
+   * Aborts and closes the attempt once the next record is stored. Called when the step's actor
+   * stops, because its state was left or the execution is being discarded.
+   */
   stopOnceStored(): void {
     this.#hold('stop', () => {
       this.#abortAs(this.#host.abortCause);
@@ -207,7 +214,10 @@ export class StepAttempt implements TicketHolder {
     this.#host.warn(new StepError(started.key, started.attempt, 'hand_over'));
   }
 
-  /** An attempt that has started keeps its permit until `run` settles. */
+  /**
+   * Ends the attempt's bookkeeping. An attempt that has started keeps its `concurrency` permit
+   * until the step's function settles.
+   */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);
     if (this.#started === null) this.#releasePermit();

@@ -72,7 +72,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     const error = new StepError(state.key, step.attempt, 'interrupted');
     const interrupted = step.hasAdvanced ? withUncounted(step) : step;
     const maxAttempts = Math.max(rules.retries + 1, STEPS.attemptsDespiteCrashes);
-    // `retry(key)` of a halted entity grants one more attempt.
+    // The step fails if crashes have used up its attempts. After a `retry` of a halted entity, it
+    // gets one more.
     const isLast = countOf(interrupted) >= maxAttempts && !hostOf(scope).wasHalted;
     if (isLast) return ended(state, { error });
     return queue(state, { ...interrupted, lastError: textOf(error) }, scope);
@@ -113,7 +114,10 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     return { ...state, step: { ...step, status: 'paused', lastError, retryAt } };
   };
 
-  /** A graceful hand-over uses up no retry, and an attempt that never started frees its number. */
+  /**
+   * Queues the step again for the next owner of the shard. An aborted attempt does not count
+   * against `retries`, and one that never started gives its number back.
+   */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);
     if (attempt === undefined) return state;
@@ -138,14 +142,16 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       const { status, step } = state;
       const host = hostOf(scope);
       if (status !== 'active' || (host.isRestoring && keepsWaiting(state, scope))) return;
-      // The parent receives no events while it is restored, so the step resumes afterwards.
+      // During a restore, resume the step only afterwards, because its parent ignores events until
+      // then.
       if (host.isRestoring) host.goOnAt(scope.self, step?.retryAt ?? host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
     transition: (state: CodeState, { type, data }, scope) => {
       if (state.status !== 'active') return state;
       const host = hostOf(scope);
-      // XState leaves the children of a failed actor running, where no stop would reach them.
+      // Stop a step whose parent has failed. XState leaves the children of a failed actor running,
+      // and would never stop them.
       const isOrphan = host.pathOf(scope.self) === null;
       host.touch();
       switch (isOrphan ? STOP_EVENT : type) {

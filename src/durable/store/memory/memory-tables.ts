@@ -97,7 +97,7 @@ export class MemoryTables implements Tables {
   readonly #limits = new MemoryLimits();
   readonly #dead = new DeadLetters();
   readonly #history = new History();
-  /** Erased entities with rows that `clean` has yet to remove. */
+  /** Deleted entities that still have history rows or stored replies, which `clean` will remove. */
   readonly #erased = new Set<Erased>();
 
   /** The default id is random, so that the memory stores of two processes are never confused. */
@@ -206,7 +206,10 @@ export class MemoryTables implements Tables {
     return true;
   }
 
-  /** Removes the row from its indexes during the update, because they are sorted by its columns. */
+  /**
+   * Updates a row. It is taken out of the sorted indexes first and added again afterwards, because
+   * their order depends on its columns.
+   */
   #replace(row: Row, request: WriteRequest): void {
     const isMoved = row.due !== request.due || row.shard !== request.shard;
     if (isMoved && row.due !== null) this.#dueIn(row).delete(row);
@@ -232,7 +235,7 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // If this row falls off the full page, so would all later rows of this shard.
+        // If the page was full and this row sorts last, all later rows of this shard would, too.
         if (page.size > limit && page.pop() === row) break;
       }
     }
@@ -432,7 +435,10 @@ export class MemoryTables implements Tables {
     return 2 * DURABLE.maxCleaned - receiptsLeft - historyLeft;
   }
 
-  /** Returns the number of emptied receipts and the number of removed history rows. */
+  /**
+   * Erases the stored replies and the history of a deleted entity, up to the given limits. Returns
+   * the number of emptied receipts and the number of removed history rows.
+   */
   #erase(
     { kind, key }: Omit<Erased, 'born'>,
     born: number | null,

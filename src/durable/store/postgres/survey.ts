@@ -1,4 +1,4 @@
-/** Implements the statistics queries of the store port (`../survey.ts`) on PostgreSQL. */
+/** Implements the statistics queries of `../statistics.ts` on PostgreSQL. */
 import { isExcusedSql } from '../../record/due-times.ts';
 import {
   FIRST_DELAY,

@@ -76,8 +76,9 @@ export class SqliteTables implements Tables {
   /** `id` is the store id, from the table chartmesh_store. */
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
-    // Each session gets a random relay origin. Nothing in the file distinguishes it from a copy: on
-    // machines cloned from one image, even the inode is the same.
+    // The relay batches of each session get a random origin, so that a receiving store does not
+    // confuse them with those of a copy of this file. Nothing in the file distinguishes it from a
+    // copy: on machines cloned from one image, even the inode is the same.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);

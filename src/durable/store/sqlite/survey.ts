@@ -1,6 +1,6 @@
 /**
- * Implements the statistics queries of the store port (`../survey.ts`) on SQLite. The caller
- * provides the transaction.
+ * Implements the statistics queries of `../statistics.ts` on SQLite. The caller provides the
+ * transaction.
  */
 import { isExcusedSql } from '../../record/due-times.ts';
 import {

@@ -743,7 +743,9 @@ export const FEEDS = {
 export const LISTS = {
   /** Indexes per kind. Each costs one row per entity, and all their names must fit in one entry. */
   maxIndexes: 16,
-  /** Characters in an index name. */
+  /** Sorts per kind. They cost like indexes, and their stored names are twice as long. */
+  maxSorts: 8,
+  /** Characters in the name of an index or a sort. */
   maxNameLength: 64,
   /**
    * Length of an indexed string as UTF-8. It shares an index entry with the cluster, kind and key.
@@ -766,6 +768,8 @@ export const LISTS = {
    * meanwhile.
    */
   maxSteps: 25_000,
+  /** Most entries of a sort that one statement scans. The node receives all of them. */
+  maxSortSteps: 5_000,
   /** Most entities in the requested states that one statement sorts by key. */
   maxSorted: 125_000,
   /**

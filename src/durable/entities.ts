@@ -20,6 +20,7 @@ import { ownedByThisCopy } from '../errors/copies.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { fieldsOf } from '../fields.ts';
 import { type AdminCalls, adminCalls } from './admin.ts';
+import { createEntity } from './create.ts';
 import { type DeadLetterCalls, deadLetterCalls } from './dead-letters.ts';
 import { checkKey } from './entity/checked-strings.ts';
 import type { StatePath } from './executor/migration/migration.ts';
@@ -35,6 +36,7 @@ import {
   type IndexOf,
   isKind,
   type NoKind,
+  type SortOf,
 } from './kind.ts';
 import { LiveKind, liveKinds } from './live.ts';
 import {
@@ -118,8 +120,8 @@ export interface Entity<TKind extends AnyKind>
    */
   post(event: Question<EventOf<TKind>>, options?: PostOptions): Promise<void>;
   /**
-   * Reads a page of the entity's transitions, oldest first. An empty page marks the end. The entity
-   * is not woken.
+   * Reads a page of the entity's transitions, oldest first unless `descending`. An empty page marks
+   * the end. The entity is not woken.
    *
    * @throws InvalidEntityOptionError for a kind without `history`; EntityError
    */
@@ -129,9 +131,14 @@ export interface Entity<TKind extends AnyKind>
 export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
   /** Your open transaction in the database of the store. The call takes effect at its commit. */
   readonly tx?: Transaction | SqliteDatabase | undefined;
+  /**
+   * 'keep' leaves an existing entity as it is, whatever its input was. Default: another input is
+   * refused as `exists`.
+   */
+  readonly ifExists?: 'keep' | undefined;
 }
 
-export interface PostOptions extends CreateOptions, EntityAskOptions {}
+export interface PostOptions extends Omit<CreateOptions, 'ifExists'>, EntityAskOptions {}
 
 /** An open database of `node:sqlite`, `better-sqlite3` or `libsql`. */
 interface SqliteDatabase {
@@ -160,6 +167,22 @@ export interface Page<TPosition> {
   readonly limit?: number | undefined;
 }
 
+/** A page in the order of a `sort` of the kind. Keys break ties. */
+export interface SortedPage<TSort extends string> {
+  /** If the sort has `within`, `where` must have a value for that index. */
+  readonly sort: TSort;
+  /** Highest value first. Default: false. */
+  readonly descending?: boolean | undefined;
+  /** Only this value and higher ones. */
+  readonly from?: number | undefined;
+  /** Only lower values. */
+  readonly below?: number | undefined;
+  /** The `cursor` of the last item of the previous page. */
+  readonly after?: string | undefined;
+  /** Default: 100. At most 1,000. */
+  readonly limit?: number | undefined;
+}
+
 export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
   readonly key: string;
   /** When the entity entered its current state. */
@@ -182,7 +205,7 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * equal input does nothing. With `tx`, it resolves once the request is inserted in that
    * transaction, and a later refusal becomes a dead letter.
    *
-   * @throws EntityError, with the reason `exists` for another input
+   * @throws EntityError, with the reason `exists` for another input unless `ifExists` is 'keep'
    */
   create(
     key: string,
@@ -191,13 +214,26 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
       : [input: InputFrom<TKind['machine']>, options?: CreateOptions]
   ): Promise<Entity<TKind>>;
   /**
+   * Lists a page of stored entities, ordered by a `sort` of the kind. Only the last page is shorter
+   * than `limit`. The result reflects every event that has been answered, and no entity is woken.
+   *
+   * @throws InvalidEntityOptionError; EntityError, `outdated` where old records could be missed
+   */
+  list(
+    query: Filter<TKind> & SortedPage<SortOf<TKind>>,
+    options?: AskOptions,
+  ): Promise<(Listed<TKind> & { readonly cursor: string })[]>;
+  /**
    * Lists a page of stored entities, ordered by the UTF-8 bytes of their keys. Only the last page
    * is shorter than `limit`. The result reflects every event that has been answered, and no entity
    * is woken.
    *
    * @throws InvalidEntityOptionError; EntityError, `outdated` where old records could be missed
    */
-  list(query?: Filter<TKind> & Page<string>, options?: AskOptions): Promise<Listed<TKind>[]>;
+  list(
+    query?: Filter<TKind> & Page<string> & { readonly descending?: boolean | undefined },
+    options?: AskOptions,
+  ): Promise<Listed<TKind>[]>;
   /**
    * Counts the entities that match the filter.
    *
@@ -282,21 +318,14 @@ export function entities(
   // one.
   const kind = isKind(given) ? (service.kindOf(name) ?? definitionOf(given)) : null;
   const get = (key: string) => service.refTo(name, checkKey(key));
-  const create = async (key: string, input: unknown, options?: CreateOptions) => {
-    await service.router.create(name, checkKey(key), input, options);
-    return get(key);
-  };
   const handle = {
     get started() {
       const refusal = service.idleCopyError();
       return refusal ? Promise.reject(refusal) : started;
     },
     get,
-    create: (key: string, input?: unknown, options?: CreateOptions) => {
-      if (options?.tx === undefined) return create(key, input, options);
-      const created = service.post('create', name, key, { type: 'xstate.init', input }, options);
-      return created.then(() => get(key));
-    },
+    create: (key: string, input?: unknown, options?: CreateOptions) =>
+      createEntity(service, name, key, input, options).then(() => get(key)),
     ...deadLetterCalls(service, name),
     list: (query: object = {}, options?: AskOptions) =>
       wholePage(query, (part) => service.router.query(name, 'list', part, options)),

@@ -44,6 +44,7 @@ export {
   type Listed,
   type Page,
   type PostOptions,
+  type SortedPage,
   type StateOf,
 } from './entities.ts';
 export type { IndexValue } from './entity/indexed-fields.ts';

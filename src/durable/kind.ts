@@ -8,6 +8,7 @@ import { checkXState } from '../xstate/probe.ts';
 import { KIND_POLICIES, LEGACY_POLICIES } from './compat/policies.ts';
 import type { IndexValue } from './entity/indexed-fields.ts';
 import type { EntityKind } from './entity/kind.ts';
+import { type SortOptions, sortsOf } from './entity/sorted-fields.ts';
 import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
 import type { MigrationsTo } from './executor/migration/migration.ts';
 import { checkKindOptions, type EntityOptions, type Tuning } from './options.ts';
@@ -25,6 +26,9 @@ export interface KindOptions<
   TEvent,
   TIndex,
   TVersion extends number,
+  TSort extends string = never,
+  // TypeScript checks `within` before it has inferred `TIndex`, but knows the names by then.
+  TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
   readonly name: TName;
@@ -54,6 +58,15 @@ export interface KindOptions<
     readonly [TKey in keyof TIndex]: (state: {
       readonly context: ContextOf<NoInfer<TMachine>>;
     }) => TIndex[TKey];
+  } & { readonly [TKey in TIndexName]?: unknown };
+  /** The orders that `list` can return, by name. Their values are written with the state. */
+  readonly sort?: {
+    readonly [TKey in TSort]: {
+      /** A finite number, such as a time in ms. Null leaves the entity out of this order. */
+      readonly by: (state: { readonly context: ContextOf<NoInfer<TMachine>> }) => number | null;
+      /** An index. Each of its values has its own order, and `where` must name one of them. */
+      readonly within?: NoInfer<TIndexName>;
+    };
   };
   /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
   readonly version?: TVersion | undefined;
@@ -71,7 +84,7 @@ export interface AnyKind {
   readonly name: string;
   readonly machine: AnyActorLogic;
   readonly version?: number;
-  readonly [TYPES]: { readonly event: unknown; readonly index: unknown };
+  readonly [TYPES]: { readonly event: unknown; readonly index: unknown; readonly sort: string };
 }
 
 /** Excludes kinds from an options type, which they would match by `name` and `machine`. */
@@ -85,16 +98,20 @@ export type EventOf<TKind extends AnyKind> = TKind[typeof TYPES]['event'];
 /** The values of a kind's `index`. */
 export type IndexOf<TKind extends AnyKind> = TKind[typeof TYPES]['index'];
 
+/** The names in a kind's `sort`. */
+export type SortOf<TKind extends AnyKind> = TKind[typeof TYPES]['sort'];
+
 export interface Kind<
   TName extends string = string,
   TMachine extends AnyActorLogic = AnyActorLogic,
   TEvent = unknown,
   TIndex = unknown,
+  TSort extends string = string,
 > {
   readonly name: TName;
   readonly machine: TMachine;
   readonly version: number;
-  readonly [TYPES]: { readonly event: TEvent; readonly index: TIndex };
+  readonly [TYPES]: { readonly event: TEvent; readonly index: TIndex; readonly sort: TSort };
   /**
    * Returns the same kind with other actions, actors, guards or delays, as `machine.provide` does.
    * It is meant for tests.
@@ -126,6 +143,7 @@ type Options = Omit<EntityOptions, 'store'> & {
   readonly history?: { readonly keepMs: number } | undefined;
   readonly feeds?: readonly string[] | undefined;
   readonly index?: object | undefined;
+  readonly sort?: SortOptions | undefined;
 };
 
 const definitions = new WeakMap<object, EntityKind>();
@@ -142,9 +160,11 @@ export function defineKind<
   TEvent extends EventFromLogic<TMachine> = EventFromLogic<TMachine>,
   TIndex extends Record<keyof TIndex, IndexValue> = Record<never, never>,
   const TVersion extends number = 1,
+  TSort extends string = never,
+  TIndexName extends PropertyKey = keyof TIndex,
 >(
-  options: KindOptions<TName, TMachine, TEvent, TIndex, TVersion>,
-): Kind<TName, TMachine, Admitted<EventFromLogic<TMachine>, TEvent>, TIndex>;
+  options: KindOptions<TName, TMachine, TEvent, TIndex, TVersion, TSort, TIndexName>,
+): Kind<TName, TMachine, Admitted<EventFromLogic<TMachine>, TEvent>, TIndex, TSort>;
 export function defineKind(given: Options): object {
   checkKindOptions(given);
   return kindOf({ ...given });
@@ -194,6 +214,7 @@ export function entityKindOf(options: Options): EntityKind {
     keepHistoryMs: options.history ? Math.ceil(kept(options.history.keepMs)) : null,
     feeds: [...(options.feeds ?? [])],
     index: new Map(Object.entries(options.index ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))),
+    sorts: sortsOf(options.sort),
     idleMs: options.idleMs ?? DURABLE.idleMs,
     forgetAfterMs: forgetAfterMs === undefined ? null : kept(forgetAfterMs),
     onceForMs: kept(options.onceForMs ?? DURABLE.onceForMs),

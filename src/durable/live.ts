@@ -144,7 +144,7 @@ export class LiveKind implements Definition {
     input: unknown,
     { once, ...options }: Omit<LiveAsk, 'expect'>,
   ): Promise<Seen | null> {
-    await this.#router.create(this.name, checkKey(key), input, options, once);
+    await this.#router.create(this.name, checkKey(key), { input }, options, once);
     return this.#readAfterWrite(key);
   }
 

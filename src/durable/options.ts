@@ -6,7 +6,8 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE, HISTORY } from '../limits.ts';
 import { checkKey } from './entity/checked-strings.ts';
-import { INDEX_RULE, isIndex } from './entity/indexed-fields.ts';
+import { INDEX_RULE, isIndex, isSort, SORT_RULE } from './entity/indexed-fields.ts';
+import type { SortOptions } from './entity/sorted-fields.ts';
 import { checkMigrations, type Migrations } from './executor/migration/migration.ts';
 import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
@@ -99,7 +100,7 @@ const COUNT: Rule = [
 ];
 
 /** The options that only `defineKind` has. */
-const OF_KINDS = ['schema', 'index', 'history', 'feeds'] as const;
+const OF_KINDS = ['schema', 'index', 'sort', 'history', 'feeds'] as const;
 
 const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Rule>> = {
   name: [isName, `a text of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
@@ -123,6 +124,7 @@ const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Ru
     `a list of at most ${HISTORY.maxFeeds} different names without a slash`,
   ],
   index: [isIndex, INDEX_RULE],
+  sort: [isSort, SORT_RULE],
   migrate: [
     (value) => typeof value === 'object',
     'an object with a migration for each other version',
@@ -180,7 +182,11 @@ export function checkEntityOptions(options: EntityOptions, isGuest: boolean): vo
 
 /** @throws InvalidEntityOptionError */
 export function checkKindOptions(
-  options: EntityOptions & { readonly feeds?: readonly string[] | undefined },
+  options: EntityOptions & {
+    readonly feeds?: readonly string[] | undefined;
+    readonly index?: object | undefined;
+    readonly sort?: SortOptions | undefined;
+  },
 ): void {
   if (fieldsOf(options).store !== undefined) {
     throw wrong(
@@ -188,6 +194,13 @@ export function checkKindOptions(
     );
   }
   checkOptions(options, ['store'], ['name', 'machine']);
+  const indexes = Object.keys(options.index ?? {});
+  for (const [name, { within }] of Object.entries(options.sort ?? {})) {
+    if (within === undefined || indexes.includes(within)) continue;
+    throw wrong(
+      `the sort ${preview(name)} is within ${preview(within)}, which is not in \`index\``,
+    );
+  }
   for (const feed of options.feeds ?? []) {
     if (Buffer.byteLength(options.name + feed) < DURABLE.maxKindBytes) continue;
     const most = `${DURABLE.maxKindBytes - 1} bytes together`;

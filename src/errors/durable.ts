@@ -141,12 +141,17 @@ export class ProbationError extends ClusterError {
 export class IndexValueError extends ClusterError {
   readonly code = 'INDEX_VALUE';
   readonly hint =
-    'Return a short text, a finite number, a boolean, or null for no value. Then run migrateAll().';
+    'Return a finite number, or null for no value; an index also takes a short string or a boolean. Then run migrateAll().';
+  /** The name of the index or the sort. */
   readonly index: string;
+  /** The option of the kind that has the function. */
+  readonly option: 'index' | 'sort';
 
-  constructor(index: string, problem: string, options?: Cause) {
-    super(`The index ${preview(index)} ${problem}, so \`where\` misses the entity`, options);
+  constructor(index: string, problem: string, options?: Cause, option: 'index' | 'sort' = 'index') {
+    const call = option === 'index' ? '`where`' : 'a sorted list';
+    super(`The ${option} ${preview(index)} ${problem}, so ${call} misses the entity`, options);
     this.index = index;
+    this.option = option;
   }
 }
 

@@ -18,6 +18,8 @@ export interface EntityAskOptions extends AskOptions {
 export interface HistoryPage {
   /** The pagination cursor: the `seq` of the last entry of the previous page. */
   readonly after?: number | undefined;
+  /** Newest first. `after` then continues with older entries. Default: false. */
+  readonly descending?: boolean | undefined;
   /** Entries per page. Default 100, at most 1,000. A page of large entries has fewer. */
   readonly limit?: number | undefined;
 }

@@ -44,7 +44,7 @@ export type Decision =
 
 export type Applied =
   | { readonly type: 'created'; readonly execution: Execution }
-  /** A repeated `create`: the entity already exists, and was created with an equal input. */
+  /** A `create` for an existing entity, with an equal input or with `ifExists: 'keep'`. */
   | { readonly type: 'exists' }
   | { readonly type: 'taken'; readonly work: Work | undefined }
   | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
@@ -138,10 +138,10 @@ export class Dispatcher {
   }
 
   #create({ entry, event, by }: Incoming): Applied {
-    const { input } = fieldsOf(event);
+    const { input, ifExists } = fieldsOf(event);
     if (entry.refusal) return { type: 'refused', refusal: entry.refusal };
     if (this.#exists) {
-      if (this.#wasCreatedWith(input)) return { type: 'exists' };
+      if (ifExists === 'keep' || this.#wasCreatedWith(input)) return { type: 'exists' };
       return { type: 'refused', refusal: { reason: 'exists', cause: undefined } };
     }
     const execution = this.#start(() => input);

@@ -23,7 +23,7 @@ import type { Entry, EventRequest, Request } from './queue.ts';
 
 export interface Incoming {
   readonly entry: Entry;
-  /** The event as it arrived, for dead letters. A creation uses only its `input`. */
+  /** The event as it arrived, for dead letters. A creation uses only `input` and `ifExists`. */
   readonly event: EventObject;
   readonly isCreation: boolean;
   /** The id under which the event may have run before; null if it cannot arrive twice. */

@@ -1,5 +1,6 @@
 /**
- * The values of a kind's `index`: how they are computed from a context, and what a write changes.
+ * The values of a kind's `index` and `sort`: how they are computed from a context, and what a write
+ * changes.
  */
 import { IndexValueError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -8,6 +9,7 @@ import { LISTS } from '../../limits.ts';
 import type { LeaseId, RecordColumns, StoreSession, WriteRequest } from '../store/entity-store.ts';
 import { type Fields, type FieldValue, NAMES } from '../store/search.ts';
 import type { EntityKind } from './kind.ts';
+import { prefixOf, type Sort, sortable, UNSORTED } from './sorted-fields.ts';
 
 export type IndexValue = string | number | boolean | null;
 
@@ -24,6 +26,20 @@ export function isIndex(value: unknown): boolean {
   return areValid && entries.length <= LISTS.maxIndexes;
 }
 
+export const SORT_RULE = `an object with at most ${LISTS.maxSorts} entries { by, within }, named like indexes, where by is a function and within is optional`;
+
+/** Whether `value` is valid for the option `sort`, apart from the names in `within`. */
+export function isSort(value: unknown): boolean {
+  if (Object.prototype.toString.call(value) !== '[object Object]') return false;
+  const entries = Object.entries(fieldsOf(value));
+  const areValid = entries.every(([name, each]) => {
+    const { by, within = '', ...unknown } = fieldsOf(each);
+    const hasTypes = typeof by === 'function' && typeof within === 'string';
+    return NAME.test(name) && hasTypes && Object.keys(unknown).length === 0;
+  });
+  return areValid && entries.length <= LISTS.maxSorts;
+}
+
 /** Why no index can hold the value; null if one can. */
 export function indexFault(value: unknown): string | null {
   if (typeof value === 'string') {
@@ -37,29 +53,50 @@ export function indexFault(value: unknown): string | null {
   return `${preview(value)}, which is no text, finite number, boolean or null`;
 }
 
+function sortFault(value: unknown): string | null {
+  if (value === null || Number.isFinite(value)) return null;
+  return `${preview(value)}, which is no finite number or null`;
+}
+
+/** The names of the fields that the kind stores. */
+export function fieldNames({ index, sorts }: Pick<EntityKind, 'index' | 'sorts'>): string[] {
+  return [...index.keys(), ...[...sorts.values()].map(({ field }) => field)];
+}
+
 /**
- * Computes the index values; undefined for a kind without an index. If a function fails, only that
- * value is missing: a bug in an index must not make the entity refuse a payment.
+ * Computes the values of indexes and sorts; undefined for a kind without any. If a function fails,
+ * only that value is missing: a bug in an index must not make the entity refuse a payment.
  */
 export function fieldsFrom(
-  { index }: Pick<EntityKind, 'index'>,
+  kind: Pick<EntityKind, 'index' | 'sorts'>,
   context: unknown,
-  failed: (error: IndexValueError) => void,
+  failed: (error: IndexValueError, field: string) => void,
 ): Fields | undefined {
-  if (index.size === 0) return undefined;
-  const fields: Record<string, string | null> = { [NAMES]: [...index.keys()].join() };
-  for (const [name, valueFrom] of index) {
-    fields[name] = null;
+  if (kind.index.size + kind.sorts.size === 0) return undefined;
+  const fields: Record<string, string | null> = { [NAMES]: fieldNames(kind).join() };
+  /** Returns undefined if the function fails. */
+  const call = (option: 'index' | 'sort', name: string, field: string, by: Sort['by']) => {
     try {
-      const value = valueFrom({ context });
+      const value = by({ context });
       // An async function is refused below, and its unhandled rejection would end the process.
       if (value instanceof Promise) value.catch(() => {});
-      const fault = indexFault(value);
-      if (fault === null) fields[name] = JSON.stringify(value);
-      else failed(new IndexValueError(name, `gives ${fault}`));
+      const fault = option === 'index' ? indexFault(value) : sortFault(value);
+      if (fault === null) return value;
+      failed(new IndexValueError(name, `gives ${fault}`, undefined, option), field);
     } catch (cause) {
-      failed(new IndexValueError(name, 'has thrown', { cause }));
+      failed(new IndexValueError(name, 'has thrown', { cause }, option), field);
     }
+    return undefined;
+  };
+  for (const [name, by] of kind.index) {
+    const value = call('index', name, name, by);
+    fields[name] = value === undefined ? null : JSON.stringify(value);
+  }
+  for (const [name, { field, by, within }] of kind.sorts) {
+    const value = call('sort', name, field, by);
+    const group = within === null ? null : (fields[within] ?? undefined);
+    if (value === undefined || group === undefined) fields[field] = null;
+    else fields[field] = value === null ? UNSORTED : prefixOf(group) + sortable(Number(value));
   }
   return fields;
 }
@@ -79,7 +116,9 @@ export function indexChanges(
 
 function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
   return Object.entries(own).flatMap(([field, value]) =>
-    field === NAMES || value === null || other[field] === value ? [] : { field, value },
+    field === NAMES || value === null || value === UNSORTED || other[field] === value
+      ? []
+      : { field, value },
   );
 }
 

@@ -2,6 +2,7 @@ import type { StandardSchema } from '../../actors/running/standard-schema.ts';
 import type { Policies } from '../compat/policies.ts';
 import type { PreparedMachine } from '../executor/logic/prepare-machine.ts';
 import type { Migrations } from '../executor/migration/migration.ts';
+import type { Sort } from './sorted-fields.ts';
 
 /** A kind of entity that this node serves. */
 export interface EntityKind {
@@ -20,6 +21,8 @@ export interface EntityKind {
   readonly feeds: readonly string[];
   /** The index functions, sorted by name. */
   readonly index: ReadonlyMap<string, (state: { readonly context: unknown }) => unknown>;
+  /** The orders of sorted lists, sorted by name. */
+  readonly sorts: ReadonlyMap<string, Sort>;
   /** An idle entity is unloaded from memory after this time. */
   readonly idleMs: number;
   /** A finished entity is removed after this time; null: never. */

@@ -267,8 +267,8 @@ export class StoredEntity {
 
   /** Computes the index values. A function that keeps failing for this entity is reported once. */
   #fieldsFrom(context: unknown): RecordColumns['fields'] {
-    return fieldsFrom(this.#place.kind, context, (error) => {
-      if (this.row?.columns.fields?.[error.index] !== null) this.#host.troubled(this.id, error);
+    return fieldsFrom(this.#place.kind, context, (error, field) => {
+      if (this.row?.columns.fields?.[field] !== null) this.#host.troubled(this.id, error);
     });
   }
 

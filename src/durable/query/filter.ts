@@ -5,18 +5,27 @@ import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { LISTS } from '../../limits.ts';
 import { indexFault } from '../entity/indexed-fields.ts';
+import { SORTABLE_LENGTH } from '../entity/sorted-fields.ts';
 import type { Conditions, FieldValue } from '../store/search.ts';
 import { keyFault } from '../store/storable.ts';
 
 export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
   readonly paths: readonly string[] | null;
   readonly olderThanMs: number | null;
+  /** Null for the order of the keys. */
+  readonly sort: string | null;
+  readonly descending: boolean;
+  readonly from: number;
+  readonly below: number;
   readonly after: string;
   readonly limit: number;
 }
 
 const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs'];
-const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, 'after', 'limit'] };
+const PAGE_OPTIONS = ['after', 'limit', 'sort', 'descending', 'from', 'below'];
+const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, ...PAGE_OPTIONS] };
+/** The part of a cursor that precedes its key. */
+const CURSOR = new RegExp(`^[0-9a-f]{${SORTABLE_LENGTH}}:`);
 const STATUSES = ['active', 'done', 'halted'] as const;
 
 /**
@@ -52,8 +61,22 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   if (olderThanMs !== undefined && !(Number.isFinite(olderThanMs) && Number(olderThanMs) >= 0)) {
     throw must('olderThanMs', 'a number of milliseconds from 0', olderThanMs);
   }
-  const fault = after === '' ? null : keyFault(after);
-  if (fault !== null) throw invalid(`after is a key, and ${fault}`);
+  const { sort, descending = false, from = -Infinity, below = Infinity } = given;
+  if (sort !== undefined && typeof sort !== 'string')
+    throw must('sort', 'the name of a sort', sort);
+  if (typeof descending !== 'boolean') throw must('descending', 'true or false', descending);
+  for (const name of ['from', 'below']) {
+    const bound = given[name];
+    if (bound === undefined) continue;
+    if (sort === undefined) throw invalid(`${name} limits the values of a sort, so it needs sort`);
+    if (typeof bound !== 'number' || Number.isNaN(bound)) throw must(name, 'a number', bound);
+  }
+  if (sort === undefined) {
+    const fault = after === '' ? null : keyFault(after);
+    if (fault !== null) throw invalid(`after is a key, and ${fault}`);
+  } else if (after !== '' && !isCursor(after)) {
+    throw must('after', 'the cursor of an item of this sorted list', after);
+  }
   if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > LISTS.maxPageItems) {
     throw must('limit', `a whole number from 1 to ${LISTS.maxPageItems}`, limit);
   }
@@ -62,9 +85,18 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
     fields,
     status,
     olderThanMs: olderThanMs === undefined ? null : Number(olderThanMs),
+    sort: sort ?? null,
+    descending,
+    from: Number(from),
+    below: Number(below),
     after: String(after),
     limit: Number(limit),
   };
+}
+
+function isCursor(value: unknown): boolean {
+  if (typeof value !== 'string' || !CURSOR.test(value)) return false;
+  return keyFault(value.replace(CURSOR, '')) === null;
 }
 
 /**

@@ -8,16 +8,18 @@ import type { Clock } from '../../ports.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { type HistoryEntry, readEntry } from '../record/step-entry.ts';
-import type { StoreSession } from '../store/entity-store.ts';
+import type { HistoryQuery, StoreSession } from '../store/entity-store.ts';
+
+type CheckedPage = Pick<HistoryQuery, 'after' | 'limit' | 'descending'>;
 
 /** @throws InvalidEntityOptionError */
-export function checkHistoryPage(page: unknown = {}): { after: number; limit: number } {
+export function checkHistoryPage(page: unknown = {}): CheckedPage {
   if (typeof page !== 'object' || page === null || Array.isArray(page)) {
     throw new InvalidEntityOptionError(`history() takes { after, limit }, got ${preview(page)}`);
   }
-  const problem = unknownName(Object.keys(page), ['after', 'limit']);
+  const problem = unknownName(Object.keys(page), ['after', 'limit', 'descending']);
   if (problem !== null) throw new InvalidEntityOptionError(problem);
-  const { after = 0, limit = HISTORY.pageEntries } = fieldsOf(page);
+  const { after = 0, limit = HISTORY.pageEntries, descending = false } = fieldsOf(page);
   if (!isWhole(after, 0, Number.MAX_SAFE_INTEGER)) {
     throw new InvalidEntityOptionError(`after must be the seq of an entry, got ${preview(after)}`);
   }
@@ -25,7 +27,15 @@ export function checkHistoryPage(page: unknown = {}): { after: number; limit: nu
     const rule = `a whole number from 1 to ${HISTORY.maxPageEntries}`;
     throw new InvalidEntityOptionError(`limit must be ${rule}, got ${preview(limit)}`);
   }
-  return { after, limit };
+  if (typeof descending !== 'boolean') {
+    throw new InvalidEntityOptionError(
+      `descending must be true or false, got ${preview(descending)}`,
+    );
+  }
+  // Older nodes refuse the option, so only a page that needs it has it.
+  return descending
+    ? { after: after || Number.MAX_SAFE_INTEGER, limit, descending }
+    : { after, limit };
 }
 
 function isWhole(value: unknown, min: number, max: number): value is number {

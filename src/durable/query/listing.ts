@@ -12,6 +12,7 @@ import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
 import { type Conditions, meets } from '../store/search.ts';
 import { checkFilter } from './filter.ts';
+import { keyOrder, type Order, orderOf } from './order.ts';
 import { search } from './search-plan.ts';
 import { type Selection, selectionOf } from './selection.ts';
 import { Signatures } from './signatures.ts';
@@ -27,12 +28,14 @@ export interface ListedItem {
   readonly key: string;
   readonly since: Date;
   readonly revision: number;
+  /** Only in a sorted list. */
+  readonly cursor?: string;
 }
 
 /** The part of a page of `list` that fits into one message between nodes. */
 export interface PagePart {
   readonly items: readonly ListedItem[];
-  /** The key after which to continue; null at the end of the list. */
+  /** The key or cursor after which to continue; null at the end of the list. */
   readonly next: string | null;
 }
 
@@ -45,9 +48,14 @@ interface Loaded {
 /** @throws EntityError, InvalidEntityOptionError, StoreError */
 export async function listEntities(host: ListHost, args: unknown): Promise<PagePart> {
   const filter = checkFilter('list', args);
-  return Listing.run(host, selectionOf(host.kind, filter), async (listing) => {
-    const { records, next } = await listing.part(filter.after, filter.limit);
-    return { items: records.map((record) => itemOf(record, host)), next };
+  const selection = selectionOf(host.kind, filter);
+  const order = orderOf(host.kind, filter);
+  return Listing.run(host, selection, async (listing) => {
+    const { records, next } = await listing.part(order, filter.after, filter.limit);
+    const items = records.map(({ position, ...record }) =>
+      itemOf(record, filter.sort === null ? null : position, host),
+    );
+    return { items, next };
   });
 }
 
@@ -130,7 +138,7 @@ class Listing {
     }
     let count = 0;
     for (let after: string | null = ''; after !== null; ) {
-      const { records, next } = await this.part(after, LISTS.maxPageItems);
+      const { records, next } = await this.part(keyOrder(false), after, LISTS.maxPageItems);
       count += records.length;
       after = next;
     }
@@ -140,18 +148,27 @@ class Listing {
   /**
    * Loads part of a page. Each record is filtered again, as it may have changed since the search.
    */
-  async part(after: string, limit: number) {
-    const { keys } = await search(this.#host, this.#conditions, after, limit);
-    const sized = keys.map(({ key, bytes }) => ({ key, bytes: bytes + key.length }));
+  async part(order: Order, after: string, limit: number) {
+    const keys = await order.find(this.#host, this.#conditions, after, limit);
+    const sized = keys.map((found) => ({ ...found, bytes: found.bytes + found.position.length }));
     const maxBytes = Math.min(this.#host.maxBytes / 2, LISTS.partBytes);
     const { rows: fitting, hasMore } = firstRows(sized, limit, maxBytes);
+    // A search of several statements finds an entity twice if its sort value changes between them.
+    const distinct = [...new Set(fitting.map(({ key }) => key))];
     const loading = this.#shared.loading.then(() =>
-      Promise.all(fitting.map(({ key }) => this.#load(key))),
+      Promise.all(distinct.map((key) => this.#load(key))),
     );
     this.#shared.loading = loading.then(ignore, ignore);
-    const records = (await loading).flat().filter((record) => this.#takes(record));
     const isLast = keys.length < limit && !hasMore;
-    return { records, next: isLast ? null : (fitting.at(-1)?.key ?? null) };
+    const next = isLast ? null : (fitting.at(-1)?.position ?? null);
+    // A record whose sort value has changed takes its new position, if that is within this part.
+    const records = (await loading).flat().flatMap((record) => {
+      const position = order.positionOf(record.key, record.columns.fields);
+      if (position === null || !this.#takes(record)) return [];
+      if (after !== '' && order.compare(position, after) <= 0) return [];
+      return next !== null && order.compare(position, next) > 0 ? [] : { ...record, position };
+    });
+    return { records: records.sort((a, b) => order.compare(a.position, b.position)), next };
   }
 
   async #load(key: string): Promise<readonly Loaded[]> {
@@ -177,13 +194,15 @@ class Listing {
  *
  * @throws EntityError `too_large` if the item does not fit in a message
  */
-function itemOf(record: Loaded, host: ListHost): ListedItem {
+function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedItem {
   const { key, columns } = record;
   const state = stateOf(record, host);
-  const item = { ...state, key, since: new Date(columns.since), revision: columns.revision ?? 0 };
+  const own = { key, since: new Date(columns.since), revision: columns.revision ?? 0 };
+  const item = { ...state, ...own, ...(cursor !== null && { cursor }) };
   const isLarge = record.body.length > host.maxBytes / 2;
   if (!isLarge || fits(item, host)) return item;
-  const remedy = 'pass its key as `after` to go on behind it';
+  const position = cursor === null ? 'its key' : JSON.stringify(cursor);
+  const remedy = `pass ${position} as \`after\` to go on behind it`;
   const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);
   throw new EntityError(host.kind.name, 'too_large', 'no', { cause });
 }

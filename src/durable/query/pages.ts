@@ -15,12 +15,16 @@ export async function wholePage(
   ask: (query: object) => Promise<PagePart>,
 ): Promise<ListedItem[]> {
   const { limit, after: first } = checkFilter('list', query);
-  const items: ListedItem[] = [];
-  for (let [after, most] = [first, limit]; items.length < limit; ) {
-    const wanted = Math.min(most, limit - items.length);
+  const items = new Map<string, ListedItem>();
+  for (let [after, most] = [first, limit]; items.size < limit; ) {
+    const wanted = Math.min(most, limit - items.size);
     try {
       const part = await ask({ ...query, after, limit: wanted });
-      items.push(...part.items.map(withMatches));
+      for (const item of part.items) {
+        // An entity whose sort value has changed between two parts keeps only its later position.
+        items.delete(item.key);
+        items.set(item.key, withMatches(item));
+      }
       if (part.next === null) break;
       after = part.next;
     } catch (error) {
@@ -30,5 +34,5 @@ export async function wholePage(
       most = Math.ceil(wanted / 4);
     }
   }
-  return items;
+  return [...items.values()];
 }

@@ -20,6 +20,7 @@ export async function search(
   conditions: Conditions,
   first: string,
   limit: number | null,
+  descending = false,
 ): Promise<Omit<Found, 'reached'>> {
   const keys: Found['keys'][number][] = [];
   const totals: Found['totals'][number][] = [];
@@ -29,7 +30,14 @@ export async function search(
       if (isWhole(along) && budget > LISTS.maxSorted) continue;
       const steps = isWhole(along) ? budget : Math.min(budget, LISTS.maxSteps);
       const left = limit === null ? null : limit - keys.length;
-      const found = await store.find({ ...conditions, along, after, steps, limit: left });
+      const found = await store.find({
+        ...conditions,
+        along,
+        descending,
+        after,
+        steps,
+        limit: left,
+      });
       keys.push(...found.keys);
       for (const total of found.totals) totals.push(total);
       if (found.reached === null || keys.length === limit) return { keys, totals };

@@ -20,6 +20,8 @@ import {
 } from './stored-states.ts';
 
 export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
+  /** The sort that every record must have, with the name of its stored field. */
+  readonly sorted?: { readonly name: string; readonly field: string } | undefined;
   /** Tests the state of an entity, after its migrations. Null accepts every state. */
   readonly isWanted: ((position: Position) => boolean) | null;
   /**
@@ -40,8 +42,12 @@ export function selectionOf(kind: EntityKind, filter: CheckedFilter): Selection 
   const fields = filter.fields.map(({ field }) => field);
   checkNames(kind, 'state', wanted ?? [], wanted ? statePathsOf(kind) : []);
   checkNames(kind, 'index', fields, [...kind.index.keys()]);
+  const { sort: name } = filter;
+  checkNames(kind, 'sort', name === null ? [] : [name], [...kind.sorts.keys()]);
+  const sort = name === null ? undefined : kind.sorts.get(name);
+  const sorted = sort && { name: String(name), field: sort.field };
   const isWanted = wanted && (({ paths }: Position) => wanted.some((path) => paths.includes(path)));
-  return new Selection(kind, { ...filter, isWanted, ifUntraceable: 'refuse' });
+  return new Selection(kind, { ...filter, sorted, isWanted, ifUntraceable: 'refuse' });
 }
 
 export class Selection {
@@ -114,8 +120,8 @@ export class Selection {
 
   /** The versions and formats of stored records, at least those that need different conditions. */
   async #writers(shapes: Signatures): Promise<readonly Writer[]> {
-    const { fields, ifUntraceable } = this.#criteria;
-    if (fields.length === 0 && !this.#needsState(true)) return [];
+    const { fields, sorted, ifUntraceable } = this.#criteria;
+    if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
     const stored = () => shapes.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
     // Consider only versions that have a migration. A record of any other version cannot be
@@ -150,6 +156,10 @@ export class Selection {
   #faultOf({ version, isOld, names }: Signature): string | null {
     const missing = this.#criteria.fields.find(({ field }) => !names.includes(field));
     if (missing) return `was written without the index ${preview(missing.field)}`;
+    const { sorted } = this.#criteria;
+    if (sorted && !names.includes(sorted.field)) {
+      return `was written without the sort ${preview(sorted.name)}`;
+    }
     return this.#needsState(isOld) ? this.#stateFault(version) : null;
   }
 

@@ -179,13 +179,13 @@ export class Router implements EntityRouter {
   async create(
     kind: string,
     key: string,
-    input: unknown,
+    creation: { readonly input: unknown; readonly ifExists?: 'keep' | undefined },
     options: CallOptions = {},
     once?: string,
   ): Promise<void> {
     checkAskOptions(options, 'by', 'tx');
     const trace = this.#host.counters.probe?.trace();
-    const event = { type: 'create', input };
+    const event = { type: 'create', ...creation };
     const request = this.#eventRequest(
       kind,
       key,

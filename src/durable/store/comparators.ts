@@ -1,5 +1,6 @@
 /** Comparators for rows, for the stores that sort in this process. */
 import type { DueEntity, EntityRow } from './entity-store.ts';
+import type { SortEntry } from './search.ts';
 
 type Aged = Pick<EntityRow, 'since' | 'key'>;
 type Due = Pick<DueEntity, 'kind' | 'key'> & { readonly due: number | null };
@@ -17,6 +18,10 @@ export function compareStrings(a: string, b: string): number {
 
 export function byAge(a: Aged, b: Aged): number {
   return a.since - b.since || compareStrings(a.key, b.key);
+}
+
+export function byValue(a: SortEntry, b: SortEntry): number {
+  return compareStrings(a.value, b.value) || compareStrings(a.key, b.key);
 }
 
 export function byDue(a: Due, b: Due): number {

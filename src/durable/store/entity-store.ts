@@ -234,8 +234,9 @@ export interface HistoryRow {
 export interface HistoryQuery {
   readonly kind: string;
   readonly key: string;
-  /** Only rows with a greater `seq`. */
+  /** Only rows with a greater `seq`; if descending, with a smaller one. */
   readonly after: number;
+  readonly descending?: boolean;
   /** Only rows at or after this wall-clock time in ms. */
   readonly since: number;
   readonly limit: number;

@@ -1,5 +1,12 @@
 /** The SQL for `Searches` that PostgreSQL and SQLite have in common. */
-import { type Conditions, type IndexName, NAMES, type Search, type SinceSearch } from './search.ts';
+import {
+  type Conditions,
+  type IndexName,
+  NAMES,
+  type Search,
+  type SinceSearch,
+  type ValueSearch,
+} from './search.ts';
 
 /** Builds database-specific SQL fragments, and collects the bind parameters of one statement. */
 export interface Dialect {
@@ -11,7 +18,7 @@ export interface Dialect {
   /** SQL for the value of an indexed field in the entity row `e`. */
   field(name: string): string;
   /** Selects the rows `e` of `chartmesh_entity` that meet the condition, using the given index. */
-  entities(index: Exclude<IndexName, object>, condition: string): string;
+  entities(index: Exclude<IndexName, object>, condition: string, descending?: boolean): string;
   /** Joins each row of `outer` with the rows `e` that `entities` would select. */
   eachWith(outer: string, index: 'keys' | 'states', condition: string): string;
   /**
@@ -33,18 +40,25 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
  * key order, the row holds the key of the last of those entries.
  */
 export function lastStep(search: Search, to: Dialect): string {
-  const { kind, along, after, steps } = search;
-  if (along === 'keys') return lastKey(kind, after, steps, to);
+  const { kind, along, after, steps, descending } = search;
+  if (along === 'keys') return lastKey(kind, after, steps, to, descending);
   const last = `limit 1 offset ${to.number(steps - 1)}`;
   if (isWhole(along)) return `select '' as key from ${wholeIndex(search, along, to)} ${last}`;
   return `select key from chartmesh_field where ${ofKind('chartmesh_field', kind, to)}
     and field = ${to.text(along.field)} and value = ${to.text(along.value)}
-    and key > ${to.text(after)} order by key ${last}`;
+    and ${between('key', after, null, to, descending)} order by key ${direction(descending)} ${last}`;
 }
 
-export function lastKey(kind: string, after: string, steps: number, to: Dialect): string {
+export function lastKey(
+  kind: string,
+  after: string,
+  steps: number,
+  to: Dialect,
+  descending = false,
+): string {
   return `select key from chartmesh_entity e where ${ofKind('e', kind, to)}
-    and key > ${to.text(after)} order by key limit 1 offset ${to.number(steps - 1)}`;
+    and ${between('key', after, null, to, descending)}
+    order by key ${direction(descending)} limit 1 offset ${to.number(steps - 1)}`;
 }
 
 /** SQL for the keys or the totals of a search, up to and including the key `reached`. */
@@ -60,7 +74,24 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
   // chosen index.
   const order = isWhole(along) ? `${key} || ''` : key;
   return `select e.key, length(e.body) as bytes from ${rows}
-    order by ${order} limit ${to.number(limit)}`;
+    order by ${order} ${direction(search.descending)} limit ${to.number(limit)}`;
+}
+
+/**
+ * SQL for the entries of a `ValueSearch`. It returns the entries that do not match, too, so that one
+ * statement bounds the scan and shows where it has ended.
+ */
+export function sorted(search: ValueSearch, to: Dialect): string {
+  const { kind, field, descending, after, end, steps } = search;
+  const entity = to.entities('keys', `${ofKind('e', kind, to)} and e.key = f.key`);
+  const [follows, isBeforeEnd] = descending ? ['<', '>='] : ['>', '<'];
+  return `select f.value, f.key,
+      (select length(e.body) from ${entity} and ${conditions(search, to).join(' and ')}) as bytes
+    from chartmesh_field f where ${ofKind('f', kind, to)} and f.field = ${to.text(field)}
+      and (f.value, f.key) ${follows} (${to.text(after.value)}, ${to.text(after.key)})
+      and f.value ${isBeforeEnd} ${to.text(end)}
+    order by f.value ${direction(descending)}, f.key ${direction(descending)}
+    limit ${to.number(steps)}`;
 }
 
 /** SQL for the rows of a `SinceSearch`. */
@@ -103,15 +134,14 @@ export function isGone(cluster: string): string {
 }
 
 function source(search: Search, reached: string | null, to: Dialect): string {
-  const { kind, along, after } = search;
-  if (isWhole(along)) return `${wholeIndex(search, along, to)} and e.key > ${to.text(after)}`;
+  const { kind, along, after, descending } = search;
+  const range = (key: string) => between(key, after, reached, to, descending);
+  if (isWhole(along)) return `${wholeIndex(search, along, to)} and ${range('e.key')}`;
   const own = ofKind('e', kind, to);
-  if (along === 'keys') {
-    return to.entities('keys', `${own} and ${between('e.key', after, reached, to)}`);
-  }
+  if (along === 'keys') return to.entities('keys', `${own} and ${range('e.key')}`, descending);
   return `${to.eachWith('chartmesh_field f', 'keys', `${own} and e.key = f.key`)}
     and ${ofKind('f', kind, to)} and f.field = ${to.text(along.field)}
-    and f.value = ${to.text(along.value)} and ${between('f.key', after, reached, to)}`;
+    and f.value = ${to.text(along.value)} and ${range('f.key')}`;
 }
 
 function wholeIndex(search: Search, along: 'states' | 'halted', to: Dialect): string {
@@ -151,7 +181,18 @@ function ofKind(table: string, kind: string, to: Dialect): string {
   return `${table}.cluster = ${to.cluster} and ${table}.kind = ${to.text(kind)}`;
 }
 
-function between(key: string, after: string, reached: string | null, to: Dialect): string {
-  const from = `${key} > ${to.text(after)}`;
-  return reached === null ? from : `${from} and ${key} <= ${to.text(reached)}`;
+function between(
+  key: string,
+  after: string,
+  reached: string | null,
+  to: Dialect,
+  descending = false,
+): string {
+  const [follows, reaches] = descending ? ['<', '>='] : ['>', '<='];
+  const from = descending && after === '' ? 'true' : `${key} ${follows} ${to.text(after)}`;
+  return reached === null ? from : `${from} and ${key} ${reaches} ${to.text(reached)}`;
+}
+
+export function direction(descending = false): string {
+  return descending ? 'desc' : 'asc';
 }

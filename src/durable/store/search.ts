@@ -5,7 +5,8 @@
 
 /**
  * The indexed values of an entity by index name: JSON, or null if the index function returned no
- * value. The entry `NAMES` lists all index names in order, joined by commas.
+ * value. Sorts have entries, too (`sorted-fields.ts`). The entry `NAMES` lists all names in order,
+ * joined by commas.
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
@@ -80,7 +81,8 @@ export type IndexName = 'keys' | 'states' | 'halted' | FieldValue;
 export interface Search extends Conditions {
   readonly order?: 'key';
   readonly along: IndexName;
-  /** The cursor: only keys greater than this one are returned. */
+  readonly descending?: boolean;
+  /** The cursor: only keys that follow this one are returned. Empty for the first page. */
   readonly after: string;
   /** Maximum number of index entries to read. */
   readonly steps: number;
@@ -101,6 +103,32 @@ export interface SinceSearch extends Conditions {
   readonly limit: number;
 }
 
+/** A row of chartmesh_field within one field. */
+export interface SortEntry {
+  readonly value: string;
+  readonly key: string;
+}
+
+/** A scan of the rows of one field, in the order of their values and then of their keys. */
+export interface ValueSearch extends Conditions {
+  readonly order: 'value';
+  readonly field: string;
+  readonly descending: boolean;
+  /** Only rows that follow this one. */
+  readonly after: SortEntry;
+  /** Only values below this one; if descending, only this value and those above. */
+  readonly end: string;
+  /** Maximum number of rows. */
+  readonly steps: number;
+}
+
+export type AnySearch = Search | SinceSearch | ValueSearch;
+
+export interface FoundEntry extends SortEntry {
+  /** The size of the record; null if it does not meet the conditions. */
+  readonly bytes: number | null;
+}
+
 export interface FoundRow extends Pick<Columns, 'version' | 'since' | 'halted'> {
   readonly key: string;
   readonly state: string;
@@ -116,6 +144,8 @@ export interface FoundKey {
 export interface Found {
   /** The result of a `SinceSearch`, which leaves the other members empty. */
   readonly rows?: readonly FoundRow[];
+  /** The result of a `ValueSearch`, which leaves the other members empty. */
+  readonly entries?: readonly FoundEntry[];
   /** The matching keys, ordered by their UTF-8 bytes. */
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (StateGroup & { readonly count: number })[];
@@ -173,7 +203,7 @@ export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields
 
 export interface Searches {
   /** Runs one search. All rows of one call come from one snapshot. */
-  find(search: Search | SinceSearch): Promise<Found>;
+  find(search: AnySearch): Promise<Found>;
   /** Reads the schema signatures of at most `steps` records that follow the key `after`. */
   scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan>;
   shapes(kind: string): Promise<SignatureNotes>;

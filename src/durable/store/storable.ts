@@ -21,7 +21,7 @@ import type {
   WriteRequest,
 } from './entity-store.ts';
 import type { PostedRow } from './letters.ts';
-import type { Search, SinceSearch } from './search.ts';
+import type { AnySearch } from './search.ts';
 
 const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
 const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
@@ -100,14 +100,15 @@ export function checkQuery(query: EntityQuery): void {
 }
 
 /** @throws UnstorableTextError */
-export function checkSearch(search: Search | SinceSearch): void {
+export function checkSearch(search: AnySearch): void {
   const { kind, fields, skippedStates } = search;
   checkKind(kind);
   for (const state of skippedStates) checkString('state', state);
   if (search.order === 'since') {
     checkString('key', search.text);
     checkString('key', search.after?.key ?? '');
-  } else checkString('key', search.after, maxKeyBytes);
+  } else if (search.order === 'value') checkString('key', search.after.key, maxKeyBytes);
+  else checkString('key', search.after, maxKeyBytes);
   for (const { value } of fields) checkString('value of an index', value);
 }
 

@@ -7,7 +7,7 @@ import type { IndexValueError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { coreOf, isMachine } from '../../xstate/machines.ts';
-import { fieldsFrom } from '../entity/indexed-fields.ts';
+import { fieldNames, fieldsFrom } from '../entity/indexed-fields.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readersOf } from '../entity/step-rows.ts';
 import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
@@ -84,9 +84,9 @@ export class DryRun {
     }
   }
 
-  /** Whether the record was written without one of the kind's indexes. */
+  /** Whether the record was written without one of the kind's indexes or sorts. */
   lacks(fields: Fields = {}): boolean {
-    return [...this.#kind.index.keys()].some((name) => !Object.hasOwn(fields, name));
+    return fieldNames(this.#kind).some((name) => !Object.hasOwn(fields, name));
   }
 
   of({ key, body, fields }: ScannedRecord): DryRunResult {
@@ -101,10 +101,12 @@ export class DryRun {
       const misfit = envelope ? failedRestore(envelope.version, error) : unreadableBytes(error);
       if (!misfits.some(halts)) misfits.push(placed(misfit, [], entryFor(kind.version, kind)));
     }
-    const failed = ({ index }: IndexValueError) =>
-      void misfits.push(placed(noIndexValue(index), [], entryFor(kind.version, kind)));
+    const failed = ({ index, option }: IndexValueError) =>
+      void misfits.push(placed(noIndexValue(index, option), [], entryFor(kind.version, kind)));
     const present = next && fieldsFrom(kind, next.written.snapshot.context, failed);
-    const isMended = Object.keys(present ?? {}).some((n) => fields?.[n] === null && present?.[n]);
+    const isMended = Object.entries(present ?? {}).some(
+      ([name, value]) => fields?.[name] === null && value !== null,
+    );
     const isOutdated = envelope?.version !== kind.version || this.lacks(fields) || isMended;
     return { isOutdated, misfits, next };
   }

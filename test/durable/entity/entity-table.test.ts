@@ -39,6 +39,7 @@ const kind: EntityKind = {
   feeds: [],
   policies: LEGACY_POLICIES,
   index: new Map(),
+  sorts: new Map(),
   idleMs: 60_000,
   forgetAfterMs: null,
   onceForMs: 60_000,

@@ -245,6 +245,7 @@ export class Shop {
       feeds: [],
       policies: LEGACY_POLICIES,
       index: new Map(),
+      sorts: new Map(),
       idleMs: 1_000,
       forgetAfterMs: null,
       onceForMs: 60_000,

@@ -48,6 +48,7 @@ interface Changes {
   readonly version?: number;
   readonly migrate?: Migrations;
   readonly index?: Record<string, (state: { context: Context }) => unknown>;
+  readonly sort?: object;
 }
 
 /** With an index for each of these fields of the context. */

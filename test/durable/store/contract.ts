@@ -1114,6 +1114,10 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on, { since: 3 })).toEqual([3, 4]);
       expect(await numbers(on, { maxBytes: 13 })).toEqual([1, 2, 3]);
       expect(await numbers(on, { maxBytes: 1 })).toEqual([1]);
+      const down = { descending: true, after: Number.MAX_SAFE_INTEGER };
+      expect(await numbers(on, { ...down, since: 2 })).toEqual([4, 3, 2]);
+      expect(await numbers(on, { ...down, after: 4, limit: 2 })).toEqual([3, 2]);
+      expect(await numbers(on, { ...down, maxBytes: 13 })).toEqual([4, 3]);
       expect(await numbers(on, { key: 'none' })).toEqual([]);
     });
 

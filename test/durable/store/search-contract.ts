@@ -7,7 +7,7 @@ import type {
   StoreSession,
   WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
-import type { Search } from '../../../src/durable/store/search.ts';
+import type { Search, ValueSearch } from '../../../src/durable/store/search.ts';
 
 const KIND = 'orders';
 const LIFE = 7;
@@ -60,7 +60,39 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       for (const along of ['keys', 'states', 'halted', ANN] as const) {
         expect(await keys({ along })).toEqual(order);
         expect(await keys({ along, after: 'é', limit: 1 })).toEqual(['\uFFFD']);
+        expect(await keys({ along, descending: true })).toEqual([...order].reverse());
+        expect(await keys({ along, descending: true, after: 'B', limit: 1 })).toEqual(['9']);
       }
+    });
+
+    test('stop a descending scan after its steps, and say where', async () => {
+      const { store, put } = await shop();
+      for (const key of 'abcd') await put(key, { fields: of('ann') });
+      for (const along of ['keys', ANN] as const) {
+        const found = await store.find({ ...ALL, along, descending: true, after: 'd', steps: 2 });
+        expect(found).toMatchObject({ keys: [{ key: 'c' }, { key: 'b' }], reached: 'b' });
+      }
+    });
+
+    test('scan a field by value and key, and mark the entries that do not match', async () => {
+      const { store, put } = await shop();
+      for (const [key, total] of Object.entries({ a: '3', '😀': '2', '\uFFFD': '2', d: '1' })) {
+        await put(key, { fields: { '*': 'total/', 'total/': total }, state: `in-${key}` });
+      }
+      const scan = async (changes: Partial<ValueSearch>) => {
+        const range = { descending: false, after: { value: '1', key: '' }, end: '4' };
+        const search = { ...ALL, order: 'value', field: 'total/', ...range, ...changes } as const;
+        const { entries = [] } = await store.find(search);
+        return entries
+          .map(({ value, key, bytes }) => `${value}${key}${bytes ? '' : '-'}`)
+          .join(' ');
+      };
+      expect(await scan({})).toBe('1d 2\uFFFD 2😀 3a');
+      expect(await scan({ steps: 2, skippedStates: ['in-d'] })).toBe('1d- 2\uFFFD');
+      expect(await scan({ after: { value: '2', key: '\uFFFD' }, end: '3' })).toBe('2😀');
+      const down = { descending: true, after: { value: '2', key: '😀' } };
+      expect(await scan({ ...down, end: '1' })).toBe('2\uFFFD 1d');
+      expect(await scan({ ...down, end: '2' })).toBe('2\uFFFD');
     });
 
     test('hold the same conditions along each index', async () => {

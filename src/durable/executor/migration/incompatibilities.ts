@@ -441,13 +441,15 @@ export function missingField(name: string): Incompatibility {
   };
 }
 
-export function noIndexValue(name: string): Incompatibility {
+export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatibility {
+  const values =
+    option === 'index' ? 'a short text, a finite number, a boolean' : 'a finite number';
   return {
     reason: 'no_index_value',
     name,
-    ofOne: `the index '${name}' has no value for it`,
-    ofMany: `have no value in the index \`${name}\`, whose function throws or gives a bad one`,
-    advice: 'let the function return a short text, a finite number, a boolean or null',
+    ofOne: `the ${option} '${name}' has no value for it`,
+    ofMany: `have no value in the ${option} \`${name}\`, whose function throws or gives a bad one`,
+    advice: `let the function return ${values} or null`,
   };
 }
 

@@ -38,11 +38,14 @@ export class History {
   }
 
   read(query: HistoryQuery, born: number): readonly HistoryRow[] {
-    const { kind, key, after, since, limit, maxBytes } = query;
+    const { kind, key, after, since, limit, maxBytes, descending } = query;
     const compare = (row: Transition) => byOwner(row, { kind, key, born });
     const isReached = (row: Transition) =>
-      compare(row) === 0 ? row.seq > after && row.at >= since : compare(row) > 0;
-    const rows = this.#bySeq.range(isReached, (row) => compare(row) === 0, limit);
+      compare(row) === 0 ? (descending || row.seq > after) && row.at >= since : compare(row) > 0;
+    const isOlder = (row: Transition) => compare(row) === 0 && row.seq < after;
+    const rows = descending
+      ? this.#bySeq.range(isReached, isOlder, Infinity).slice(-limit).reverse()
+      : this.#bySeq.range(isReached, (row) => compare(row) === 0, limit);
     const sized = rows.map((row) => ({ ...row, bytes: row.body.length }));
     const page = firstRows(sized, limit, maxBytes).rows;
     return page.map(({ seq, at, body }) => ({ seq, at, body: body.slice() }));

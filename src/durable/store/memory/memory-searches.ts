@@ -3,12 +3,14 @@
  * store in the table `chartmesh_field`.
  */
 
-import { byAge, compareStrings } from '../comparators.ts';
+import { byAge, byValue, compareStrings } from '../comparators.ts';
 import type { LeaseId, ShardRow, WriteRequest } from '../entity-store.ts';
 import {
+  type AnySearch,
   type Conditions,
   type FieldValue,
   type Found,
+  type FoundEntry,
   type FoundRow,
   meets,
   type Search,
@@ -19,6 +21,7 @@ import {
   type StateGroup,
   schemaSignature,
   stateGroupId,
+  type ValueSearch,
 } from '../search.ts';
 import type { Row } from './row.ts';
 
@@ -58,9 +61,12 @@ export class MemorySearches {
     this.noteShapes(kind, [{ shape, writer: `${life}` }], gone);
   }
 
-  find(search: Search | SinceSearch): Found {
+  find(search: AnySearch): Found {
     if (search.order === 'since') {
       return { rows: this.#oldest(search), keys: [], totals: [], reached: null };
+    }
+    if (search.order === 'value') {
+      return { entries: this.#sorted(search), keys: [], totals: [], reached: null };
     }
     const { limit } = search;
     const { rows, reached } = this.#read(search);
@@ -122,20 +128,39 @@ export class MemorySearches {
       .slice(0, limit);
   }
 
-  #read({ kind, along, after, steps, skippedStates, before }: Search) {
+  #sorted(search: ValueSearch): readonly FoundEntry[] {
+    const { kind, field, descending, after, end, steps } = search;
+    const prefix = idOf(kind, { field, value: '' });
+    const sign = descending ? -1 : 1;
+    return [...this.#keys]
+      .filter(([id]) => id.startsWith(prefix))
+      .flatMap(([id, keys]) => [...keys].map((key) => ({ value: id.slice(prefix.length), key })))
+      .filter((entry) => sign * byValue(entry, after) > 0)
+      .filter(({ value }) => compareStrings(value, end) < 0 !== descending)
+      .sort((a, b) => sign * byValue(a, b))
+      .slice(0, steps)
+      .map((entry) => {
+        const row = this.#tables.rowOf(kind, entry.key);
+        return { ...entry, bytes: row && matches(row, search) ? row.length : null };
+      });
+  }
+
+  #read({ kind, along, after, steps, skippedStates, before, descending }: Search) {
     if (typeof along === 'object') {
       const keys = [...(this.#keys.get(idOf(kind, along)) ?? [])];
       const rows = keys.flatMap((key) => this.#tables.rowOf(kind, key) ?? []);
-      return walk(rows, after, steps);
+      return walk(rows, after, steps, descending);
     }
     const rows = this.#tables.rowsOf(kind);
-    if (along === 'keys') return walk(rows, after, steps);
+    if (along === 'keys') return walk(rows, after, steps, descending);
     const entries = rows.filter(
       ({ columns: { state, since, halted } }) =>
         since < (before ?? Number.POSITIVE_INFINITY) &&
         (along === 'halted' ? halted !== null : !skippedStates.includes(state)),
     );
-    return entries.length < steps ? walk(entries, after, steps) : { rows: [], reached: after };
+    return entries.length < steps
+      ? walk(entries, after, steps, descending)
+      : { rows: [], reached: after };
   }
 }
 
@@ -147,10 +172,11 @@ function matches(row: Row, conditions: Conditions): boolean {
   );
 }
 
-function walk(all: readonly Row[], after: string, steps: number) {
+function walk(all: readonly Row[], after: string, steps: number, descending = false) {
+  const sign = descending ? -1 : 1;
   const rows = all
-    .filter(({ key }) => compareStrings(key, after) > 0)
-    .sort((a, b) => compareStrings(a.key, b.key))
+    .filter(({ key }) => after === '' || sign * compareStrings(key, after) > 0)
+    .sort((a, b) => sign * compareStrings(a.key, b.key))
     .slice(0, steps);
   const reached = rows[steps - 1]?.key ?? null;
   return { rows: rows.filter(({ length }) => length !== null), reached };

@@ -4,6 +4,7 @@
  * a kind, and `at` holds that kind's `keepMs`.
  */
 import { DURABLE } from '../../../limits.ts';
+import { direction } from '../search-sql.ts';
 import { entityOf } from './sql.ts';
 
 const { maxCleaned } = DURABLE;
@@ -12,18 +13,18 @@ const { maxCleaned } = DURABLE;
  * Reads one page of history. $4 to $7 are `after`, `since`, `limit` and `maxBytes`. `octet_length`
  * does not load the value, so rows beyond the byte limit cost little.
  */
-export const READ_HISTORY = `
+export const readHistory = (descending = false) => `
 select revision, at, encode(body, 'base64') from (
   select h.*, row_number() over running place, sum(octet_length(body)) over running through
   from (${entityOf('case when body is not null then born end born', '$2', '$3')}) e
   cross join lateral (
     select revision, at, body from chartmesh_history
-    where cluster = $1 and kind = $2 and key = $3 and born = e.born and revision > $4::bigint
-      and at + 0 >= $5::bigint
-    order by revision limit $6::integer
+    where cluster = $1 and kind = $2 and key = $3 and born = e.born
+      and revision ${descending ? '<' : '>'} $4::bigint and at + 0 >= $5::bigint
+    order by revision ${direction(descending)} limit $6::integer
   ) h
-  window running as (order by revision rows unbounded preceding)
-) h where place = 1 or through <= $7::bigint order by revision`;
+  window running as (order by revision ${direction(descending)} rows unbounded preceding)
+) h where place = 1 or through <= $7::bigint order by revision ${direction(descending)}`;
 
 export const KEEP_HISTORY = `
 insert into chartmesh_history as h (cluster, kind, key, born, revision, at, body)

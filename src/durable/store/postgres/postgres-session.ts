@@ -48,7 +48,7 @@ import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
 import { byShard, readDue } from './due-pages.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
-import { CLEAN_HISTORY, KEEP_HISTORY, READ_HISTORY } from './history.ts';
+import { CLEAN_HISTORY, KEEP_HISTORY, readHistory } from './history.ts';
 import * as letters from './letters.ts';
 import { PostgresLimits } from './limit-rows.ts';
 import { PostgresMailbox } from './mailbox.ts';
@@ -340,7 +340,11 @@ class Statements implements Omit<StoreSession, 'list'> {
   async history(query: HistoryQuery): Promise<readonly HistoryRow[]> {
     const { kind, key, after, since, limit, maxBytes } = query;
     const values = [this.#cluster, kind, key, ...[after, since, limit, maxBytes].map(String)];
-    const rows = await this.#runSlow(READ_HISTORY, values, DURABLE.slowStatementMs);
+    const rows = await this.#runSlow(
+      readHistory(query.descending),
+      values,
+      DURABLE.slowStatementMs,
+    );
     return rows.map(([seq, at, body]) => {
       return { seq: Number(seq), at: Number(at), body: bytesIn(body) ?? new Uint8Array() };
     });

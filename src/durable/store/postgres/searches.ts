@@ -1,14 +1,13 @@
 /** Implements `Searches` on PostgreSQL, and the CTEs of a write that maintain chartmesh_field. */
 import type { WriteRequest } from '../entity-store.ts';
 import {
+  type AnySearch,
   type Found,
   type FoundRow,
-  type Search,
   type Searches,
   type SignatureNote,
   type SignatureNotes,
   type SignatureScan,
-  type SinceSearch,
   schemaSignature,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
@@ -24,8 +23,12 @@ const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
  * Builds a subquery that scans the given index. `offset 0` is an optimization fence: it keeps outer
  * conditions from making the planner choose another index.
  */
-const along = (index: keyof typeof ORDERS, condition: string) =>
-  `(select * from chartmesh_entity e where ${condition} order by ${ORDERS[index]} offset 0) e`;
+const along = (index: keyof typeof ORDERS, condition: string, descending = false) => {
+  // Use `between`: with `=`, the planner would drop the `order by` and could pick any index.
+  const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
+  const order = `${ORDERS[index]} ${sql.direction(descending)}`;
+  return `(select * from chartmesh_entity e where ${ranged} order by ${order} offset 0) e`;
+};
 
 function dialectOf(to: Parameters): sql.Dialect {
   return {
@@ -35,12 +38,9 @@ function dialectOf(to: Parameters): sql.Dialect {
     isAmong: (expression, texts) => `(${expression} = any (${to.strings(texts, (text) => text)}))`,
     contains: (expression, text) => `strpos(${expression}, ${to.text(text)}) > 0`,
     field: (name) => `(e.fields ->> ${to.text(name)})`,
-    entities: (index, condition) => `${along(index, condition)} where true`,
-    eachWith: (outer, index, condition) => {
-      // Use `between`: with `=`, the planner would drop the `order by` and could pick any index.
-      const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
-      return `${outer} cross join lateral ${along(index, ranged)} where true`;
-    },
+    entities: (index, condition, descending) => `${along(index, condition, descending)} where true`,
+    eachWith: (outer, index, condition) =>
+      `${outer} cross join lateral ${along(index, condition)} where true`,
     eachPage: (outer, condition, page) =>
       `${outer} cross join lateral (select * from chartmesh_entity e where ${condition} ${page}) e`,
   };
@@ -73,10 +73,17 @@ export class PostgresSearches implements Searches {
     this.#run = run;
   }
 
-  async find(search: Search | SinceSearch): Promise<Found> {
+  async find(search: AnySearch): Promise<Found> {
     if (search.order === 'since') {
       const rows = await this.#query((to) => sql.oldest(search, to));
       return { rows: rows.map(foundRowOf), keys: [], totals: [], reached: null };
+    }
+    if (search.order === 'value') {
+      const rows = await this.#query((to) => sql.sorted(search, to));
+      const entries = rows.map(([value, key, bytes = null]) => {
+        return { value: value ?? '', key: key ?? '', bytes: bytes === null ? null : Number(bytes) };
+      });
+      return { entries, keys: [], totals: [], reached: null };
     }
     const [[reached = null] = []] = await this.#query((to) => sql.lastStep(search, to));
     if (reached !== null && sql.isWhole(search.along)) {

@@ -6,6 +6,7 @@
 import { DURABLE } from '../../../limits.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
+import { direction } from '../search-sql.ts';
 import { blobOf } from './connection.ts';
 import type { Statements } from './statements.ts';
 
@@ -14,16 +15,14 @@ insert or replace into chartmesh_history (cluster, kind, key, born, revision, at
 values (:cluster, :kind, :key, :born, :seq, :at, :body)`;
 
 /** The unary `+` on `at` stops SQLite from choosing the index on that column. */
-const PAGE = `
+const page = (descending = false) => `
 from chartmesh_history
-where cluster = :cluster and kind = :kind and key = :key and revision > :after and +at >= :since
+where cluster = :cluster and kind = :kind and key = :key
+  and revision ${descending ? '<' : '>'} :after and +at >= :since
   and born = (
     select born from chartmesh_entity
     where cluster = :cluster and kind = :kind and key = :key and body is not null)
-order by revision limit :limit`;
-
-const SIZES = `select length(body) as bytes ${PAGE}`;
-const READ = `select revision as seq, at, body ${PAGE}`;
+order by revision ${direction(descending)} limit :limit`;
 
 const KEEP = `
 insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
@@ -54,10 +53,15 @@ export class SqliteHistory {
    * Reads a page of history. It reads the row sizes first, so that bodies beyond the byte limit are
    * never loaded.
    */
-  read({ kind, key, after, since, limit, maxBytes }: HistoryQuery): readonly HistoryRow[] {
+  read(query: HistoryQuery): readonly HistoryRow[] {
+    const { kind, key, after, since, limit, maxBytes } = query;
+    const rows = page(query.descending);
     const values = { kind, key, after, since, limit };
-    const sizes = this.#statements.all<{ bytes: number }>(SIZES, values);
-    return this.#statements.all(READ, {
+    const sizes = this.#statements.all<{ bytes: number }>(
+      `select length(body) as bytes ${rows}`,
+      values,
+    );
+    return this.#statements.all(`select revision as seq, at, body ${rows}`, {
       ...values,
       limit: firstRows(sizes, limit, maxBytes).rows.length,
     });

@@ -1,14 +1,14 @@
 /** Implements `Searches` on SQLite, and maintains the rows of chartmesh_field. */
 import type { WriteRequest } from '../entity-store.ts';
 import {
+  type AnySearch,
   type Found,
+  type FoundEntry,
   type FoundKey,
   type FoundRow,
-  type Search,
   type SignatureNote,
   type SignatureNotes,
   type SignatureScan,
-  type SinceSearch,
   schemaSignature,
 } from '../search.ts';
 import * as sql from '../search-sql.ts';
@@ -59,10 +59,14 @@ export class SqliteSearches {
     this.#statements.run(ADD, { ...note, key: `${life}` });
   }
 
-  find(search: Search | SinceSearch): Found {
+  find(search: AnySearch): Found {
     if (search.order === 'since') {
       const rows = this.#query<FoundRow>((to) => sql.oldest(search, to));
       return { rows, keys: [], totals: [], reached: null };
+    }
+    if (search.order === 'value') {
+      const entries = this.#query<FoundEntry>((to) => sql.sorted(search, to));
+      return { entries, keys: [], totals: [], reached: null };
     }
     const reached = this.#query<Keyed>((to) => sql.lastStep(search, to))[0]?.key ?? null;
     if (reached !== null && sql.isWhole(search.along)) {

@@ -1,0 +1,40 @@
+/** `create`: as a call to the entity's owner, or as a row in the application's transaction. */
+import { checkAskOptions } from '../actors/association/deadlines.ts';
+import type { EntityPostOptions } from '../actors/refs/entity-ref.ts';
+import { InvalidArgumentError } from '../errors/actors.ts';
+import { EntityError } from '../errors/durable.ts';
+import { preview } from '../errors.ts';
+import { checkKey } from './entity/checked-strings.ts';
+import type { EntityService } from './service/entity-service.ts';
+import { isDatabase } from './store/sqlite/driver.ts';
+
+type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | undefined };
+
+/** Like a post, it throws only where a transaction of SQLite cannot wait for a rejection. */
+export function createEntity(
+  service: EntityService,
+  kind: string,
+  key: string,
+  input: unknown,
+  given: Options | undefined,
+): Promise<void> {
+  try {
+    checkAskOptions(given, 'by', 'tx', 'ifExists');
+    const { ifExists, ...options } = given ?? {};
+    if (ifExists !== undefined && ifExists !== 'keep') {
+      const reason = `ifExists must be 'keep', got ${preview(ifExists)}`;
+      throw new InvalidArgumentError(reason, 'ifExists');
+    }
+    const creation = ifExists ? { input, ifExists } : { input };
+    if (options.tx !== undefined) {
+      return service.post('create', kind, key, { type: 'xstate.init', ...creation }, options);
+    }
+    return service.router.create(kind, checkKey(key), creation, options).catch((error) => {
+      // An owner that does not know `ifExists` refuses the call, and keeps the entity, too.
+      if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
+    });
+  } catch (error) {
+    if (isDatabase(given?.tx)) throw error;
+    return Promise.reject(error);
+  }
+}

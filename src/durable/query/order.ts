@@ -1,0 +1,99 @@
+/** The order of a list: by key, or by a sort of the kind. It finds and compares the positions. */
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { LISTS } from '../../limits.ts';
+import type { Clock } from '../../ports.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { prefixOf, SORTABLE_LENGTH, type Sort, sortable } from '../entity/sorted-fields.ts';
+import { byValue, compareStrings } from '../store/comparators.ts';
+import type { Conditions, Fields, FoundKey, Searches, SortEntry } from '../store/search.ts';
+import { pause } from '../support/timers.ts';
+import type { CheckedFilter } from './filter.ts';
+import { search } from './search-plan.ts';
+
+interface Host {
+  readonly store: Pick<Searches, 'find'>;
+  readonly clock: Clock;
+}
+
+export interface Positioned extends FoundKey {
+  readonly position: string;
+}
+
+/** A position is a value for the option `after`. The empty string precedes all positions. */
+export interface Order {
+  /** The next `limit` matching entities. Fewer only at the end of the list. @throws StoreError */
+  find(host: Host, conditions: Conditions, after: string, limit: number): Promise<Positioned[]>;
+  /** The position of a loaded record; null if it is not in the list. */
+  positionOf(key: string, fields: Fields | undefined): string | null;
+  compare(a: string, b: string): number;
+}
+
+/** @throws InvalidEntityOptionError */
+export function orderOf(kind: EntityKind, filter: CheckedFilter): Order {
+  const sort = filter.sort === null ? undefined : kind.sorts.get(filter.sort);
+  return sort ? sortOrder(sort, filter) : keyOrder(filter.descending);
+}
+
+export function keyOrder(descending: boolean): Order {
+  return {
+    find: async (host, conditions, after, limit) => {
+      const { keys } = await search(host, conditions, after, limit, descending);
+      return keys.map((found) => ({ ...found, position: found.key }));
+    },
+    positionOf: (key) => key,
+    compare: comparator(descending),
+  };
+}
+
+function comparator(descending: boolean): Order['compare'] {
+  return descending ? (a, b) => compareStrings(b, a) : compareStrings;
+}
+
+/** Its positions are cursors: the sortable number, a colon, and the key. */
+function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
+  const { descending, from, below } = filter;
+  const group = filter.fields.find((each) => each.field === within);
+  if (within !== null && group === undefined) {
+    const need = `so \`where\` must have a value for ${preview(within)}`;
+    throw new InvalidEntityOptionError(
+      `the sort ${preview(filter.sort)} is within an index, ${need}`,
+    );
+  }
+  const prefix = prefixOf(group?.value ?? null);
+  const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
+  const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
+  const startAfter = (cursor: string): SortEntry => {
+    // No key is empty, so this entry lies just below all entries with its value.
+    const bound = { value: descending ? high : low, key: '' };
+    if (cursor === '') return bound;
+    const value = prefix + cursor.slice(0, SORTABLE_LENGTH);
+    const entry = { value, key: cursor.slice(SORTABLE_LENGTH + 1) };
+    return byValue(entry, bound) < 0 === descending ? entry : bound;
+  };
+  return {
+    find: async ({ store, clock }, conditions, cursor, limit) => {
+      const end = descending ? low : high;
+      const scan = { ...conditions, order: 'value', field, descending, end } as const;
+      const found: Positioned[] = [];
+      let after = startAfter(cursor);
+      for (let steps = limit; ; steps = Math.min(steps * LISTS.growth, LISTS.maxSortSteps)) {
+        const { entries = [] } = await store.find({ ...scan, after, steps });
+        for (const { value, key, bytes } of entries) {
+          if (bytes !== null) found.push({ key, bytes, position: cursorOf({ value, key }) });
+        }
+        const last = entries[steps - 1];
+        if (last === undefined || found.length >= limit) return found.slice(0, limit);
+        after = last;
+        // SQLite is synchronous. Yield, so that the entities of this node can run.
+        await pause(clock, 0);
+      }
+    },
+    positionOf: (key, fields) => {
+      const value = fields?.[field];
+      if (!value || compareStrings(value, low) < 0 || compareStrings(value, high) >= 0) return null;
+      return cursorOf({ value, key });
+    },
+    compare: comparator(descending),
+  };
+}

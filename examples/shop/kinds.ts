@@ -19,6 +19,7 @@ export const orderKind = defineKind({
   machine: order,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer },
+  sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },
   history: { keepMs: KEEP_HISTORY_MS },
   feeds: ['invoices'],
 });

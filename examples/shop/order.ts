@@ -1,5 +1,5 @@
 /** An order, from the hold of its seats to the payment, and perhaps to a refund. */
-import { askEntity, entity, step } from 'chartmesh/machine';
+import { askEntity, entity, now, step } from 'chartmesh/machine';
 import { assign, emit, sendTo, setup } from 'xstate';
 import { services } from './services.ts';
 
@@ -13,6 +13,7 @@ export interface OrderInput {
 }
 
 export interface OrderContext extends OrderInput {
+  placedAt: number;
   cents: number;
 }
 
@@ -61,7 +62,7 @@ export const order = setup({
   },
 }).createMachine({
   id: 'order',
-  context: ({ input }) => ({ ...input, cents: 0 }),
+  context: ({ input, self }) => ({ ...input, placedAt: now(self), cents: 0 }),
   initial: 'holding',
   states: {
     holding: {

@@ -62,7 +62,12 @@ export function routesOf(
       await orders.create(id, { ...v.parse(NewOrder, body), id, customer }, { by: customer });
     }),
     'GET /orders': as('customer', ({ query }, customer) =>
-      orders.list({ where: { customer }, after: query.get('after') ?? undefined }),
+      orders.list({
+        where: { customer },
+        sort: 'placed',
+        descending: true,
+        after: query.get('after') ?? undefined,
+      }),
     ),
     'GET /orders/:id': as('customer', ({ id }, customer) => ownOrder(id, customer)),
     'POST /orders/:id/events': as('customer', async ({ id, body, header }, by) => {

@@ -41,7 +41,8 @@ test.each([
     "1 ada { type: 'xstate.init', input: { seats: 2 } } open\n2 checkout { type: 'pay', card: '[hidden]' } paid\n",
     blockOf('docs/history.md', 'Cluster.start('),
   ],
-  ['docs/lists.md', 'o-1 paid 1\n', blockOf('docs/lists.md', 'Cluster.start(')],
+  ['docs/lists.md', 'o-1 paid 1\n', blockOf('docs/lists.md', 'o-1 paid 1')],
+  ['docs/lists.md', 'cups tea\n', blockOf('docs/lists.md', 'cups tea')],
   ['docs/actors.md', '2\n', blockOf('docs/actors.md', 'Cluster.start(')],
   [
     'docs/sharding.md',
@@ -170,6 +171,7 @@ test('docs/durable.md has every option of a kind, with its default', () => {
     input: 'none',
     schema: 'none',
     index: 'none',
+    sort: 'none',
     history: 'off',
     feeds: 'none',
     version: '1',

@@ -15,9 +15,7 @@ const CHANNEL = `orders of ${user}`;
 const news = new BroadcastChannel(CHANNEL);
 
 export async function placeOrder(show: string, seats: number): Promise<void> {
-  // Lists are sorted by key. These keys count down, so the newest order comes first.
-  const time = (36 ** 9 - Date.now()).toString(36);
-  const key = `0${time}-${crypto.randomUUID().slice(0, 4)}`;
+  const key = `o-${crypto.randomUUID().slice(0, 13)}`;
   try {
     await client.entity('orders', key).create({ show, seats });
   } finally {

@@ -11,6 +11,7 @@ export const orderKind = defineKind({
   machine: order,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer, show: ({ context }) => context.show },
+  sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },
   history: { keepMs: KEEP_HISTORY_MS },
   feeds: ['invoices'],
   version: 2,

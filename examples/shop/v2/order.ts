@@ -2,13 +2,14 @@
  * The second version of an order. It has a currency, and is closed 30 days after its payment. A
  * state, a delay and an actor have new names. `kinds.ts` tells how stored orders follow.
  */
-import { askEntity, entity } from 'chartmesh/machine';
+import { askEntity, entity, now } from 'chartmesh/machine';
 import { assign, emit, sendTo, setup } from 'xstate';
 import { calling, type OrderEvent, type OrderFact, type OrderInput } from '../order.ts';
 
 const MINUTE_MS = 60_000;
 
 export interface OrderContext extends OrderInput {
+  placedAt: number;
   cents: number;
   currency: string;
 }
@@ -42,7 +43,7 @@ export const order = setup({
   },
 }).createMachine({
   id: 'order',
-  context: ({ input }) => ({ ...input, cents: 0, currency: 'EUR' }),
+  context: ({ input, self }) => ({ ...input, placedAt: now(self), cents: 0, currency: 'EUR' }),
   initial: 'holding',
   states: {
     holding: {

@@ -131,6 +131,19 @@ describe('create', () => {
     expect(await context('a')).toEqual({ input: { seats: 2, customer: 'ann' }, paid: [] });
   });
 
+  test("with ifExists: 'keep' creates the entity, or leaves it as it is", async () => {
+    const { of, outcome, context, letters } = await start(orderKind);
+    const keep = { ifExists: 'keep' } as const;
+    const both = Promise.all([of().create('a', 1, keep), of().create('a', 2, keep)]);
+    expect(await outcome(both.then((refs) => refs.length))).toBe(2);
+    expect([await context('a'), letters]).toEqual([{ input: 1, paid: [] }, []]);
+    expect(await outcome(of().create('a', 2))).toMatchObject(refused('exists'));
+    // @ts-expect-error only 'keep' exists
+    expect(await outcome(of().create('b', 1, { ifExists: 'replace' }))).toMatchObject({
+      message: expect.stringContaining(`ifExists must be 'keep', got "replace"`),
+    });
+  });
+
   test('keeps its order with the calls of the same moment', async () => {
     const { atOnce } = await start(orderKind);
     const pay = (cents: number) => ({ type: 'pay', cents });

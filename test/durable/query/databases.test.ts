@@ -38,6 +38,7 @@ const kind = defineKind({
   name: 'orders',
   machine: orderMachine(() => new Promise(() => {})),
   index: { year: ({ context }) => context.placed?.getUTCFullYear() ?? null },
+  sort: { placed: { by: ({ context }) => (context.placed ? 1 : null), within: 'year' } },
   handOverMs: 100,
 });
 
@@ -72,9 +73,13 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
   expect(await migrateAll(kind, { store })).toMatchObject({ ok: true, outdated: 1, migrated: 1 });
   expect(await check(kind, { store })).toMatchObject({ total: 2, outdated: 0 });
   expect(await orders.list(of2026)).toMatchObject([{ key: 'o-17' }]);
+  expect(await orders.list({ ...of2026, sort: 'placed', descending: true })).toMatchObject([
+    { key: 'o-17', cursor: 'bff0000000000000:o-17' },
+  ]);
   expect(await rows(STORED)).toEqual([
     { field: '', value: '*', own: null },
-    { field: '', value: '1:year', own: null },
+    { field: '', value: '1:year,placed/year', own: null },
+    { field: 'placed/year', value: '2026 bff0000000000000', own: '2026 bff0000000000000' },
     { field: 'year', value: '2026', own: '2026' },
   ]);
   await served.forget('o-17');

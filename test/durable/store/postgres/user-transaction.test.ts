@@ -85,6 +85,7 @@ describePostgres('a post in a transaction', () => {
       tabs.get('b').post(add(1), { tx }),
       tabs.create('b', ANN, { tx }),
       tabs.create('b', { guest: 'bob' }, { tx }),
+      tabs.create('b', { guest: 'eve' }, { tx, ifExists: 'keep' }),
       tabs.get('b').post(add(2), { tx }),
     ]);
     await tx.query('commit');

@@ -244,7 +244,14 @@ describePostgres('the shop on two processes', () => {
       halted: [],
       refused: [],
     });
-    const listed = await call<{ context: { currency: string } }[]>(urls, 'ann', 'GET /orders');
+    const listed = await call<{ context: { currency: string; placedAt: number } }[]>(
+      urls,
+      'ann',
+      'GET /orders',
+    );
+    const times = listed.map((order) => order.context.placedAt);
+    expect(times).toEqual(times.toSorted((a, b) => b - a));
+    expect(times[0]).toBeGreaterThan(times.at(-1) ?? Number.NaN);
     expect(listed.map((order) => order.context.currency)).toEqual(
       Array(PAID.length + 3).fill('EUR'),
     );

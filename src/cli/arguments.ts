@@ -34,6 +34,7 @@ const OPTIONS = {
   'new-key': { type: 'string', multiple: true },
   reveal: SWITCH,
   strict: SWITCH,
+  'require-entities': SWITCH,
   yes: { type: 'boolean', short: 'y' },
   version: SWITCH,
   json: SWITCH,
@@ -55,6 +56,7 @@ const OWN_OPTIONS = {
   restart: { names: ['restart'], places: 'retry' },
   reset: { names: ['reset-attempts'], places: 'retry' },
   input: { names: ['input', 'new-key'], places: 'repair' },
+  scan: { names: ['require-entities'], places: 'check and migrate' },
   page: { names: ['host', 'port', 'no-open'], places: 'the command page' },
 } as const;
 

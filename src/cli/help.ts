@@ -54,6 +54,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
   --reveal               \`watch\`, \`repair\` and errors show the secrets that they would hide
   --strict               a warning, such as that nothing was done, ends the command with 1
+  --require-entities     \`check\` and \`migrate\` end with 1 for a kind without stored entities
   --port, --host         where the page listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the page, and opens no browser
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\`

@@ -15,6 +15,7 @@ export const migrate = commandOf(migrateAll);
 function commandOf(scan: typeof checkKind): StoreCommand {
   return {
     takes: ['MODULE'],
+    own: ['scan'],
     onStore: async ({ target, store: given, flags, printer, around, note }) => {
       const clusterName = flags['cluster-name'];
       if (!given) throw new UsageError('name the store by --store, or in CHARTMESH_STORE');
@@ -28,10 +29,11 @@ function commandOf(scan: typeof checkKind): StoreCommand {
           const report = await scan(kind, { store, clusterName, onProgress }).finally(line.clear);
           const facts = { kind: kind.name, version: definitionOf(kind).version, ...report };
           printer.say(linesOf(facts, clusterName), facts);
-          if (!facts.ok) code = 1;
+          if (!facts.ok || (flags.strict && report.warnings.length > 0)) code = 1;
           if (report.total === 0 && facts.ok) {
             const hint = 'Unless the kind is new, this may be the wrong database: see --store.';
             note(new NoEffectError(`${label} has no entity of the kind ${kind.name}`, hint));
+            if (flags['require-entities']) code = 1;
           }
         }
       } finally {

@@ -13,6 +13,7 @@ export {
   OnceConflictError,
   PoisonError,
   ProbationError,
+  ScheduleChangedError,
   StoresDifferError,
   UnreadableRecordError,
   UnstorableMachineError,

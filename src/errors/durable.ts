@@ -155,6 +155,17 @@ export class IndexValueError extends ClusterError {
   }
 }
 
+/** An entity still follows a schedule that the code has changed or removed. */
+export class ScheduleChangedError extends ClusterError {
+  readonly code = 'SCHEDULE_CHANGED';
+  readonly hint: string;
+
+  constructor(problem: string, remedy: string) {
+    super(`The entity follows an old schedule: ${problem}`);
+    this.hint = `${remedy.charAt(0).toUpperCase()}${remedy.slice(1)}.`;
+  }
+}
+
 /** An idempotency key (`once`) was reused for a different event. */
 export class OnceConflictError extends ClusterError {
   readonly code = 'ONCE_CONFLICT';

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { entities, sqliteStore } from '../../src/durable/index.ts';
+import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
@@ -62,6 +63,20 @@ describeSqlite('with a file of SQLite', () => {
       { kind: 'tables', ok: true, total: 0 },
     ]);
     expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
+  });
+
+  test('`check` fails for warnings and for a kind without entities only on request', async () => {
+    const file = await storedRooms();
+    const codeWith = async (...flags: string[]) =>
+      (await callProgram(['check', MODULE, '--store', file, ...flags])).code;
+    const database = await openDatabase(file);
+    onTestFinished(() => void database.close());
+    database.exec(`delete from chartmesh_entity where state = 'old'`);
+    // The rooms have a warning, and no table is stored.
+    expect([await codeWith(), await codeWith('--strict')]).toEqual([0, 1]);
+    expect(await codeWith('--require-entities')).toBe(1);
+    database.exec('delete from chartmesh_entity');
+    expect([await codeWith('--strict'), await codeWith('--require-entities')]).toEqual([0, 1]);
   });
 
   test('`check` says that a store without the kind may be the wrong one', async () => {

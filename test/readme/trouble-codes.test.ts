@@ -20,7 +20,12 @@ function sourceOf(folder: string): string {
 /** An error that is made in the call that reports it: its class, and its arguments. */
 const REPORTED = /\b(?:warn|troubled|entityTroubled)\([^;]*?new (\w+Error)\(([^;]*)/g;
 /** These classes are made in one place, and reported in another. */
-const PASSED_ON = ['EventLoopBlockedError', 'IndexValueError', 'StoreError'];
+const PASSED_ON = [
+  'EventLoopBlockedError',
+  'IndexValueError',
+  'ScheduleChangedError',
+  'StoreError',
+];
 /** All reasons of these classes share a row. */
 const GROUPED = ['FeedError', 'StoreError'];
 

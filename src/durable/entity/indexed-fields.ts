@@ -9,7 +9,7 @@ import { LISTS } from '../../limits.ts';
 import type { LeaseId, RecordColumns, StoreSession, WriteRequest } from '../store/entity-store.ts';
 import { type Fields, type FieldValue, NAMES } from '../store/search.ts';
 import type { EntityKind } from './kind.ts';
-import { prefixOf, type Sort, sortable, UNSORTED } from './sorted-fields.ts';
+import { NO_ROW, prefixOf, type Sort, sortable } from './sorted-fields.ts';
 
 export type IndexValue = string | number | boolean | null;
 
@@ -96,7 +96,7 @@ export function fieldsFrom(
     const value = call('sort', name, field, by);
     const group = within === null ? null : (fields[within] ?? undefined);
     if (value === undefined || group === undefined) fields[field] = null;
-    else fields[field] = value === null ? UNSORTED : prefixOf(group) + sortable(Number(value));
+    else fields[field] = value === null ? NO_ROW : prefixOf(group) + sortable(Number(value));
   }
   return fields;
 }
@@ -116,7 +116,7 @@ export function indexChanges(
 
 function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
   return Object.entries(own).flatMap(([field, value]) =>
-    field === NAMES || value === null || value === UNSORTED || other[field] === value
+    field === NAMES || value === null || value === NO_ROW || other[field] === value
       ? []
       : { field, value },
   );

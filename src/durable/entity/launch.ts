@@ -1,11 +1,13 @@
 /** Restores an entity's machine from its record, or starts a new one. */
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
+import { NOT_KEPT_AWAKE, scheduleWarning } from '../executor/migration/schedules.ts';
 import { StepLog } from '../executor/step-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
+import { isLeftRunning, wasKeptAwake } from './kept-awake.ts';
 import type { Repair } from './repair/request.ts';
 import { noteRepair, repaired, stampOf } from './repair.ts';
 import { readersOf } from './step-rows.ts';
@@ -38,7 +40,7 @@ export function launch(
     fit: (record: EntityRecord) =>
       repair
         ? repaired(record, envelope.version, kind, repair).fit
-        : reconcileRecord(record, envelope.version, kind),
+        : reconcileRecord(record, envelope.version, kind, false, clock.wallNow()),
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
@@ -84,6 +86,10 @@ export function launch(
     },
   };
   const execution = new Execution(kind.machine, executionHost, last);
+  const fields = row?.columns.fields;
+  if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
+  // Store the mark now: the next write of a schedule may be a month away.
+  if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.touch();
   if (repair) noteRepair(execution, repair);
   return execution;
 }

@@ -16,8 +16,8 @@ export type SortOptions = Readonly<
   Record<string, { readonly by: Sort['by']; readonly within?: string | undefined }>
 >;
 
-/** The stored value when `by` returns null. It has no row in chartmesh_field. */
-export const UNSORTED = '';
+/** The value of a field without a row in chartmesh_field, as when `by` returns null. */
+export const NO_ROW = '';
 
 /** The number of hexadecimal digits that `sortable` returns. */
 export const SORTABLE_LENGTH = 16;

@@ -23,6 +23,7 @@ import {
 import { backoffMs, pause } from '../support/timers.ts';
 import type { EntityHost, EntityPlace } from './entity-host.ts';
 import { fieldsFrom, indexChanges, livesWithNote } from './indexed-fields.ts';
+import { withKeptAwake } from './kept-awake.ts';
 import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
@@ -248,7 +249,7 @@ export class StoredEntity {
       revision,
       attempts,
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
-      fields: this.#fieldsFrom(snapshot.context),
+      fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
     } as const;
     // Make `record` point into the envelope's bytes. Keeping `body` would keep alive a buffer that
     // it shares with other records.
@@ -266,10 +267,12 @@ export class StoredEntity {
   }
 
   /** Computes the index values. A function that keeps failing for this entity is reported once. */
-  #fieldsFrom(context: unknown): RecordColumns['fields'] {
-    return fieldsFrom(this.#place.kind, context, (error, field) => {
-      if (this.row?.columns.fields?.[field] !== null) this.#host.troubled(this.id, error);
+  #fieldsFrom(context: unknown, old: RecordColumns['fields']): RecordColumns['fields'] {
+    const { kind, key } = this.#place;
+    const fields = fieldsFrom(kind, context, (error, field) => {
+      if (old?.[field] !== null) this.#host.troubled(this.id, error);
     });
+    return withKeptAwake(kind, key, old, fields);
   }
 
   /** Rewrites the row with the same record, to change columns or to store `parts`. */

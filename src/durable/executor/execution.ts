@@ -31,6 +31,7 @@ import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { STEP_EVENT } from './logic/step-attempt.ts';
 import { halts, loss, unreadable } from './migration/incompatibilities.ts';
 import type { Reconciliation } from './migration/reconcile.ts';
+import { scheduleWarning } from './migration/schedules.ts';
 import { NestedRequests } from './nested-requests.ts';
 import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
 import type { Places, RecordForm } from './record-form.ts';
@@ -184,6 +185,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     for (const misfit of misfits.filter(({ reason, isTold }) => reason === 'dropped' || isTold)) {
       this.#host.warn(loss(misfit));
       this.touch();
+    }
+    for (const misfit of misfits) {
+      if (misfit.reason === 'changed_schedule') this.#host.warn(scheduleWarning(misfit));
     }
   }
 

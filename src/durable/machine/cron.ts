@@ -6,6 +6,20 @@ import { preview } from '../../errors.ts';
 import { clockOf } from '../../xstate/actors.ts';
 import { now } from './now.ts';
 
+export interface Schedule {
+  /** The pattern and the time zone, for messages. */
+  readonly text: string;
+  matchAfter(date: number): number;
+}
+
+/** A registered symbol, since the CLI and the user's module may load different package copies. */
+const SCHEDULE = Symbol.for('chartmesh.cron');
+
+/** The schedule of a delay that `cron` has returned; undefined for any other delay. */
+export function scheduleIn(delay: unknown): Schedule | undefined {
+  return typeof delay === 'function' ? Reflect.get(delay, SCHEDULE) : undefined;
+}
+
 /**
  * Creates a delay for `setup({ delays })` that ends at the next match of a five-field cron pattern,
  * in an IANA time zone.
@@ -25,12 +39,14 @@ export function cron(
   };
   // Fail early if the pattern never matches. Any start date works, since it has no year field.
   matchAfter(0);
-  return ({ self }) => {
+  const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
     // Subtract the node's wall-clock time, from which an entity measures its delays. That time may
     // be earlier than `now(self)`.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
+  const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };
+  return Object.defineProperty(delay, SCHEDULE, { value });
 }
 
 function scheduleOf(pattern: string, timezone: string): Cron {

@@ -8,6 +8,7 @@ import { fieldsOf } from '../../fields.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { coreOf, isMachine } from '../../xstate/machines.ts';
 import { fieldNames, fieldsFrom } from '../entity/indexed-fields.ts';
+import { isLeftRunning } from '../entity/kept-awake.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readersOf } from '../entity/step-rows.ts';
 import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
@@ -22,6 +23,7 @@ import {
   unreadableBytes,
 } from '../executor/migration/incompatibilities.ts';
 import { entryFor, reconcileRecord } from '../executor/migration/reconcile.ts';
+import { NOT_KEPT_AWAKE } from '../executor/migration/schedules.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { StepLog } from '../executor/step-log.ts';
 import { LocalPermits } from '../machine/local-permits.ts';
@@ -97,6 +99,7 @@ export class DryRun {
     try {
       envelope = this.envelopes.read(body);
       next = this.#load(key, envelope, misfits);
+      if (isLeftRunning(kind, key, fields, envelope)) misfits.push(NOT_KEPT_AWAKE);
     } catch (error) {
       const misfit = envelope ? failedRestore(envelope.version, error) : unreadableBytes(error);
       if (!misfits.some(halts)) misfits.push(placed(misfit, [], entryFor(kind.version, kind)));
@@ -115,7 +118,7 @@ export class DryRun {
   #load(key: string, { record, version }: Envelope, misfits: Placed[]): DryRunResult['next'] {
     const kind = this.#kind;
     const fit = (stored: EntityRecord) => {
-      const fitted = reconcileRecord(stored, version, kind, true);
+      const fitted = reconcileRecord(stored, version, kind, true, this.#host.clock.wallNow());
       const missing = this.#missingIn(fitted.record, key).map(missingField);
       misfits.push(
         ...fitted.misfits,

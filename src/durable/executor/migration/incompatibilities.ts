@@ -19,7 +19,9 @@ export type WarningReason =
   | 'dropped'
   | 'not_finished'
   | 'ambiguous'
-  | 'no_index_value';
+  | 'no_index_value'
+  | 'changed_schedule'
+  | 'not_kept_awake';
 
 export interface Incompatibility {
   readonly reason: HaltingReason | WarningReason | 'not_started';
@@ -57,6 +59,8 @@ const GOING_ON: readonly string[] = [
   'not_finished',
   'ambiguous',
   'no_index_value',
+  'changed_schedule',
+  'not_kept_awake',
 ];
 
 export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {

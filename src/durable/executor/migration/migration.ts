@@ -58,6 +58,8 @@ export interface Migration<TMachine = AnyStateMachine> {
    * delay. A running delay keeps its deadline.
    */
   readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
+  /** Pending delays, by their new names, whose deadlines are computed again at the migration. */
+  readonly reschedule?: readonly DelayName<TMachine>[];
   /** Converts the context. Annotate `old` with the type of the old context. */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
@@ -87,6 +89,7 @@ export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;
   readonly actors?: Readonly<Record<string, string | null>>;
   readonly delays?: Readonly<Record<string, string | null>>;
+  readonly reschedule?: readonly string[];
   readonly context?: (old: never) => unknown;
   readonly inputs?: Readonly<Record<string, ((old: never) => unknown) | undefined>>;
   readonly children?: Readonly<Record<string, UntypedMigration | undefined>>;
@@ -157,7 +160,16 @@ export function checkMigrations(migrate: unknown): void {
   }
 }
 
-const PARTS = ['states', 'actors', 'delays', 'context', 'inputs', 'children', 'start'];
+const PARTS = [
+  'states',
+  'actors',
+  'delays',
+  'context',
+  'inputs',
+  'children',
+  'start',
+  'reschedule',
+];
 
 /**
  * Validates one migration and those of its children. `outer` lists the enclosing migrations, and
@@ -182,6 +194,9 @@ function checkMigration(migration: unknown, place: string, outer: readonly unkno
   tableAt(`${place}.start`, parts.start, ['delays', 'actors']);
   const isNames = (value: unknown) => Array.isArray(value) && value.every(isName);
   each('start', (value) => value === undefined || isNames(value), 'a list of names');
+  if (parts.reschedule !== undefined && !isNames(parts.reschedule)) {
+    throw wrong(`${place}.reschedule`, 'a list of names of delays', parts.reschedule);
+  }
   for (const [name, child] of Object.entries(tableAt(`${place}.children`, parts.children))) {
     checkMigration(child, `${place}.children.${name}`, [...outer, migration]);
   }

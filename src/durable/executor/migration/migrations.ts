@@ -52,6 +52,13 @@ export function started(part: 'actors' | 'delays', stages: readonly Stage[]): re
   );
 }
 
+/** The current names of the delays that the stages reschedule. */
+export function rescheduled(stages: readonly Stage[]): readonly string[] {
+  return stages.flatMap(({ names }, at) =>
+    (names.reschedule ?? []).flatMap((name) => renamed('delays', name, stages.slice(at + 1)) ?? []),
+  );
+}
+
 /** The keys from the root of a machine to a state. */
 export type Path = readonly string[];
 

@@ -99,8 +99,8 @@ export interface After {
 }
 
 interface FittedDelays {
-  /** Maps each stored event type to its current type. A delay that is not listed is dropped. */
-  readonly types: ReadonlyMap<string, string>;
+  /** Maps each stored event type to its current `after`. A delay that is not listed is dropped. */
+  readonly afters: ReadonlyMap<string, After>;
   /** The current event types of the delays that have already fired. */
   readonly spent: readonly string[];
   readonly starts: readonly After[];
@@ -158,11 +158,11 @@ export function reconcileDelays(
   const names = started('delays', stages);
   const starts = [...pairs.free].filter(({ name }) => names.includes(name));
   const idle = [...pairs.free].filter((place) => !starts.includes(place));
-  const types = new Map<string, string>();
+  const afters = new Map<string, After>();
   for (const delay of scene.isActive ? running : []) {
     const place = pairs.placeOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
-    if (place) types.set(delay.type, place.type);
+    if (place) afters.set(delay.type, place);
     // Halt if the policy says so, or if the chart has an unmatched `after`, which may be this delay
     // under a new name. Otherwise drop the delay.
     else if (scene.removedWork === 'halts' || idle.length > 0) {
@@ -180,7 +180,7 @@ export function reconcileDelays(
     if (spent === null && mayStay(place)) over.push(place);
     else tell(incompatibilities.notStarted('delays', place.name, pathString(place.node)));
   }
-  return { types, spent: over.map(({ type }) => type), starts };
+  return { afters, spent: over.map(({ type }) => type), starts };
 }
 
 /** The delays of a state. An `after` with several guarded transitions counts as one delay. */

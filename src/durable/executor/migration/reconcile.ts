@@ -41,6 +41,7 @@ import {
   migratedState,
   movedPath,
   own,
+  rescheduled,
   type Stage,
   stagesOf,
 } from './migrations.ts';
@@ -52,6 +53,7 @@ import {
   reconcileDelays,
   type Scene,
 } from './reconcile-work.ts';
+import { changedSchedule } from './schedules.ts';
 
 export interface ReconciledKind {
   readonly name: string;
@@ -81,15 +83,17 @@ export interface Reconciliation {
 /**
  * Migrates a record, and matches it against the current machine. `version` is the machine version
  * that wrote the record. With `reportsAmbiguities`, it also searches for ambiguous invocations that
- * would not halt the entity.
+ * would not halt the entity. With `now`, in milliseconds since 1970, it compares pending deadlines
+ * with their `cron` patterns.
  */
 export function reconcileRecord(
   record: EntityRecord,
   version: number,
   kind: ReconciledKind,
   reportsAmbiguities = false,
+  now: number | null = null,
 ): Reconciliation {
-  return new Reconciler(record, version, kind, reportsAmbiguities).run();
+  return new Reconciler(record, version, kind, reportsAmbiguities, now).run();
 }
 
 /** The entry of `migrate` in which a fix for a record of this version belongs. */
@@ -109,8 +113,8 @@ interface Spot {
 }
 
 interface FittedActor extends Spot {
-  /** Maps the stored event type of each `after` to its current type. */
-  readonly types: ReadonlyMap<string, string>;
+  /** Maps the stored event type of each `after` to the current one. */
+  readonly afters: ReadonlyMap<string, After>;
   /**
    * The actor's chart, for checking its delayed events. Null if the chart does not show which
    * events the actor handles.
@@ -129,6 +133,7 @@ class Reconciler {
   readonly #version: number;
   readonly #kind: ReconciledKind;
   readonly #reportsAmbiguities: boolean;
+  readonly #now: number | null;
   /**
    * The incompatibilities found so far. They are deduplicated by message, since thousands of
    * delayed events or children may have the same one.
@@ -146,7 +151,9 @@ class Reconciler {
     version: number,
     kind: ReconciledKind,
     reportsAmbiguities: boolean,
+    now: number | null,
   ) {
+    this.#now = now;
     this.#reportsAmbiguities = reportsAmbiguities;
     this.#record = record;
     this.#version = version;
@@ -250,7 +257,7 @@ class Reconciler {
     // `transition` is wrapped, or with an `always` transition, which any event can trigger.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
     const chart = isActive && isPlain ? chartOf(machine) : null;
-    this.#actors.set(key, { ...spot, types: delays.types, chart });
+    this.#actors.set(key, { ...spot, afters: delays.afters, chart });
     for (const id of delays.spent) this.#spent.push({ from: spot.path, id });
     if (delays.starts.length + starts.length > 0) {
       this.#starts.push({ at: spot.path, delays: delays.starts, invocations: starts });
@@ -290,8 +297,23 @@ class Reconciler {
       if (receiver?.chart?.takes(type) === false) this.#tell(receiver.inside, untakenEvent(type));
       return moved;
     }
-    const type = sender.types.get(delay.id);
-    return type === undefined ? [] : { ...moved, id: type, event: { ...delay.event, type } };
+    const after = sender.afters.get(delay.id);
+    if (after === undefined || this.#reschedule(sender, after, delay.due)) return [];
+    return { ...moved, id: after.type, event: { ...delay.event, type: after.type } };
+  }
+
+  /** Restarts the delay if a migration says so, and otherwise reports a changed `cron` pattern. */
+  #reschedule({ path, inside, stages }: FittedActor, after: After, due: number): boolean {
+    // This clock may be behind that of the node which wrote the record.
+    const now = Math.max(this.#now ?? 0, this.#record.at, this.#record.firedAt ?? 0);
+    // A delay that is due keeps its deadline, so that no run is lost.
+    if (due > now && rescheduled(stages).includes(after.name)) {
+      this.#starts.push({ at: path, delays: [after], invocations: [] });
+      return true;
+    }
+    const changed = this.#now === null ? null : changedSchedule(after, due, now);
+    if (changed) this.#tell(inside, changed);
+    return false;
   }
 
   #fitEffect(effect: StoredEffect, stages: readonly Stage[]): StoredEffect | readonly [] {

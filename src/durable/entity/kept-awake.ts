@@ -1,0 +1,37 @@
+/**
+ * Remembers that an entity's key has been in `keepAwake`, in the column `fields`. Removing a key
+ * from that option does not stop the entity, so nodes and `check` report it.
+ */
+import type { Envelope } from '../record/envelope.ts';
+import type { Fields } from '../store/search.ts';
+import type { EntityKind } from './kind.ts';
+import { NO_ROW } from './sorted-fields.ts';
+
+/** No index has such a name. A release that does not know the mark drops it with its next write. */
+const MARK = '*keepAwake';
+
+type Kind = Pick<EntityKind, 'keepAwake'>;
+
+export function wasKeptAwake(fields: Fields | undefined): boolean {
+  return fields?.[MARK] !== undefined;
+}
+
+/** Adds the mark to the fields of a write, if the key is in `keepAwake` or was before. */
+export function withKeptAwake(
+  kind: Kind,
+  key: string,
+  old: Fields | undefined,
+  next: Fields | undefined,
+) {
+  return kind.keepAwake.has(key) || wasKeptAwake(old) ? { ...next, [MARK]: NO_ROW } : next;
+}
+
+/** Whether the key has left `keepAwake` while the entity has work of its own. */
+export function isLeftRunning(
+  kind: Kind,
+  key: string,
+  fields: Fields | undefined,
+  { due, isOver }: Pick<Envelope, 'due' | 'isOver'>,
+): boolean {
+  return wasKeptAwake(fields) && !kind.keepAwake.has(key) && due !== null && !isOver;
+}

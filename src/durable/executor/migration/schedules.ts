@@ -1,0 +1,49 @@
+/** Finds schedules that an entity still follows, although the code has changed or removed them. */
+import { ScheduleChangedError } from '../../../errors/durable.ts';
+import { scheduleIn } from '../../machine/cron.ts';
+import type { Incompatibility, Placed } from './incompatibilities.ts';
+import { own } from './migrations.ts';
+import { pathString } from './reconcile-states.ts';
+import type { After } from './reconcile-work.ts';
+
+/** A deadline misses its match by the time between two clock reads. Matches are a minute apart. */
+const TOLERANCE_MS = 30_000;
+
+/**
+ * Compares a pending deadline with the next match of its `cron` after `now`. An unchanged pattern
+ * has no match between the start of its delay and the deadline, so the record needs no pattern.
+ */
+export function changedSchedule(
+  { name, node }: After,
+  due: number,
+  now: number,
+): Incompatibility | null {
+  const schedule = scheduleIn(own(node.machine.implementations.delays, name));
+  if (schedule === undefined || due - now <= TOLERANCE_MS) return null;
+  const match = schedule.matchAfter(now);
+  if (Math.abs(match - due) <= TOLERANCE_MS) return null;
+  const [stored, wanted] = [due, match].map((date) => new Date(date).toISOString().slice(0, 16));
+  return {
+    reason: 'changed_schedule',
+    name,
+    ofOne: `its delay '${name}' ends at ${stored}Z, but the next match of ${schedule.text} is ${wanted}Z`,
+    ofMany: `have a deadline for \`${name}\` that is not the next match of ${schedule.text}`,
+    advice: 'to move the deadline,',
+    part: `reschedule: ['${name}']`,
+    state: pathString(node),
+  };
+}
+
+export const NOT_KEPT_AWAKE: Placed = {
+  reason: 'not_kept_awake',
+  name: 'keepAwake',
+  ofOne: 'its key is no longer in keepAwake, but its delays and invocations still run',
+  ofMany: 'are no longer in `keepAwake`, with delays or invocations that still run',
+  inside: [],
+  remedy: 'forget the entity, or put its key back into keepAwake',
+};
+
+/** The warning of a node for either incompatibility. */
+export function scheduleWarning({ ofOne, remedy }: Placed): ScheduleChangedError {
+  return new ScheduleChangedError(ofOne, remedy);
+}

@@ -47,7 +47,8 @@ export function sortable(value: number): string {
   const bytes = Buffer.alloc(8);
   // -0 equals 0, so both need the same digits.
   bytes.writeDoubleBE(value === 0 ? 0 : value);
-  // IEEE 754 orders by magnitude. Inverting reverses the negatives, and the sign bit puts them first.
+  // IEEE 754 orders by magnitude. Inverting all bits reverses the negative numbers, and setting the
+  // sign bit of the others puts those last.
   const mask = value < 0 ? 0xffff_ffff_ffff_ffffn : 0x8000_0000_0000_0000n;
   return (bytes.readBigUInt64BE() ^ mask).toString(16).padStart(SORTABLE_LENGTH, '0');
 }

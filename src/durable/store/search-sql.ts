@@ -78,8 +78,8 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
 }
 
 /**
- * SQL for the entries of a `ValueSearch`. It returns the entries that do not match, too, so that one
- * statement bounds the scan and shows where it has ended.
+ * SQL for the entries of a `ValueSearch`. It returns the entries that do not match, too, so that
+ * one statement bounds the scan and shows where it has ended.
  */
 export function sorted(search: ValueSearch, to: Dialect): string {
   const { kind, field, descending, after, end, steps } = search;

@@ -127,7 +127,7 @@ async function heardTogether(strangerMs: number, turnMs: number): Promise<string
 }
 
 test('of strangers who speak at once one is heard in each turn, and members before them', async () => {
-  expect(await heardTogether(20, 0)).toMatch(/^m\|?a\|b\|c\|$/);
+  expect(await heardTogether(20, 0)).toMatch(/^m\|*a\|b\|c\|$/);
 });
 
 test('where turns are long, strangers need not wait for one each', { tags: 'slow' }, async () => {

@@ -641,6 +641,8 @@ export const LISTING = {
 export const STORE_LINKS = {
   /** How long TCP may take before the store is tried. A firewall drops dials without an answer. */
   tcpFirstMs: 500,
+  /** Multiplies the timeouts of a handshake, since each of its messages takes two statements. */
+  handshakeFactor: 5,
   /** A link through the store tries TCP again after this time, and then at doubling intervals. */
   minTcpRetryMs: 5_000,
   /** The longest of those intervals. */

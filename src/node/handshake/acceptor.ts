@@ -12,7 +12,7 @@ import type { Session } from '../session/session.ts';
 import type { HandshakeSlot } from './accept-limiter.ts';
 import type { Admission, OpenAcceptance } from './admission.ts';
 import type { Contender } from './arbiter.ts';
-import { HandshakeTimer } from './handshake-timer.ts';
+import { HandshakeTimer, timeoutsOn } from './handshake-timer.ts';
 import {
   distrustOf,
   greetingProblem,
@@ -64,7 +64,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
       this.#refuse('timeout', 'the handshake was slow while new ones were waiting');
     this.#acceptedAt = clock.now();
     this.#timer = new HandshakeTimer(clock, link);
-    this.#timer.renew(config.limits.helloTimeoutMs, () =>
+    this.#timer.renew(timeoutsOn(link, config.limits).helloTimeoutMs, () =>
       this.#refuse('timeout', 'no greeting came in time'),
     );
     this.#channel = new Channel(link, FIXED.maxPreAuthFrameBytes, host.channelHost, this);
@@ -119,7 +119,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     const problem = vouchProblem(link, config.clusterName, id, greeted.guest);
     if (problem) return this.#refuse('certificate', problem, refused('certificate').send);
     this.#greeting = greeted;
-    const { handshakeTimeoutMs, helloTimeoutMs } = config.limits;
+    const { handshakeTimeoutMs, helloTimeoutMs } = timeoutsOn(link, config.limits);
     // On a busy node a greeting may have waited longer. Counting that would waste the handshake.
     const spentMs = Math.min(clock.now() - this.#acceptedAt, helloTimeoutMs);
     this.#awaitEnd(Math.max(0, handshakeTimeoutMs - spentMs));

@@ -12,7 +12,7 @@ import { Channel, type ChannelOwner } from '../session/channel.ts';
 import type { Session } from '../session/session.ts';
 import type { Admission } from './admission.ts';
 import type { Contender } from './arbiter.ts';
-import { HandshakeTimer } from './handshake-timer.ts';
+import { HandshakeTimer, timeoutsOn } from './handshake-timer.ts';
 import { greetingProblem, proofProblem, SECRET_REPLACED, vouchProblem } from './vouching.ts';
 
 /**
@@ -136,7 +136,7 @@ class DialAttempt implements Contender, ChannelOwner {
 
   #greet(link: Link): void {
     const { clock, config, random } = this.#host.parts;
-    this.#timer.renew(config.limits.handshakeTimeoutMs, () =>
+    this.#timer.renew(timeoutsOn(link, config.limits).handshakeTimeoutMs, () =>
       this.#fail('timeout', 'the handshake did not finish in time'),
     );
     this.#connectedAt = clock.now();

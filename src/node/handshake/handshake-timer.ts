@@ -5,8 +5,18 @@
  * A late timer shows a machine short of processor time. The timer then waits longer: if all nodes
  * there gave up in time and began again, no handshake would ever finish.
  */
-import { FIXED } from '../../limits.ts';
+import { FIXED, type Limits, STORE_LINKS } from '../../limits.ts';
+import { isStoreAddress } from '../../membership/address.ts';
 import type { Clock, Link, Timer } from '../../ports.ts';
+
+/** The timeouts of a handshake on this link. */
+export function timeoutsOn({ remote }: Link, limits: Limits) {
+  const factor = isStoreAddress(remote.host) ? STORE_LINKS.handshakeFactor : 1;
+  return {
+    helloTimeoutMs: limits.helloTimeoutMs * factor,
+    handshakeTimeoutMs: limits.handshakeTimeoutMs * factor,
+  };
+}
 
 export class HandshakeTimer {
   readonly #clock: Clock;

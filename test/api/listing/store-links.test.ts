@@ -52,6 +52,14 @@ test("links: 'store' never moves to TCP, and a stopping node says goodbye", asyn
   expect(downs).toEqual(['graceful_shutdown', 'graceful_shutdown']);
 });
 
+test('nodes link through a store whose round trip takes 500 ms', { tags: 'slow' }, async () => {
+  const { sim, storeLinks } = await withoutNetwork({
+    store: { latencyMs: { min: 250, max: 250 } },
+  });
+  await sim.advance(20_000);
+  expect(storeLinks()).toEqual([2, 2, 2]);
+});
+
 test('a node without the option accepts no link through the store', async () => {
   const { sim, peers } = await withoutNetwork();
   await sim.settle(sim.node('n3').cluster.stop());

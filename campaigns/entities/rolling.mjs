@@ -1,5 +1,5 @@
 // Five nodes of a service are replaced one after the other under a steady load:
-//   node campaigns/entities/rolling.mjs [--rounds 2] [--links auto] [--record]
+//   node campaigns/entities/rolling.mjs [--rounds 2] [--rate 500] [--links auto] [--record]
 import { once } from 'node:events';
 import pg from 'pg';
 import { timeNow } from '../support/fleet.mjs';
@@ -10,7 +10,7 @@ import { Load } from './load.mjs';
 import { LINKS, pause, recordName, FIVE_NODES as SERVING, withService } from './service.mjs';
 import { untilEven } from './shares.mjs';
 
-const LOAD = { count: 250, perSecond: 500 };
+const ORDERS = 250;
 /** Between the start of a process and the end of the next one, as a deploy waits for readiness. */
 const READY_MS = 1_000;
 const KINDS = 2;
@@ -18,9 +18,11 @@ const SHARDS = 256;
 /** A node gives its share away, and its next process gets as much. */
 const MOVES = KINDS * 2 * Math.ceil(SHARDS / SERVING.length);
 
-const { rounds, links } = readOptions({
+const { rounds, links, rate } = readOptions({
   rounds: whole(2, { max: 1_000 }),
   links: LINKS,
+  // Asks a second. They do not wait for answers, so a slow machine needs a lower rate.
+  rate: whole(500),
   record: flag,
 });
 
@@ -35,7 +37,10 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
   const unevenBefore = await untilEven(client, SERVING);
   await pause(READY_MS);
   const movesBefore = await moves();
-  const load = await Load.start(service.orders, service.customers, LOAD);
+  const load = await Load.start(service.orders, service.customers, {
+    count: ORDERS,
+    perSecond: rate,
+  });
   let slowestStopMs = 0;
   const hung = [];
   /** When each new process began, and when it knew all owners. */
@@ -68,7 +73,7 @@ await withService({ serving: SERVING, links }, async ({ nodes, start, server, ..
 
   report({
     name: recordName('entities-rolling', links),
-    title: 'Five nodes with entities restart one after the other, with 500 asks a second',
+    title: `Five nodes with entities restart one after the other, with ${rate} asks a second`,
     seeds: null,
     rows: [
       ...rows,

@@ -29,6 +29,7 @@ describe('the tarball', () => {
       'package.json',
       'prometheus/alerts.yml',
       'sql/postgres-limits.sql',
+      'sql/postgres-links.sql',
       'sql/postgres.sql',
     ]);
     expect(

@@ -7,6 +7,7 @@ import { LINKS_SCHEMA } from '../../../../src/durable/store/postgres/links-schem
 import type { StoreClusterConfig } from '../../../../src/index.ts';
 import { createTestCluster } from '../../../../src/testing/index.ts';
 import { counters, storeLinksOf } from '../../../api/listing/counters.ts';
+import { callProgram } from '../../../support/call-program.ts';
 import { CertificateAuthority } from '../../../support/certificate-authority.ts';
 import { LocalNode } from '../../../support/local-node.ts';
 import { describePgBouncer, describePostgres } from '../../../support/postgres-server.ts';
@@ -92,6 +93,20 @@ describePostgres('links through PostgreSQL', () => {
     expect(said).toEqual([
       expect.stringMatching(/^CHARTMESH_STORE_FALLBACK .*\(no TCP answer from 127\.0\.0\.1:\d+\)/),
     ]);
+  });
+
+  test('show in `members` and `doctor`', async () => {
+    const { database } = await lab.database();
+    const { server, asker, ask } = await pair({ database });
+    await ask();
+    const env = {
+      CHARTMESH_STORE: `postgres://test@/${database}?host=${lab.server.options.host}`,
+      CHARTMESH_SECRET: clusterSecret,
+    };
+    expect((await callProgram(['members'], env)).stdout).toMatch(/store links\n.* 1\n.* 1\n$/i);
+    expect((await callProgram(['doctor'], env)).stdout).toContain(
+      `${asker.id} has links through the store to ${server.id}`,
+    );
   });
 
   test('check secrets, and the CA and the names of certificates', async () => {

@@ -1,4 +1,7 @@
-/** `create`: as a call to the entity's owner, or as a row in the application's transaction. */
+/**
+ * Implements `create`: as a call to the entity's owner, or as an inbox row in the application's
+ * transaction.
+ */
 import { checkAskOptions } from '../actors/association/deadlines.ts';
 import type { EntityPostOptions } from '../actors/refs/entity-ref.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
@@ -10,7 +13,10 @@ import { isDatabase } from './store/sqlite/driver.ts';
 
 type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | undefined };
 
-/** Like a post, it throws only where a transaction of SQLite cannot wait for a rejection. */
+/**
+ * Creates an entity. Errors reject the promise, unless `tx` is a SQLite database. They are then
+ * thrown, because a synchronous transaction could commit before it saw a rejection.
+ */
 export function createEntity(
   service: EntityService,
   kind: string,
@@ -30,7 +36,8 @@ export function createEntity(
       return service.post('create', kind, key, { type: 'xstate.init', ...creation }, options);
     }
     return service.router.create(kind, checkKey(key), creation, options).catch((error) => {
-      // An owner that does not know `ifExists` refuses the call, and keeps the entity, too.
+      // An owner of an earlier release ignores `ifExists`, and refuses the call as `exists`. That
+      // also keeps the entity, so it counts as success.
       if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
     });
   } catch (error) {

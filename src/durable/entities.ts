@@ -169,13 +169,13 @@ export interface Page<TPosition> {
 
 /** A page in the order of a `sort` of the kind. Keys break ties. */
 export interface SortedPage<TSort extends string> {
-  /** If the sort has `within`, `where` must have a value for that index. */
+  /** The name of the sort. If it has `within`, `where` must have a value for that index. */
   readonly sort: TSort;
   /** Highest value first. Default: false. */
   readonly descending?: boolean | undefined;
-  /** Only this value and higher ones. */
+  /** Only entities whose sort value is this or higher. */
   readonly from?: number | undefined;
-  /** Only lower values. */
+  /** Only entities whose sort value is lower than this. */
   readonly below?: number | undefined;
   /** The `cursor` of the last item of the previous page. */
   readonly after?: string | undefined;

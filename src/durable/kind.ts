@@ -27,7 +27,8 @@ export interface KindOptions<
   TIndex,
   TVersion extends number,
   TSort extends string = never,
-  // TypeScript checks `within` before it has inferred `TIndex`, but knows the names by then.
+  // The index names, as a type parameter of their own. TypeScript checks `within` before it has
+  // inferred `TIndex`, but knows the names by then.
   TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
@@ -62,9 +63,15 @@ export interface KindOptions<
   /** The orders that `list` can return, by name. Their values are written with the state. */
   readonly sort?: {
     readonly [TKey in TSort]: {
-      /** A finite number, such as a time in ms. Null leaves the entity out of this order. */
+      /**
+       * Computes the sort value: a finite number, such as a time in ms. Null leaves the entity out
+       * of this order.
+       */
       readonly by: (state: { readonly context: ContextOf<NoInfer<TMachine>> }) => number | null;
-      /** An index. Each of its values has its own order, and `where` must name one of them. */
+      /**
+       * The name of an index. Entities are then sorted separately for each of its values, and
+       * `where` must name one of those.
+       */
       readonly within?: NoInfer<TIndexName>;
     };
   };

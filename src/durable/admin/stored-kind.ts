@@ -326,7 +326,10 @@ function instanceOf(actor: AnyActorRef): Instance | null {
   return recorder instanceof Instance ? recorder : null;
 }
 
-/** The due time to display. Null for running or queued work, which is stored as due at once. */
+/**
+ * Converts a stored due time for display. Running or queued work is stored with a special value
+ * that is no real timer, so it gives null.
+ */
 export function delayIn(due: number | null): number | null {
   return due !== null && due > AT_ONCE ? due : null;
 }

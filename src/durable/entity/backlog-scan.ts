@@ -1,7 +1,8 @@
 /**
- * Finds the entities of one kind whose steps are queued, and of which this node has no tickets, as
- * after a takeover. It wakes them oldest first, and each then queues its steps and sleeps again.
- * The poll for due entities skips them, so that a long backlog does not hold up delays.
+ * Finds the entities of one kind whose steps wait for a permit, but have no place (ticket) in this
+ * node's queues, as after a takeover. It wakes them oldest first; each then queues its steps and is
+ * unloaded again. The regular poll for due entities skips them, so that a long backlog does not
+ * hold up delays.
  */
 import type { Clock } from '../../ports.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
@@ -9,11 +10,11 @@ import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.t
 import { backoffMs, pause } from '../support/timers.ts';
 import type { Waking } from './waking.ts';
 
-/** The most entities that one statement returns. */
+/** The maximum number of queued entities that one statement of a scan returns. */
 const PAGE = 5_000;
 /**
- * The first entities to load get the free permits. So a scan wakes them in growing rounds, and
- * pauses after each, so that the oldest ones get ahead.
+ * The pause between two rounds of a scan. The first entities to load get the free permits. So a
+ * scan wakes them in growing rounds, oldest first, and pauses to let each round get ahead.
  */
 const ROUND_PAUSE_MS = 25;
 
@@ -21,7 +22,10 @@ export interface ScanHost {
   readonly store: Pick<StoreSession, 'due'>;
   readonly clock: Clock;
   readonly waking: Pick<Waking, 'add' | 'room'>;
-  /** Whether the entity is neither loaded nor asleep with tickets. */
+  /**
+   * Whether this node has lost track of the entity: it is not loaded, and its steps have no place
+   * in a queue for permits.
+   */
   isUnknown(entity: DueEntity): boolean;
 }
 
@@ -29,7 +33,10 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   readonly #host: ScanHost;
   /** The shards that wait for a scan. */
   readonly #unread = new Map<number, ShardName>();
-  /** Unreadable entities are woken only by the first scan after this node has got their shard. */
+  /**
+   * The shards that were scanned since this node got them. Only the first scan of a shard wakes its
+   * unreadable entities.
+   */
   readonly #scanned = new Set<number>();
   #isScanning = false;
   #isStopped = false;
@@ -39,8 +46,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Like `due` of the store, without the queued entities. If the shards have any, it starts a scan.
-   * So each poll also finds those that this node has lost track of.
+   * Like the store's `due`, but without the entities that only wait for permits. If the shards have
+   * any of those, it starts a scan. So each poll also finds the ones that this node has lost track
+   * of.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;
@@ -94,7 +102,10 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
     for (const { shard } of shards) this.#scanned.add(shard);
   }
 
-  /** Retries until the store responds, whose health monitor reports lasting failures. */
+  /**
+   * Reads one page of queued entities, and retries until the store responds. The store's health
+   * monitor reports lasting failures.
+   */
   async #page(shards: readonly ShardName[], after?: DueEntity): Promise<readonly DueEntity[]> {
     const { store, clock } = this.#host;
     for (let failures = 0; !this.#isStopped; failures += 1) {

@@ -397,7 +397,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // The sleepers may have given up their tickets. The poll of the alarms finds them again.
+    // Forget the shard's unloaded entities with queued steps, which may have given up their places
+    // in the queues. The poll for due entities finds them again.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);

@@ -71,7 +71,10 @@ export interface EntityOwner {
    * is set if it sleeps with queued steps.
    */
   gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void;
-  /** Removes and returns the ticket that the step at this path kept while the entity slept. */
+  /**
+   * Removes and returns the ticket (the place in the queue for permits) that the step at this path
+   * kept while the entity was unloaded.
+   */
   claim(assignment: EntityPlace, path: string): Ticket | undefined;
   changed(assignment: EntityPlace, record: StoredEntity): void;
 }
@@ -167,8 +170,9 @@ export class Entity {
   }
 
   /**
-   * Under `maxAwake` queued steps keep their entity awake. Otherwise a sleeper could wait for a
-   * slot while it has the permit for which the holders of the slots wait.
+   * Whether the entity must stay in memory for its running code. With `maxAwake`, that includes
+   * steps that wait for a permit. Otherwise an unloaded entity could get a permit and wait for a
+   * slot, while the entities that hold all slots wait for that permit.
    */
   get #isBusy(): boolean {
     const execution = this.#execution;

@@ -74,7 +74,10 @@ export function fieldsFrom(
 ): Fields | undefined {
   if (kind.index.size + kind.sorts.size === 0) return undefined;
   const fields: Record<string, string | null> = { [NAMES]: fieldNames(kind).join() };
-  /** Returns undefined if the function fails. */
+  /**
+   * Calls an index or sort function, and returns its value. Reports a failure, and returns
+   * undefined for it.
+   */
   const call = (option: 'index' | 'sort', name: string, field: string, by: Sort['by']) => {
     try {
       const value = by({ context });

@@ -7,7 +7,10 @@ import type { Fields } from '../store/search.ts';
 import type { EntityKind } from './kind.ts';
 import { NO_ROW } from './sorted-fields.ts';
 
-/** No index has such a name. A release that does not know the mark drops it with its next write. */
+/**
+ * The name of the entry in `fields` that marks such an entity. No index can have this name. An
+ * earlier release drops the mark with its next write.
+ */
 const MARK = '*keepAwake';
 
 type Kind = Pick<EntityKind, 'keepAwake'>;

@@ -14,7 +14,8 @@ import { readersOf } from './step-rows.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
 /**
- * `input` gives the input of a new entity.
+ * Creates the entity's `Execution`: from its record if it has one, and otherwise as a new machine
+ * with the result of `input`.
  *
  * @throws UnreadableRecordError, and what `input` throws for a new entity
  */
@@ -32,7 +33,8 @@ export function launch(
   const { clock, random, form, node, counters, inventory } = host;
   const { wasHalted, wake, lent, answered } = given;
   const id = `${kind.name}/${key}`;
-  // A repair applies only once: after it is stored, the record has a different stamp.
+  // Apply the repair only to the record that it was planned for, which its stamp (a hash)
+  // identifies. It therefore applies only once: storing it changes the record.
   const repair =
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {
@@ -44,7 +46,8 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Keep counting transitions when history and feeds are off, so a later history shows the gap.
+  // Keep numbering transitions after history and feeds were turned off, so that a history that is
+  // turned on again shows the gap.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,
@@ -88,7 +91,8 @@ export function launch(
   const execution = new Execution(kind.machine, executionHost, last);
   const fields = row?.columns.fields;
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
-  // Store the mark now: the next write of a schedule may be a month away.
+  // Force a write that marks the entity as kept awake. Its next regular write may be a month away,
+  // as with a monthly schedule.
   if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.touch();
   if (repair) noteRepair(execution, repair);
   return execution;

@@ -1,6 +1,7 @@
 /**
- * The sleeping entities whose steps are queued. Such an entity leaves only its tickets in memory.
- * A ticket that gets its permit wakes the entity, and the restored step claims it.
+ * Tracks the unloaded entities whose steps wait for a permit. Such an entity leaves only its
+ * tickets (its places in the queues) in memory. A ticket that gets its permit wakes the entity, and
+ * the restored step claims it.
  *
  * Tickets are not stored. If they are lost, `BacklogScan` finds the entities in the store again.
  */
@@ -12,9 +13,12 @@ import { ByShard } from './by-shard.ts';
 
 export interface SleeperHost {
   readonly clock: Clock;
-  /** Wakes the entity at once, for a permit. */
+  /** Wakes the entity at once, because one of its steps has got a permit. */
   wake(kind: string, key: string): void;
-  /** Wakes the entity for a delay, in turn with other due entities. False if too many wait. */
+  /**
+   * Wakes the entity because a delay is due, queued with other due entities. Returns false if that
+   * queue is full.
+   */
   wakeDue(kind: string, key: string): boolean;
 }
 
@@ -34,7 +38,8 @@ export class Sleeper implements TicketHolder {
     this.#key = key;
     this.#tickets = tickets;
     for (const { ticket } of tickets) ticket.holder = this;
-    // The column `due` marks the entity as queued, so no poll finds its delays.
+    // Set a timer for the next delay. The column `due` marks the entity as queued, so no poll would
+    // find that delay.
     if (nextDelay !== null) this.#wakeIn(nextDelay - host.clock.wallNow());
   }
 
@@ -58,7 +63,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // Waiting tickets go first, so that none of them gets the permit of another.
+    // Release the waiting tickets first. Otherwise one of them could get the permit that another
+    // releases.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }
@@ -86,12 +92,15 @@ export class Sleepers {
     this.#sleepers.set(kind, shard, key, new Sleeper(this.#host, kind, key, steps));
   }
 
-  /** Releases the tickets that no step has claimed. */
+  /** Stops tracking an entity, and releases the tickets that no step has claimed. */
   remove(kind: string, shard: number, key: string): void {
     this.#sleepers.delete(kind, shard, key)?.end();
   }
 
-  /** No attempt starts in the shard for now, so its entities give way. Their delays still run. */
+  /**
+   * Takes the shard's unloaded entities out of the queues for permits, because no attempt may start
+   * in the shard for now. Their delays still fire.
+   */
   dequeue(kind: string, shard: number): void {
     for (const sleeper of this.#sleepers.of(kind, shard)) sleeper.releaseTickets();
   }

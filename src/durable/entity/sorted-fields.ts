@@ -1,11 +1,14 @@
 /**
  * The stored form of a kind's `sort`. Each sort is one more indexed field, whose values are strings
- * that order like the numbers. A release without sorts removes such a field like any index that its
- * kind lacks, which makes sorted lists `outdated` instead of wrong.
+ * that order like the numbers. An earlier release removes such a field when it writes, like any
+ * index that its kind lacks. Sorted lists then fail as `outdated`, instead of being wrong.
  */
 
 export interface Sort {
-  /** The name of the stored field. It includes `within`, so changing that outdates the records. */
+  /**
+   * The name of the stored field. It includes `within`, so that records count as outdated when that
+   * option changes.
+   */
   readonly field: string;
   readonly by: (state: { readonly context: unknown }) => unknown;
   /** The index whose values each have their own order; null for one order of the whole kind. */
@@ -16,7 +19,7 @@ export type SortOptions = Readonly<
   Record<string, { readonly by: Sort['by']; readonly within?: string | undefined }>
 >;
 
-/** The value of a field without a row in chartmesh_field, as when `by` returns null. */
+/** The stored value of a field that gets no row in `chartmesh_field`, as when `by` returns null. */
 export const NO_ROW = '';
 
 /** The number of hexadecimal digits that `sortable` returns. */
@@ -35,8 +38,8 @@ export function sortsOf(options: SortOptions = {}): ReadonlyMap<string, Sort> {
 }
 
 /**
- * The start of all stored values that share a JSON value of the index `within`. Without the space,
- * the range of the value `1` would include that of `12`.
+ * The prefix of the stored sort values of all entities with this JSON value in the index `within`.
+ * It ends in a space, or the range of the value `1` would include that of `12`.
  */
 export function prefixOf(withinValue: string | null): string {
   return withinValue === null ? '' : `${withinValue} `;

@@ -1,8 +1,7 @@
 /**
- * The in-memory machine of one entity, which implements the phases "compute" and "act". It takes
- * events, produces the record of its state, and runs the effects once that record is stored. It is
- * synchronous: the entity decides when each of these happens, and creates a new execution when this
- * one becomes invalid.
+ * The in-memory machine of one entity. It takes events ("compute"), produces the record of its
+ * state, and runs the effects once that record is stored ("act"). It is synchronous: the `Entity`
+ * decides when each of these happens, and creates a new execution when this one becomes invalid.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -45,7 +44,10 @@ import type { StepLog, Steps } from './step-log.ts';
  */
 const FULL_PARTS = 1_000;
 const FULL_BYTES = 262_144;
-/** Limits effects times record size, since each action may store a copy of the context. */
+/**
+ * A write also takes no more events once its number of effects times the record's size reaches
+ * this, since each action may store a copy of the context.
+ */
 const FULL_COPY_BYTES = 4_194_304;
 
 const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts: [] };
@@ -55,15 +57,27 @@ export interface ExecutionHost extends ActorsHost {
   readonly ownedSince?: number;
   /** The id of this node. */
   readonly node: StoredQuestion['from'];
-  /** How long other entities and actors may take to reply to a delegated request. */
+  /**
+   * How long another entity or actor may take to reply, after this entity has passed a request's
+   * `replyTo` on to it.
+   */
   readonly lentMs: number;
-  /** The deferred events that have invalidated an earlier execution, by their ids. */
+  /**
+   * The deferred events that left an earlier execution invalid when they ran, by id. They are
+   * refused instead of being run again.
+   */
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
   trace(): string | undefined;
-  /** An outside actor has received the `replyTo`, and may reply until that wall-clock time. */
+  /**
+   * Called when an actor outside the entity has received the `replyTo`. That actor may reply until
+   * the wall-clock time `until`.
+   */
   lent(replyTo: EntityReplyTo, until: number): void;
-  /** An outside actor has replied to a delegated request. The reply must outlive this execution. */
+  /**
+   * Called when an actor outside the entity replies to a request that was passed on to it. The host
+   * must keep the reply, since this execution may be discarded.
+   */
   answered(id: string, reply: Reply): void;
 }
 
@@ -77,9 +91,14 @@ export interface LastRecord {
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   readonly format: RecordFormat;
-  /** Deferred events wait, or have yet to become dead letters. */
+  /**
+   * True if the record has deferred events that are waiting, or that were refused and have yet to
+   * become dead letters.
+   */
   readonly hasDeferred: boolean;
-  /** When the entity next has work of its own, in milliseconds since 1970; null for never. */
+  /**
+   * When the entity must next run without a request, in milliseconds since 1970; null for never.
+   */
   readonly due: number | null;
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
   readonly nextDelay: number | null;
@@ -113,7 +132,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   spoiled: Refusal | null = null;
   /** Something has changed since the last record. */
   isDirty = false;
-  /** Effects have run that the last record still lists as pending. */
+  /**
+   * True if effects have run that the last record still lists as pending. Another write must then
+   * record that they are done.
+   */
   isUnsettled = false;
   /** A record of this execution has been stored, and its effects have started. */
   hasActed = false;
@@ -127,13 +149,23 @@ export class Execution implements ActorsOwner, AnswerHost {
   #recordBytes: number;
   #messages: Outgoing[] = [];
   #messageBytes = 0;
-  /** The last record has effects other than starts, which are complete once they have run. */
+  /**
+   * True if the last record has effects other than starts of invoked code. Those effects are
+   * complete once they have run, which the next record must show.
+   */
   #hasActions = false;
   #hasMoved = false;
-  /** Non-null while an event runs that may throw without invalidating the execution. */
+  /**
+   * Non-null during `take` if a throw should only refuse the event, and leave the execution valid.
+   * It receives that refusal.
+   */
   #taking: { thrown: Refusal | null } | null = null;
 
-  /** `last` is null for a new entity. @throws UnreadableRecordError */
+  /**
+   * Restores the machine from the record `last`, or starts a new one if that is null.
+   *
+   * @throws UnreadableRecordError
+   */
   constructor(machine: PreparedMachine, host: ExecutionHost, last: LastRecord | null) {
     const { form, clock, random } = host;
     this.#host = host;
@@ -144,8 +176,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const fit = last?.fit(this.#read(last.record));
     if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
     const stored = fit?.record ?? null;
-    // Only the time before this node got the shard extends receipts. Otherwise an entity that is
-    // often evicted would never drop any.
+    // Receipts (stored replies) are extended by the time for which the entity may have had no
+    // owner. Count only the time before this node got the shard: otherwise an entity that is often
+    // unloaded would never drop any.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.carried = new NestedRequests(stored?.carried);
@@ -158,11 +191,15 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (fit) this.#follow(fit);
   }
 
-  /** Decodes a record. A `replyTo` that occurs several times becomes one object, as it was. */
+  /**
+   * Decodes a record. A `replyTo` that occurs several times becomes one object, as it was before
+   * the record was written.
+   */
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (question: StoredQuestion) => {
-      // A request forwarded after its reply has no return address, and is a separate object.
+      // A request that was forwarded after its reply has no return address. Keep it as an object of
+      // its own, although its id is the same.
       const name = `${question.back === null} ${question.id}`;
       const found = known.get(name) ?? this.replyTo(question);
       known.set(name, found);
@@ -209,7 +246,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.root.getSnapshot().status === 'done';
   }
 
-  /** True after `stopInput`. */
+  /** True after `stopInput`: the machine ignores its delays and the events of its running code. */
   get isDeaf(): boolean {
     return this.#actors.isDeaf;
   }
@@ -218,12 +255,18 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.tree.hasRunningCode;
   }
 
-  /** Whether code runs, other than a few steps that wait for permits. */
+  /**
+   * Whether the entity must stay in memory because code is running. A few steps that only wait for
+   * permits do not count.
+   */
   get needsMemory(): boolean {
     return this.hasRunningCode && !maySleepQueued(this.#actors.tree);
   }
 
-  /** Called before the entity sleeps. Null if no step is queued. */
+  /**
+   * Removes and returns what the queued steps need while the entity is unloaded: their places in
+   * the queues, and the next deadline. Null if no step is queued.
+   */
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
     if (!tree.hasRunningCode) return null;
@@ -234,7 +277,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.tree.hasRunningPromise;
   }
 
-  /** Discarding this execution would repeat an attempt of a step. */
+  /**
+   * True if an attempt of a step has started and its outcome is not stored yet. Discarding this
+   * execution would repeat that attempt.
+   */
   get hasOpenAttempts(): boolean {
     return this.#actors.openAttempts > 0;
   }
@@ -258,25 +304,37 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.delays.overdueSince;
   }
 
-  /** Whether a deferred event is due, or a delay with a deadline by the wall-clock time `by`. */
+  /**
+   * Whether a deferred event can run, or a delay is due with a deadline at or before the wall-clock
+   * time `by`.
+   */
   hasDueDelays(by = Number.POSITIVE_INFINITY): boolean {
     return this.deferred.areDue || this.#actors.delays.areDueBy(by);
   }
 
-  /** Whether work recovered from the record, or code that it has started, is still in progress. */
+  /**
+   * Whether the unfinished work that was restored from the record is still in progress, including
+   * code that it has started.
+   */
   get hasInheritedWork(): boolean {
-    // Until a record shows that the actions have run, a crash makes them run again.
+    // Actions that have run still count until a record shows it, since a crash would run them
+    // again.
     if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays()) return true;
     const running = this.#actors.tree.running(isInvokedCode);
     return !running.every(isQueued) && this.#inheritedAs('done').length === 0;
   }
 
-  /** Whether recovered actions have yet to run, or recovered code is running. */
+  /**
+   * Whether actions restored from the record have yet to run, or restored code is still running.
+   */
   get hasInheritedEffects(): boolean {
     return this.hasInheritedActions || !this.#inheritedAs('active').every(isQueued);
   }
 
-  /** The names of the recovered code that a timeout has stopped, or that waits for a permit. */
+  /**
+   * The names of the invoked code from the restored record that is not running now: a timeout has
+   * stopped it, or it waits for a `concurrency` permit.
+   */
   get postponedCode(): readonly string[] {
     return [...this.#inheritedAs('stopped'), ...this.#inheritedAs('active').filter(isQueued)].map(
       ({ src }) => String(src),
@@ -288,7 +346,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#starting.map(({ src }) => String(src));
   }
 
-  /** Treats the code that starts after the next write as recovered work. */
+  /**
+   * Treats the code that starts after the next write as restored work, so that crash-loop isolation
+   * keeps tracking it.
+   */
   inheritStarts(): void {
     this.#inherited = this.#starting;
   }
@@ -319,7 +380,7 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /**
    * Fires at most `most` delays, in order, that were due by the wall-clock time `by`. Deferred
-   * events that are due run before each.
+   * events that can run go before each delay.
    */
   endDelays(most: number, by?: number): void {
     this.deferred.release();
@@ -331,9 +392,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs an event, and returns its refusal or null. A throw normally invalidates the execution,
-   * which also rolls back mutations of the context. Set `mustGoOn` when a new execution would
-   * repeat or lose work: a throw before the event has had any effect then leaves this one valid.
+   * Runs an event, and returns its refusal or null. If the machine throws, the execution normally
+   * becomes invalid and is replaced, which also rolls back mutations of the context. Set `mustGoOn`
+   * when a new execution would repeat or lose work. A throw before the event has had any effect
+   * then leaves this execution valid.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -400,7 +462,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const { stored: deferred, areDue } = this.deferred;
-    // Pending final actions may still reply from the context, and another record follows them.
+    // Pending requests get the output only once no final actions are left. Those may still reply
+    // with a `replyTo` from the context, and another record is written after them.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
@@ -534,7 +597,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Returns the request in the form that is forwarded to another entity. That entity replies
+   * Returns the form in which a request is forwarded to another entity. That entity replies
    * directly to the first entity in the chain.
    */
   #pass(question: StoredQuestion): StoredQuestion {
@@ -562,7 +625,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     const reply = this.#replyOf(value);
     if (isLent) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
-    // The request was nested inside a message, or has been forwarded from here.
+    // This entity does not track the request: it arrived nested inside a message, or was already
+    // forwarded from here. Track it now, so that the reply is sent.
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
@@ -593,12 +657,18 @@ function isAttempting(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'running';
 }
 
-/** A step that waits for a permit runs no code, so it cannot have crashed the process. */
+/**
+ * Whether the actor is a step that waits for a permit. It runs no code, so it cannot have crashed
+ * the process.
+ */
 function isQueued(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'queued';
 }
 
-/** The id of a forwarded request in other entities. It must not look like a persistent id. */
+/**
+ * The id under which other entities know a forwarded request. It is URI-encoded, so that
+ * `request-id.ts` does not mistake it for an id whose reply must be kept.
+ */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;
 }

@@ -11,13 +11,19 @@ import { latestAttempts } from './logic/step-attempt.ts';
 
 /** What an entity with queued steps leaves in memory while it sleeps. */
 export interface QueuedSteps {
-  /** A step whose shard admits no attempts has no ticket. */
+  /**
+   * The queued steps' places in the queues for permits, each with the step's path. A step has none
+   * while its shard admits no attempts.
+   */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
   readonly nextDelay: number | null;
 }
 
-/** The `due` of a record with running code or other work, such as actions; null with neither. */
+/**
+ * The value of the column `due` for a record with running code, or with other work such as actions.
+ * Null if it has neither.
+ */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);
   if (code.length === 0) return hasOtherWork ? AT_ONCE : null;
@@ -32,21 +38,27 @@ export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null
   return advancedAt > 0 ? advancedDue(advancedAt) : AT_ONCE;
 }
 
-/** Whether all running code is queued steps, and so few that restoring the entity is cheap. */
+/**
+ * Whether the entity may be unloaded although it has running code. That is so if the code is only
+ * steps that wait for permits, and so few that restoring the entity is cheap.
+ */
 export function maySleepQueued(tree: ActorTree): boolean {
   const code = tree.running(isInvokedCode);
   const isFew = code.length <= PERMITS.maxSleepingSteps;
   return isFew && code.every((actor) => queuedSince(actor) !== undefined);
 }
 
-/** Takes the tickets from the queued steps, so that they outlive the execution. */
+/**
+ * Takes the tickets (places in the queues for permits) from the queued steps, so that they outlive
+ * the execution.
+ */
 export function takeTickets(tree: ActorTree): QueuedSteps['tickets'] {
   const tickets = tree.running(isInvokedCode).flatMap((actor) => {
     const attempt = latestAttempts.get(actor);
     const ticket = attempt?.takeTicket();
     return attempt && ticket ? [{ path: attempt.path, ticket }] : [];
   });
-  // A copy has no spare capacity, which would count in a long backlog.
+  // Copy the array to drop its spare capacity, which would add up over a long backlog.
   return tickets.slice();
 }
 

@@ -15,12 +15,18 @@ export class LocalPermits extends Permits {
   readonly #running = new Set<Ticket>();
   /** The number of running tickets by group. It is only kept for `perGroup`. */
   readonly #groups = new Map<string, number>();
-  /** When each start of the current window stops counting against the rate, in ascending order. */
+  /**
+   * For each recent start: when it stops counting against the rate. The times are in ascending
+   * order.
+   */
   readonly #window: number[] = [];
   #rateTimer: { readonly timer: unknown } | null = null;
   #isAdmitting = false;
 
-  /** `isWatched`: whether overdue holders are checked, which only an entity can report. */
+  /**
+   * With `isWatched`, attempts that hold a permit past their timeout are reported. Only an entity
+   * can report them.
+   */
   constructor(rules: LimitOptions, clock: PermitClock, isWatched: boolean) {
     super(isWatched ? clock : null);
     this.#rules = rules;
@@ -68,7 +74,7 @@ export class LocalPermits extends Permits {
     }
   }
 
-  /** The next group in the rotation that has room. */
+  /** The next waiting group in the rotation that is below its `perGroup` limit. */
   #next(): string | undefined {
     if (this.queue.size === 0) return undefined;
     for (const [group] of this.queue.groups()) if (this.#hasRoomFor(group)) return group;
@@ -105,7 +111,9 @@ export class LocalPermits extends Permits {
     else this.#groups.delete(group);
   }
 
-  /** A timer runs only while tickets wait, so that it keeps no idle process alive. */
+  /**
+   * Updates the timers. They run only while tickets wait, so that they keep no idle process alive.
+   */
   #setTimers(): void {
     this.watchHolders();
     if (this.#rateTimer) this.#clock.clearTimeout(this.#rateTimer.timer);

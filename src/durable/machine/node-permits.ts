@@ -4,9 +4,15 @@ import { LocalPermits, type PermitClock } from './local-permits.ts';
 import type { Permits, Ticket } from './permits.ts';
 
 export interface PermitSource {
-  /** `name` is the name of the step, which labels the metrics of its `concurrency`. */
+  /**
+   * Returns the permits of a step. `name` is the step's name, which labels the metrics of its
+   * `concurrency`.
+   */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
-  /** Removes and returns the ticket that the step at this path kept while its entity slept. */
+  /**
+   * Removes and returns the ticket (the place in the queue for permits) that the step at this path
+   * kept while its entity was unloaded.
+   */
   claim?(path: string): Ticket | undefined;
   /** Called when an attempt of a step with a limit or `concurrency` starts. */
   waited?(step: string, waitedMs: number): void;
@@ -15,7 +21,10 @@ export interface PermitSource {
 /** The permits of each step's `concurrency` on one node. */
 export class NodePermits implements PermitSource {
   readonly #permits = new WeakMap<object, Permits>();
-  /** The permits that can have a queue. A step that nothing refers to any more drops out. */
+  /**
+   * The permits of the steps with a finite `concurrency`, each with the step's name. The references
+   * are weak, so that a step that is no longer used drops out.
+   */
   readonly #limited = new Map<WeakRef<Permits>, string>();
 
   of(step: StepRules, name: string, clock: PermitClock): Permits {

@@ -10,7 +10,10 @@ export interface TicketHolder {
   checkOverdue?(): void;
 }
 
-/** A place in the queue, and then the permit. It changes holder when its entity sleeps or wakes. */
+/**
+ * An attempt's place in the queue for a permit, and later the permit itself. Its `holder` changes
+ * when the entity is unloaded or restored.
+ */
 export class Ticket implements Queued {
   readonly permits: Permits;
   readonly group: string;
@@ -41,7 +44,9 @@ export abstract class Permits {
   readonly #timers: Timers<unknown> | null;
   #watch: { readonly timer: unknown } | null = null;
 
-  /** Without `timers`, nobody checks for overdue holders. */
+  /**
+   * `timers` drive the check for attempts that hold a permit too long. Null turns that check off.
+   */
   constructor(timers: Timers<unknown> | null) {
     this.#timers = timers;
   }
@@ -66,8 +71,9 @@ export abstract class Permits {
   protected abstract get running(): Iterable<Ticket>;
 
   /**
-   * Call it when the queue has changed. While tickets wait, the holders of permits are checked: an
-   * attempt that ignores its abort signal could keep its permit forever.
+   * Starts or stops the periodic check of the permits' holders, and must be called when the queue
+   * has changed. The check runs while tickets wait, because an attempt that ignores its abort
+   * signal could keep its permit forever.
    */
   protected watchHolders(): void {
     const timers = this.#timers;

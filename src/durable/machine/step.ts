@@ -84,7 +84,10 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
   return Reflect.get(logic, RULES);
 }
 
-/** The permits in plain XState, by step or limit. A rate counts on one clock, as in one test. */
+/**
+ * The permits of steps that run in plain XState, by step or limit. A limit with a rate has separate
+ * permits for each clock, so that tests with their own clocks do not affect each other.
+ */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 
 function plainPermitsOf(rules: StepRules, clock: ActorClock): Permits {
@@ -125,7 +128,7 @@ function runWithRetries(
         cancel = () => timers.clearTimeout(timer);
       };
       const leave = () => ticket.release();
-      // All tickets have the same time, so they are served in the order of their arrival.
+      // Give all tickets the same time, 0, so that they are served in the order of their arrival.
       const ticket = new Ticket(permits, group, 0, {
         granted: () => {
           const owner = { succeeded, failed, reported, settled: leave };

@@ -1,4 +1,7 @@
-/** The attempts that wait for a permit on one node: groups in rotation, and the oldest first. */
+/**
+ * The queue of attempts that wait for a permit on one node. Groups take turns, and within a group
+ * the oldest attempt goes first.
+ */
 
 export interface Queued {
   readonly group: string;
@@ -34,7 +37,7 @@ export class TicketQueue<T extends Queued> {
     siftUp(heap, item, heap.length);
   }
 
-  /** Returns false if the item is not in the queue. */
+  /** Removes an item. Returns false if it is not in the queue. */
   remove(item: T): boolean {
     const heap = this.#groups.get(item.group);
     const { index } = item;

@@ -16,14 +16,16 @@ export interface Rules extends LimitOptions {
 
 /** What a node reports about itself. */
 export interface Report {
-  /** Random, and new for each run of the node. */
+  /** Identifies the node in the ledger. It is random, and new for each run of the node. */
   readonly id: number;
   readonly node: string;
   /** The definitions of the limit that are in use on the node. All of them must hold. */
   readonly rules: readonly Rules[];
   /** The permits that count against `concurrency` and `perGroup`. */
   readonly held: GroupCounts;
-  /** The permits that count against the rate, and whose start is not in `starts` yet. */
+  /**
+   * The number of permits that count against the rate, but whose attempts are not in `starts` yet.
+   */
   readonly reserved: number;
   /** The number of attempts that have started on the node so far. */
   readonly starts: number;
@@ -31,18 +33,21 @@ export interface Report {
 }
 
 interface Member extends Report {
-  /** The time since its last write, not counting the time in which no node could write. */
+  /** How long ago this member last wrote the ledger, not counting outages of the store. */
   readonly silentMs: number;
 }
 
 export interface Ledger {
   /** The time of the last write, by the store's clock. */
   readonly at: number;
-  /** In rotation: the member that was served least recently comes first. */
+  /** The nodes that hold or want permits. The one that was served least recently comes first. */
   readonly members: readonly Member[];
-  /** The groups that wait, in rotation. */
+  /** The groups that wait for permits. The one whose turn is next comes first. */
   readonly groups: readonly string[];
-  /** The starts within the longest window of the rates, oldest first. Times are rounded up. */
+  /**
+   * How many attempts started at each time, within the longest `perMs` of the limit's rates. The
+   * oldest come first, and times are rounded up.
+   */
   readonly starts: readonly (readonly [at: number, count: number])[];
 }
 
@@ -60,7 +65,7 @@ export interface Update {
   readonly granted: readonly string[];
   /** The other nodes for which permits are free. */
   readonly entitled: readonly string[];
-  /** When a rate may allow another start; infinite without a rate. */
+  /** The time in ms until a rate may allow another start; infinite without a rate. */
   readonly rateWaitMs: number;
 }
 
@@ -76,14 +81,16 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const reserved = sum(all.map((member) => member.reserved));
   const turns = allocate(all, groups, Math.min(rate.room - reserved, PERMITS.maxUnstarted));
 
-  // Only this node's turns are taken now. The others keep their place until their nodes write.
+  // Grant only the permits of the reporting node. The other nodes keep their turns, and take their
+  // permits with their own writes.
   const granted = turns.filter(({ member }) => member.id === report.id).map(({ group }) => group);
   for (const group of granted) rotate(groups, group);
   const others = all.filter(({ id }) => id !== report.id);
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = turns.filter(({ member }) => member.id !== report.id);
-  // `old.at` is later than `latest` only if the store's clock was set back.
+  // The ledger's time never goes back, unless the store's clock was set back. That shows as an
+  // `old.at` later than `latest`.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -106,7 +113,7 @@ export function limitsConcurrency(rules: readonly Rules[]): boolean {
   return rules.some(({ concurrency, perGroup }) => (concurrency ?? perGroup) !== undefined);
 }
 
-/** The permits of each group on all nodes. */
+/** The number of permits that each group holds, summed over all nodes. */
 export function heldByGroup(members: readonly Report[]): Map<string, number> {
   return merged(members.flatMap(({ held }) => held));
 }
@@ -120,7 +127,8 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
  * counts the node's new starts, and those that a removed member may have made.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
-  // A longer gap between two writes is an outage of the store, which is nobody's silence.
+  // Cap the time since the last write. A longer gap means that the store was unavailable, which
+  // must not count as silence of any node.
   const passedMs = Math.min(Math.max(0, time.earliest - old.at), PERMITS.maxGapMs);
   const own = { ...report, silentMs: 0 };
   const members: Member[] = [];
@@ -147,12 +155,15 @@ function logStarts(
   const stepMs = Math.ceil(windowMs / PERMITS.windowSteps);
   const now = Math.ceil(latest / stepMs) * stepMs;
   const kept = old.filter(([at]) => at + windowMs > earliest);
-  // No start lies in the future, whatever the store's clock has done.
+  // Clamp the times to now, in case the store's clock was set back.
   const log = merged([...kept, [now, count] as const].map(([at, n]) => [Math.min(at, now), n]));
   return [...log];
 }
 
-/** How many more starts all rates allow now, and how long until the next start leaves a window. */
+/**
+ * How many more starts all rates allow now, and how long until the oldest start stops counting
+ * against one of them.
+ */
 function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number) {
   let [room, waitMs] = [NO_LIMIT, NO_LIMIT];
   for (const { rate } of rules) {
@@ -170,12 +181,13 @@ function allocate(members: readonly Member[], rotation: ReadonlySet<string>, mos
   const held = heldByGroup(members);
   const perGroup = lowest(rules, 'perGroup');
   const free = Math.min(most, lowest(rules, 'concurrency') - sum([...held.values()]));
-  // A node that has missed its heartbeats would not take its turn, and others would wait for it.
+  // Skip nodes that have missed their heartbeats. They would not take their permits, and the others
+  // would wait for them.
   const responsive = members.filter(({ silentMs }) => silentMs < PERMITS.unresponsiveMs);
   const takers = new Set(responsive.map((member) => ({ member, wants: new Map(member.wants) })));
   const groups = new Set(rotation);
   const turns: { readonly member: Member; readonly group: string }[] = [];
-  // A group that is added to the set again is visited again.
+  // `rotate` adds a served group to the set again, so this loop visits it again.
   for (const group of groups) {
     if (turns.length >= free) break;
     const count = held.get(group) ?? 0;
@@ -201,7 +213,7 @@ function withGrants(report: Report, granted: readonly string[]): Report {
   };
 }
 
-/** Adds up the counts of equal keys, and leaves out those that come to nothing. */
+/** Adds up the counts of equal keys, and leaves out the sums that are zero or negative. */
 export function merged<Key>(counts: readonly (readonly [Key, number])[]): Map<Key, number> {
   const sums = new Map<Key, number>();
   for (const [key, count] of counts) sums.set(key, (sums.get(key) ?? 0) + count);

@@ -26,16 +26,20 @@ import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
 
 export interface LimitHost extends LedgerHost {
   readonly node: string;
-  /** Notifies a node that permits are free for it. If this is lost, its heartbeat finds them. */
+  /**
+   * Notifies a node that permits are free for it. If this is lost, that node finds them with its
+   * next periodic read of the ledger.
+   */
   notify(node: string, limit: string): void;
   troubled(subject: string, error: unknown): void;
 }
 
 /**
- * - `granted`: the attempt is about to start.
+ * The state of an attempt that holds a permit.
+ * - `granted`: it is about to start.
  * - `revoked`: it may not start, because the other nodes have taken this node for dead.
- * - `starting`: it has started, and its request may still be on the way to the provider.
- * - `running`: its start is counted.
+ * - `starting`: it has started, and its request may still be on the way to the limited service.
+ * - `running`: its start has been counted against the rate.
  */
 type Phase = 'granted' | 'revoked' | 'starting' | 'running';
 
@@ -72,7 +76,10 @@ export class SharedPermits extends Permits {
     return this.#held.keys();
   }
 
-  /** Call it before `enter`. If definitions of one name differ, the strictest values apply. */
+  /**
+   * Registers a step's definition of the limit, and must be called before `enter`. If definitions
+   * with one name differ, the strictest values apply.
+   */
   use({ name: _, ...rules }: Limit): void {
     if (this.queue.size + this.#held.size === 0 && this.#stored === null) this.#rules.clear();
     this.#rules.set(JSON.stringify(rules), rules);
@@ -117,7 +124,10 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
-  /** Resolves after a last attempt to return the free permits. The others expire in `graceMs`. */
+  /**
+   * Stops, and resolves after a last attempt to return this node's unused permits. Those that
+   * remain expire after `graceMs`.
+   */
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#alarm.stop();
@@ -138,14 +148,14 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
-      // The changes of one tick share a write.
+      // Wait for the end of the tick, so that all its changes share one write.
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       try {
         await this.#sync();
         failures = 0;
       } catch (error) {
         if (this.#isStopped) break;
-        // The store's health monitor reports an outage.
+        // Do not report an outage here, since the store's health monitor does.
         const isOutage = error instanceof StoreError && error.retryable;
         if (!isOutage && !isReported) troubled(`limit ${this.#name}`, error);
         isReported ||= !isOutage;
@@ -213,7 +223,8 @@ export class SharedPermits extends Permits {
     const count = (wanted: Phase) => permits.filter(([, { phase }]) => phase === wanted).length;
     const unstarted = count('granted');
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
-    // A node does not wake entities faster than it can start their steps.
+    // Request only a limited number of permits ahead, so that this node does not wake entities
+    // faster than it can start their steps.
     const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
     return {
       id: this.#id,
@@ -226,7 +237,10 @@ export class SharedPermits extends Permits {
     };
   }
 
-  /** The next groups of this node's rotation. Those that are at `perGroup` use up no place. */
+  /**
+   * The permits to request: for the next groups in this node's rotation, at most `most` each. A
+   * group that has reached `perGroup` does not count towards `maxWantedGroups`.
+   */
   #wants({ members }: Ledger, most: number): GroupCounts {
     const held = heldByGroup(members);
     const perGroup = lowest([...this.#allRules, ...members.flatMap((m) => m.rules)], 'perGroup');
@@ -241,7 +255,10 @@ export class SharedPermits extends Permits {
   }
 }
 
-/** The parts of a report whose change is worth a write. A longer queue is not. */
+/**
+ * The parts of a report whose change is worth a write of the ledger. The number of waiting attempts
+ * is not among them.
+ */
 function summaryOf({ rules, held, reserved, starts, wants }: Report): string {
   const groups = wants.map(([group]) => group);
   return JSON.stringify([rules, held.toSorted(), reserved, starts, groups.sort()]);

@@ -1,4 +1,7 @@
-/** The permits of the steps of one store on this node. */
+/**
+ * Finds the permits for the steps of one store's entities on this node: shared ones for a
+ * `limit()`, and local ones otherwise.
+ */
 import type { StepRules } from '../machine/attempts.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
@@ -25,7 +28,7 @@ export class StorePermits implements PermitSource {
     return permits;
   }
 
-  /** Another node has seen that permits of the limit are free for this one. */
+  /** Called when another node has seen that permits of the limit are free for this node. */
   notified(limit: string): void {
     this.#limits.get(limit)?.refresh();
   }

@@ -44,7 +44,7 @@ export class StoredLedger {
       isRecent && !mustRead ? known : await this.#run(() => store.readLimit(this.#name));
     const now = clock.now();
     const earliest = Math.floor(storeTime + now - receivedAt);
-    // The store rounds its time down to whole milliseconds.
+    // Add 1 ms to the upper bound, because the store rounds its time down to whole milliseconds.
     return { ledger, time: { earliest, latest: Math.ceil(storeTime + 1 + now - sentAt) } };
   }
 

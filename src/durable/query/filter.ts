@@ -12,7 +12,7 @@ import { keyFault } from '../store/storable.ts';
 export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
   readonly paths: readonly string[] | null;
   readonly olderThanMs: number | null;
-  /** Null for the order of the keys. */
+  /** The name of the sort; null for the order of the keys. */
   readonly sort: string | null;
   readonly descending: boolean;
   readonly from: number;
@@ -24,7 +24,7 @@ export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
 const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs'];
 const PAGE_OPTIONS = ['after', 'limit', 'sort', 'descending', 'from', 'below'];
 const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, ...PAGE_OPTIONS] };
-/** The part of a cursor that precedes its key. */
+/** Matches the start of a cursor: the encoded sort value and a colon. The entity's key follows. */
 const CURSOR = new RegExp(`^[0-9a-f]{${SORTABLE_LENGTH}}:`);
 const STATUSES = ['active', 'done', 'halted'] as const;
 

@@ -32,7 +32,7 @@ export function checkHistoryPage(page: unknown = {}): CheckedPage {
       `descending must be true or false, got ${preview(descending)}`,
     );
   }
-  // Older nodes refuse the option, so only a page that needs it has it.
+  // Include `descending` only if it is set, because nodes of earlier releases refuse that option.
   return descending
     ? { after: after || Number.MAX_SAFE_INTEGER, limit, descending }
     : { after, limit };

@@ -28,7 +28,7 @@ export interface ListedItem {
   readonly key: string;
   readonly since: Date;
   readonly revision: number;
-  /** Only in a sorted list. */
+  /** The item's position, for the option `after`. Only the items of a sorted list have one. */
   readonly cursor?: string;
 }
 
@@ -153,7 +153,8 @@ class Listing {
     const sized = keys.map((found) => ({ ...found, bytes: found.bytes + found.position.length }));
     const maxBytes = Math.min(this.#host.maxBytes / 2, LISTS.partBytes);
     const { rows: fitting, hasMore } = firstRows(sized, limit, maxBytes);
-    // A search of several statements finds an entity twice if its sort value changes between them.
+    // Remove duplicates. A search of several statements finds an entity twice if its sort value
+    // changes between them.
     const distinct = [...new Set(fitting.map(({ key }) => key))];
     const loading = this.#shared.loading.then(() =>
       Promise.all(distinct.map((key) => this.#load(key))),
@@ -161,7 +162,8 @@ class Listing {
     this.#shared.loading = loading.then(ignore, ignore);
     const isLast = keys.length < limit && !hasMore;
     const next = isLast ? null : (fitting.at(-1)?.position ?? null);
-    // A record whose sort value has changed takes its new position, if that is within this part.
+    // A record's sort value may have changed since the search. It then takes its new position, or
+    // is left out if that lies outside this part of the page.
     const records = (await loading).flat().flatMap((record) => {
       const position = order.positionOf(record.key, record.columns.fields);
       if (position === null || !this.#takes(record)) return [];

@@ -20,7 +20,10 @@ export interface Positioned extends FoundKey {
   readonly position: string;
 }
 
-/** A position is a value for the option `after`. The empty string precedes all positions. */
+/**
+ * An order of entities. A position in it is a value for the option `after`, and the empty string
+ * precedes all positions.
+ */
 export interface Order {
   /** The next `limit` matching entities. Fewer only at the end of the list. @throws StoreError */
   find(host: Host, conditions: Conditions, after: string, limit: number): Promise<Positioned[]>;
@@ -50,7 +53,9 @@ function comparator(descending: boolean): Order['compare'] {
   return descending ? (a, b) => compareStrings(b, a) : compareStrings;
 }
 
-/** Its positions are cursors: the sortable number, a colon, and the key. */
+/**
+ * The order of a `sort`. Its positions are cursors: the encoded sort value, a colon, and the key.
+ */
 function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const { descending, from, below } = filter;
   const group = filter.fields.find((each) => each.field === within);
@@ -64,7 +69,8 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
   const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
   const startAfter = (cursor: string): SortEntry => {
-    // No key is empty, so this entry lies just below all entries with its value.
+    // Start from an entry with an empty key. No real key is empty, so it lies just below all
+    // entries with its value.
     const bound = { value: descending ? high : low, key: '' };
     if (cursor === '') return bound;
     const value = prefix + cursor.slice(0, SORTABLE_LENGTH);

@@ -6,10 +6,16 @@
 /** The record has unfinished work, which a new owner resumes immediately. */
 export const AT_ONCE = 1;
 
-/** The width of each band of negative values. It holds the times until the year 5000. */
+/**
+ * Negative `due` values encode a time, shifted down by a multiple of this number. Each such band
+ * holds the times until the year 5000.
+ */
 export const DUE_BAND = 100_000_000_000_000;
 
-/** All work of the entity waits for permits. The index of `due` orders such entities by age. */
+/**
+ * The `due` value of an entity whose work only waits for permits. The index on `due` orders such
+ * entities by how long they have waited.
+ */
 export function queuedDue(queuedAt: number): number {
   return Math.floor(queuedAt) - 2 * DUE_BAND;
 }
@@ -18,17 +24,23 @@ export function isQueuedDue(due: number | null | undefined): boolean {
   return (due ?? 0) < -DUE_BAND;
 }
 
-/** Like `AT_ONCE`, for work that left its queue or reported progress at that time. */
+/**
+ * The `due` value of running work that got its permit or reported progress at `advancedAt`. Like
+ * `AT_ONCE`, it makes a new owner resume the work at once.
+ */
 export function advancedDue(advancedAt: number): number {
   return Math.floor(advancedAt) - DUE_BAND;
 }
 
-/** Whether the entity is queued, or its work has advanced since then. It is then not stuck. */
+/**
+ * Whether an entity with this `due` value does not count as stuck: it waits for a permit, or its
+ * work has made progress at or after `since`.
+ */
 export function isExcused(due: number | null, since: number): boolean {
   return due !== null && due < 0 && (isQueuedDue(due) || due >= advancedDue(since));
 }
 
-/** `isExcused` in SQL. `since` is an expression. */
+/** The condition of `isExcused` in SQL. `since` is a SQL expression. */
 export function isExcusedSql(since: string): string {
   return `coalesce(due < 0 and (due < -${DUE_BAND} or due + ${DUE_BAND} >= ${since}), false)`;
 }

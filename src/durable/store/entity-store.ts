@@ -50,8 +50,8 @@ export interface Served {
    */
   readonly version: number;
   /**
-   * The duration of the lease, which is the same for all kinds of its holder. Storing it here needs
-   * no new column. Earlier releases ignore the field, and do not write it.
+   * The duration of the lease. It is repeated for each kind, because storing it here needs no new
+   * column. Earlier releases ignore the field, and do not write it.
    */
   readonly leaseMs?: number;
 }
@@ -101,7 +101,10 @@ export interface EntityName extends ShardName {
 }
 
 export interface ReadRequest extends EntityName {
-  /** The tag of the state that the caller already holds; null to load the record. */
+  /**
+   * The tag (write id) of the record that the caller already has, which is then not loaded again.
+   * Null to load the record in any case.
+   */
   readonly was: Tag | null;
   /** Idempotency keys whose stored receipts are read together with the record. */
   readonly once?: readonly string[];
@@ -125,9 +128,9 @@ export interface ReadResult {
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
   /**
-   * The entity's first inbox rows in id order, including parked rows and rows with any shard. The
-   * list stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is
-   * always returned.
+   * The entity's first inbox rows in id order, whether or not they are parked, and whatever their
+   * `shard` column says. The list stops before the row that would exceed `DURABLE.maxInboxBytes`,
+   * but the first row is always returned.
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -201,7 +204,10 @@ export interface EntityColumns {
 
 export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
 
-/** All columns of a record. In format 1, the columns declared here are null and `attempts` is 0. */
+/**
+ * All columns of a record. For a record of storage format 1, the columns declared here are null and
+ * `attempts` is 0.
+ */
 export interface RecordColumns extends EntityColumns {
   readonly status: EntityStatus | null;
   /**
@@ -261,44 +267,52 @@ export interface WriteRequest extends EntityName {
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
-   * Receipts to store; each replaces any receipt with the same id. They are stored under the
-   * generation in `erases` if that is set, otherwise under `columns.born`.
+   * Receipts (stored replies) to write; each replaces any receipt with the same id. They are
+   * labelled with the entity's generation: `erases` if that is set, otherwise `columns.born`.
    */
   readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
   readonly sent?: readonly SentRow[];
-  /** History rows to store under `columns.born`. Each replaces any row with the same `seq`. */
+  /**
+   * History rows to write, labelled with the entity's generation (`columns.born`). Each replaces
+   * any row with the same `seq`.
+   */
   readonly history?: readonly HistoryRow[];
   /**
-   * The inbox rows from which this write was computed. If one is missing, nothing is written: the
-   * store has lost the commit that inserted it, and its sender may send it again, or never.
+   * The inbox rows from which this write was computed. If one is missing, nothing is written. The
+   * store has then lost the commit that inserted it, so its sender may send it again, or may never
+   * send it.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of processed inbox rows, which the write deletes. */
   readonly ran?: readonly number[];
-  /** Inbox rows to move to the dead letters, under `columns.born`, or under 0 if that is null. */
+  /**
+   * The refused inbox rows, which the write moves to the dead letters. Each is labelled with the
+   * entity's generation (`columns.born`), or with 0 if the entity does not exist.
+   */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The idempotency keys of processed events, including their `=` prefix. The entity's dead letters
-   * with one of these keys are removed, since they would outlive the receipt that deduplicates
-   * them. Dead letters that this write adds through `refused` are kept.
+   * The idempotency keys of processed events, including their `=` prefix. The write removes the
+   * entity's dead letters with one of these keys. Otherwise such a letter could be resent after its
+   * receipt has expired, and the event would run twice. Dead letters that this write adds through
+   * `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
    * The generation (`born`) of an entity to erase. The dead letters and history of its key are
    * removed, and its receipts are emptied but keep their ids. This includes earlier generations.
    *
-   * The write itself removes all dead letters, since later ones could not be distinguished from
-   * them, but at most `DURABLE.maxCleaned` history rows and receipts. `clean` does the rest, and
-   * spares receipts of other generations and the history of a new entity with the same key. The
-   * receipts in `once` of this request are stored unchanged.
+   * The write itself removes all dead letters, because they could not be told apart from later ones
+   * afterwards. It handles at most `DURABLE.maxCleaned` history rows and receipts. `clean` does the
+   * rest, and spares receipts of other generations and the history of a new entity with the same
+   * key. The receipts in `once` of this request are stored unchanged.
    */
   readonly erases?: number;
   /** How `columns.fields` differs from that of the replaced record. */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write adds a `SignatureNote` for this record and lease, and removes the notes of
-   * the same signature whose writers are gone.
+   * If true, the write also notes the record's version and index names (a `SignatureNote`) under
+   * this lease. It removes the notes of the same signature whose leases can no longer write.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -402,7 +416,8 @@ export interface SimulationHooks {
   readonly random: Random;
   /**
    * Reports when the entity's next delay expires, or null if it has none. The simulation must not
-   * skip past that time, and `due` does not show it while the entity is running code.
+   * skip past that time. It cannot use the stored `due`, which hides the delay while the entity is
+   * running code.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -463,16 +478,19 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
   /**
-   * Claims and marks the shards that are free and still have the given epochs. Returns the claimed
-   * shards with their new epochs.
+   * Claims the shards that are free and still have the given epochs, and sets their `isMarked`.
+   * Returns the claimed shards with their new epochs.
    */
   claim(leaseId: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * Transfers shards from their owner to an active lease, and marks them. Returns the transferred
-   * shards with their new epochs.
+   * Transfers shards from their owner to an active lease, and sets their `isMarked`. Returns the
+   * transferred shards with their new epochs.
    */
   give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
-  /** Sets `isMarked` on the lease's shards. A hand-over from a format 1 node does not set it. */
+  /**
+   * Sets `isMarked` on the lease's shards, so that nodes of storage format 1 can no longer own
+   * them. Shards that such a node has handed over are not marked yet.
+   */
   mark(leaseId: LeaseId): Promise<void>;
   /**
    * Loads a record, or confirms that the caller holds the newest state. The statement is sent after

@@ -20,11 +20,17 @@ export interface LimitSwap {
 /** Both operations create the table if it is missing, and may reject with `StoreSetupError`. */
 export interface LimitSession {
   readLimit(name: string): Promise<LimitRow>;
-  /** Returns the row as it is afterwards. It has the new tag if it was replaced. */
+  /**
+   * Replaces the limit's row if it still has the tag `was`. Returns the row as it is afterwards,
+   * which has the new tag if it was replaced.
+   */
   swapLimit(swap: LimitSwap): Promise<LimitRow>;
 }
 
-/** Stands in for the operations in a session that a user has written for an earlier release. */
+/**
+ * Operations that reject with advice. They stand in for those of `limit()` in a custom store that
+ * was written for an earlier release.
+ */
 export function missingLimitSession(store: string): LimitSession {
   const problem = 'its sessions lack the operations of limit()';
   const hint = 'Forward readLimit and swapLimit, too. Steps with a limit wait until then.';

@@ -103,7 +103,7 @@ export interface SinceSearch extends Conditions {
   readonly limit: number;
 }
 
-/** A row of chartmesh_field within one field. */
+/** A row of `chartmesh_field` for a sort: the encoded sort value, and the entity's key. */
 export interface SortEntry {
   readonly value: string;
   readonly key: string;
@@ -116,9 +116,12 @@ export interface ValueSearch extends Conditions {
   readonly descending: boolean;
   /** Only rows that follow this one. */
   readonly after: SortEntry;
-  /** Only values below this one; if descending, only this value and those above. */
+  /**
+   * Where the scan ends: it returns only values below this one or, if descending, only this value
+   * and those above.
+   */
   readonly end: string;
-  /** Maximum number of rows. */
+  /** Maximum number of index rows to read. */
   readonly steps: number;
 }
 

@@ -1,6 +1,6 @@
 /**
  * A dry run that loads stored entities as a node does, but without a node. No timer fires, and no
- * effect runs because `act` is never called.
+ * effect runs, because `Execution.act` is never called.
  */
 import { createEmptyActor } from 'xstate';
 import type { IndexValueError } from '../../errors/durable.ts';
@@ -37,11 +37,14 @@ import type { Verdict } from './report.ts';
 
 /** The result of a dry run for one entity, with its next record under the current machine. */
 export interface DryRunResult extends Verdict {
-  /** Null if the entity is incompatible. */
+  /** The record to write, and the entity's generation id. Null if the entity is incompatible. */
   readonly next: { readonly written: Written; readonly life: string } | null;
 }
 
-/** Grants no permits, so a step that a migration starts waits for a node and uses no attempt. */
+/**
+ * Grants no permits to run steps. A step that a migration starts therefore stays queued until a
+ * node runs it, and uses none of its attempts here.
+ */
 const NO_PERMITS: PermitSource = {
   of: (_step, _name, clock) => new LocalPermits({ concurrency: 0 }, clock, false),
 };
@@ -114,7 +117,10 @@ export class DryRun {
     return { isOutdated, misfits, next };
   }
 
-  /** Appends to `incompatibilities`, even when it throws. */
+  /**
+   * Loads and migrates a record, and returns the record that would be written next. It appends the
+   * incompatibilities that it finds to `misfits`, even when it throws.
+   */
   #load(key: string, { record, version }: Envelope, misfits: Placed[]): DryRunResult['next'] {
     const kind = this.#kind;
     const fit = (stored: EntityRecord) => {
@@ -126,8 +132,9 @@ export class DryRun {
       );
       return fitted;
     };
-    // Always log transitions: a child that a migration starts may send to its parent, and the row
-    // may name a feed. Only nodes know their `secretNames`, so the history redacts every field.
+    // Always log transitions. A child that a migration starts may send to its parent, and the
+    // entity's row may name a feed that must get that transition. The history redacts every field,
+    // because only running nodes know their `secretNames`.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -139,7 +146,7 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Clear any refusal left by an earlier record that failed midway.
+    // Clear the error of a reference that an earlier record used before it failed.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, fit });
     try {
@@ -147,7 +154,8 @@ export class DryRun {
       const written = execution.record();
       const refusal = this.#references.takeRefusal();
       if (refusal) throw refusal;
-      // A request whose `replyTo` is no longer held gets the reply `undefined`.
+      // Detect pending requests that the migration has dropped. A request whose `replyTo` the
+      // machine no longer holds is answered with `undefined`.
       const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
       if (
         execution.carried.hasDropped ||

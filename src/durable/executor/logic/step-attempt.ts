@@ -33,11 +33,17 @@ export function stepName({ src, id }: AnyActorRef): string {
 /** The latest attempt of each step. A restored step has none until it is queued again. */
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
-/** A shorter wait for a permit cannot make an entity look stuck. */
+/**
+ * A wait for a permit sets `advancedAt` only from this length on. A shorter one cannot make an
+ * entity look stuck.
+ */
 const NOTABLE_WAIT_MS = 1_000;
 
 export class StepAttempt implements TicketHolder {
-  /** When the attempt left a long queue or last reported progress; null if it has done neither. */
+  /**
+   * When the attempt last made progress: it got its permit after a long wait, or called `report`.
+   * Null if it has done neither.
+   */
   advancedAt: number | null = null;
   readonly #place: Pick<Ticket, 'group' | 'queuedAt'>;
   #ticket: Ticket | null = null;
@@ -93,7 +99,10 @@ export class StepAttempt implements TicketHolder {
     return JSON.stringify(this.#host.pathOf(this.#scope.self));
   }
 
-  /** Removes and returns the ticket, which the caller then has to release. */
+  /**
+   * Removes and returns the attempt's ticket (its place in the queue, or its permit). The caller
+   * then has to release it.
+   */
   takeTicket(): Ticket | null {
     const ticket = this.#ticket;
     this.#ticket = null;

@@ -33,7 +33,10 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     return attempt;
   };
 
-  /** An attempt that was interrupted keeps its `queuedAt`, and so its place in the queue. */
+  /**
+   * Queues an attempt of the step. One that was interrupted keeps its `queuedAt`, and so its place
+   * in the queue.
+   */
   const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
     const now = Math.floor(hostOf(scope).clock.wallNow());
     const { hasAdvanced: _, queuedAt = now, ...kept } = step;
@@ -59,7 +62,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
-      // `queue` gets the same error, and ends the step with it.
+      // Let the step resume. `queue` then gets the same error, and ends the step with it.
       return false;
     }
   };
@@ -100,7 +103,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   const fail = (state: CodeState, scope: AnyActorScope, error: unknown): CodeState => {
     attempts.get(scope.self)?.closeOnceStored();
     const host = hostOf(scope);
-    // A retry goes to the end of the queue.
+    // Drop `queuedAt`, so that the retry goes to the end of the queue.
     const { queuedAt: _, ...step } = withReport(state, scope);
     const counted = countOf(step);
     const retryAt = isLastError(rules, counted, error)

@@ -52,7 +52,7 @@ export function started(part: 'actors' | 'delays', stages: readonly Stage[]): re
   );
 }
 
-/** The current names of the delays that the stages reschedule. */
+/** The current names of the delays that the migrations list under `reschedule`. */
 export function rescheduled(stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
     (names.reschedule ?? []).flatMap((name) => renamed('delays', name, stages.slice(at + 1)) ?? []),

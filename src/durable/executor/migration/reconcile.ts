@@ -304,7 +304,8 @@ class Reconciler {
 
   /** Restarts the delay if a migration says so, and otherwise reports a changed `cron` pattern. */
   #reschedule({ path, inside, stages }: FittedActor, after: After, due: number): boolean {
-    // This clock may be behind that of the node which wrote the record.
+    // Never go back before the times in the record: this clock may be behind that of the node which
+    // wrote it.
     const now = Math.max(this.#now ?? 0, this.#record.at, this.#record.firedAt ?? 0);
     // A delay that is due keeps its deadline, so that no run is lost.
     if (due > now && rescheduled(stages).includes(after.name)) {

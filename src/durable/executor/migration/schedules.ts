@@ -6,12 +6,16 @@ import { own } from './migrations.ts';
 import { pathString } from './reconcile-states.ts';
 import type { After } from './reconcile-work.ts';
 
-/** A deadline misses its match by the time between two clock reads. Matches are a minute apart. */
+/**
+ * How far a stored deadline may differ from a match of its `cron` pattern. It is off by the time
+ * between two clock reads, whereas matches are at least a minute apart.
+ */
 const TOLERANCE_MS = 30_000;
 
 /**
- * Compares a pending deadline with the next match of its `cron` after `now`. An unchanged pattern
- * has no match between the start of its delay and the deadline, so the record needs no pattern.
+ * Detects a changed `cron` pattern, by comparing a pending deadline with the pattern's next match
+ * after `now`. With an unchanged pattern, the deadline is that next match. So the record need not
+ * store the pattern.
  */
 export function changedSchedule(
   { name, node }: After,
@@ -43,7 +47,7 @@ export const NOT_KEPT_AWAKE: Placed = {
   remedy: 'forget the entity, or put its key back into keepAwake',
 };
 
-/** The warning of a node for either incompatibility. */
+/** The warning that a node reports for a schedule that has changed or was removed. */
 export function scheduleWarning({ ofOne, remedy }: Placed): ScheduleChangedError {
   return new ScheduleChangedError(ofOne, remedy);
 }

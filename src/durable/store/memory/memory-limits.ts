@@ -1,6 +1,6 @@
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 
-/** The table chartmesh_limit. */
+/** The in-memory equivalent of the table `chartmesh_limit`, with one row for each `limit()`. */
 export class MemoryLimits {
   readonly #rows = new Map<string, Pick<LimitSwap, 'tag' | 'body'>>();
 

@@ -1,4 +1,7 @@
-/** The table chartmesh_limit, which is created on first use. */
+/**
+ * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. It is created
+ * on first use.
+ */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import type { LimitRow, LimitSession, LimitSwap } from '../limit-session.ts';
 import { bytesIn, numberIn } from './columns.ts';
@@ -15,7 +18,10 @@ const ROW = `tag, encode(body, 'base64'), floor(extract(epoch from clock_timesta
 const READ = `
 select ${ROW} from (select) one left join chartmesh_limit on cluster = $1 and name = $2`;
 
-/** A swap that loses also updates the row, because only then does it return the newest version. */
+/**
+ * The compare-and-swap of a limit's row. It updates the row even if the tag differs, with the old
+ * values, because only then does it return the row's newest version.
+ */
 const SWAP = `
 insert into chartmesh_limit as l (cluster, name, tag, body)
 values ($1, $2, $4::bigint, decode($5, 'base64'))

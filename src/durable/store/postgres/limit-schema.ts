@@ -1,4 +1,7 @@
-/** `sql/postgres-limits.sql` is a copy for operators; a test keeps the two equal. */
+/**
+ * The setup script for `limit()`. `sql/postgres-limits.sql` is a copy for operators; a test keeps
+ * the two equal.
+ */
 export const LIMIT_SCHEMA = `\
 -- The table of limit() in chartmesh. A node runs this file on first use when its role may. Otherwise
 -- run it as the owner of the tables, after postgres.sql and with the same \`search_path\`. The table

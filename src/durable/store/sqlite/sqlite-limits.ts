@@ -1,4 +1,7 @@
-/** The table chartmesh_limit, which is created on first use. */
+/**
+ * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. It is created
+ * on first use.
+ */
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { Connection } from './connection.ts';
 import { hasTable } from './schema.ts';

@@ -1,28 +1,31 @@
 /** A process dies in an inline action, and another release runs what it has left. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { releaseFolder } from '../../campaigns/support/release.mjs';
 import { ROOT } from '../package/packed.ts';
+import { freePort } from '../support/free-port.ts';
+import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
 import { describeRelease } from './release.ts';
 
 /** A reply to a plain actor is a pending action, too, and its source code is the release's. */
 const PROGRAM = `
   import { Cluster, reply } from 'chartmesh';
-  import { entities, sqliteStore } from 'chartmesh/durable';
+  import { entities, postgresStore } from 'chartmesh/durable';
+  import pg from 'pg';
   import { createMachine, fromTransition, createActor } from 'xstate';
-  const [file, mode] = process.argv.slice(1);
+  const [options, port, mode] = process.argv.slice(1);
   const charge = () => {
     console.log('charge');
     if (mode === 'crash') process.exit();
   };
   const machine = createMachine({
-    on: { pay: { actions: [() => charge(), reply(() => ({ type: 'paid' }))] }, look: { actions: reply(() => 'fits') } },
+    on: {
+      pay: { actions: [() => charge(), reply(() => ({ type: 'paid' }))] },
+      look: { actions: reply(() => 'fits') },
+    },
   });
-  const store = sqliteStore(file);
-  await Cluster.start({ store, host: '127.0.0.1' });
+  const store = postgresStore(new pg.Pool({ ...JSON.parse(options), allowExitOnIdle: true }));
+  await Cluster.start({ nodeName: 'shop', host: '127.0.0.1', port: Number(port) });
   const order = entities(Cluster, { name: 'orders', machine, store }).get('o-1');
   const replyTo = Cluster.actors.expose(createActor(fromTransition(() => null, null)).start());
   if (mode === 'crash') order.send({ type: 'pay', replyTo });
@@ -32,10 +35,11 @@ const PROGRAM = `
   }`;
 
 async function expectToContinue(before: string, after: string): Promise<void> {
-  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-actions-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const server = await PostgresServer.start();
+  onTestFinished(() => server.stop());
+  const [options, port] = [JSON.stringify(server.options), await freePort()];
   const run = async (cwd: string, mode: string) => {
-    const args = ['--input-type=module', '-e', PROGRAM, join(folder, 'orders.db'), mode];
+    const args = ['--input-type=module', '-e', PROGRAM, options, `${port}`, mode];
     const program = new Program(args, { cwd });
     onTestFinished(() => program.dispose());
     expect(await program.exit(), program.log).toBe(0);
@@ -45,15 +49,17 @@ async function expectToContinue(before: string, after: string): Promise<void> {
   expect(await run(after, 'continue')).toEqual(['charge', 'fits']);
 }
 
-describeRelease('1e0283a1', 'pending inline actions and the release', () => {
-  test('run after an upgrade', () => expectToContinue(releaseFolder('1e0283a1'), ROOT));
-  test('run after a rollback', { tags: 'full' }, () =>
-    expectToContinue(ROOT, releaseFolder('1e0283a1')),
-  );
-});
+describePostgres('pending inline actions', () => {
+  describeRelease('1e0283a1', 'and the release', () => {
+    test('run after an upgrade', () => expectToContinue(releaseFolder('1e0283a1'), ROOT));
+    test('run after a rollback', { tags: 'full' }, () =>
+      expectToContinue(ROOT, releaseFolder('1e0283a1')),
+    );
+  });
 
-describeRelease('66eb89d5', 'pending inline actions and the release', () => {
-  test('run after an upgrade', { tags: 'full' }, () =>
-    expectToContinue(releaseFolder('66eb89d5'), ROOT),
-  );
+  describeRelease('66eb89d5', 'and the release', () => {
+    test('run after an upgrade', { tags: 'full' }, () =>
+      expectToContinue(releaseFolder('66eb89d5'), ROOT),
+    );
+  });
 });

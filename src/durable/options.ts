@@ -163,7 +163,7 @@ export function serveOptionsIn(options: unknown, isOfKind: boolean): ServeOption
   return { store: store as EntityStore, ifServed };
 }
 
-/** @throws InvalidEntityOptionError */
+/** Validates the options of `entities(cluster, { name, ... })`. @throws InvalidEntityOptionError */
 export function checkEntityOptions(options: EntityOptions, isGuest: boolean): void {
   if (isFunction(fieldsOf(options).provide) && 'name' in options) {
     throw wrong(
@@ -180,7 +180,7 @@ export function checkEntityOptions(options: EntityOptions, isGuest: boolean): vo
   }
 }
 
-/** @throws InvalidEntityOptionError */
+/** Validates the options of `defineKind`. @throws InvalidEntityOptionError */
 export function checkKindOptions(
   options: EntityOptions & {
     readonly feeds?: readonly string[] | undefined;

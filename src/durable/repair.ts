@@ -24,7 +24,10 @@ export interface RepairOptions extends AskOptions {
    * accepts an input as the plan shows it.
    */
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
-  /** The invocations and actions that get a new idempotency key, by their names in the plan. */
+  /**
+   * The invocations and actions that get a new idempotency key, by their names in the repair's
+   * plan.
+   */
   readonly newKeys?: readonly string[] | undefined;
   /** Who makes the repair. It is recorded in the entity's history. */
   readonly by?: string | undefined;
@@ -55,7 +58,11 @@ const RULES: Readonly<Record<string, Rule>> = {
   confirm: [(value) => typeof value === 'function', 'a function'],
 };
 
-/** @throws RepairError, EntityError, InvalidEntityOptionError */
+/**
+ * Fetches the plan of a repair from the entity's owner, checks it, and applies it.
+ *
+ * @throws RepairError, EntityError, InvalidEntityOptionError
+ */
 export async function repair(
   router: Router,
   kind: string,

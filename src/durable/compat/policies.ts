@@ -11,7 +11,10 @@ export interface Policies {
    *   event creates it if the machine finishes as it starts.
    */
   readonly firstEvent: 'needs_transition' | 'always_creates';
-  /** An ask to a finished entity fails as `finished`, or resolves to the entity's output. */
+  /**
+   * What an ask to a finished entity gets: a failure with the reason `finished`, or the entity's
+   * output.
+   */
   readonly finishedEntity: 'refuses_asks' | 'answers_with_output';
   /**
    * What happens to an event's `replyTo` when the machine stores the whole event in a context, an

@@ -40,7 +40,8 @@ export class AwakeSlots {
   }
 
   /**
-   * Returns null if the entity gets a slot at once, or else a promise that resolves when it does.
+   * Requests a `maxAwake` slot. Returns null if the entity gets one at once, or else a promise that
+   * resolves when it does.
    */
   enter(entity: Entity): Promise<void> | null {
     for (const idle of this.#idle) {

@@ -3,7 +3,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { onceId } from '../record/request-id.ts';
 import { keyFault } from '../store/storable.ts';
 
-/** @throws InvalidEntityOptionError */
+/** Validates an entity key, and returns it. @throws InvalidEntityOptionError */
 export function checkKey(key: unknown): string {
   return checked('a key', key);
 }
@@ -13,7 +13,7 @@ export function idOfOnce(once: string): string {
   return onceId(checked('once', once));
 }
 
-/** @throws InvalidEntityOptionError */
+/** Validates the option `by`, and returns it. @throws InvalidEntityOptionError */
 export function checkBy(by: string | undefined): string | undefined {
   return by === undefined ? undefined : checked('by', by);
 }

@@ -116,7 +116,10 @@ export class Dispatcher {
     return refusal ? { type: 'refused', refusal, work } : { type: 'taken', work };
   }
 
-  /** Handles a reply from another entity or an actor, to an `askEntity` or a delegated request. */
+  /**
+   * Handles a reply from another entity or an actor: to an `askEntity`, or to a request whose
+   * `replyTo` this entity had passed on.
+   */
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
     if (ask) this.execution?.close(ask, reply);

@@ -392,7 +392,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   /** Drops the entities whose final write before a hand-over has timed out. */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
-    // That write may have succeeded without the watchers being notified, so they must read again.
+    // Make the shard's watchers read again, since that write may have succeeded without notifying
+    // them.
     this.watchers.lost(kind, shard);
   }
 

@@ -268,8 +268,8 @@ export class Entity {
       this.#record.retriesFailures = this.#execution?.hasOpenAttempts === true;
       try {
         const pending = this.#runState();
-        // Never await a synchronous result: a request could arrive just before the entity goes
-        // idle.
+        // Do not await a synchronous result. That would yield, and a request that arrived just
+        // before the entity goes idle would be missed.
         result = typeof pending === 'string' ? pending : await pending;
       } catch (error) {
         result = this.#fail(error);

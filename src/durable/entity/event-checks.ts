@@ -11,7 +11,7 @@ import { isInternalEvent } from '../../xstate/logic.ts';
 
 export class InvalidEventError extends TypeError {}
 
-/** @throws TypeError */
+/** Checks that the value is an event object, and not one of XState's own. @throws TypeError */
 export function checkEvent(event: unknown): asserts event is EventObject {
   const type: unknown = typeof event === 'object' && event !== null && Reflect.get(event, 'type');
   if (typeof type !== 'string') throw new TypeError('an entity takes events: objects with a type');
@@ -21,8 +21,8 @@ export function checkEvent(event: unknown): asserts event is EventObject {
 }
 
 /**
- * Validates the event, and returns the schema's output. The `replyTo` of a delegated request
- * bypasses the schema, like that of an `ask`.
+ * Validates the event, and returns the schema's output. A `replyTo` that another actor has passed
+ * on bypasses the schema, like that of an `ask`.
  *
  * @throws InvalidEventError
  */

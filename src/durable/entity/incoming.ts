@@ -43,7 +43,7 @@ export interface Incoming {
   /** Returns the trace span in which the event runs, if any. Called at most once. */
   trace(): Work | undefined;
   /**
-   * Opens the request in the execution, and returns the event for the machine.
+   * Registers the request as pending in the running machine, and returns the event to send to it.
    *
    * @throws InvalidEventError
    */
@@ -181,12 +181,12 @@ function messageOf(event: EventObject, from: string | null, form: RecordForm): A
   return { from, event: form.writeEvent(event, (request) => request), back: null };
 }
 
-/** @throws InvalidEventError */
+/** Validates the event with the kind's schema, if it has one. @throws InvalidEventError */
 function validated(event: EventObject, { schema }: EntityKind): EventObject {
   return schema === null ? event : passSchema(schema, event);
 }
 
-/** @throws NotStorableError */
+/** Hashes the input of a `create`, to recognise a repeated call. @throws NotStorableError */
 export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): string {
   return eventHash({ input }, form.outside);
 }

@@ -31,7 +31,9 @@ export interface EntityKind {
   readonly onceForMs: number;
   /** How long a stop may take to hand the entities over. */
   readonly handOverMs: number;
-  /** The most entities that are loaded at once on this node. Others wait for a slot. */
+  /**
+   * The maximum number of entities that are loaded at once on this node. Others wait for a slot.
+   */
   readonly maxAwake: number;
   /** The keys of the entities that start by themselves and are never unloaded (singletons). */
   readonly keepAwake: ReadonlySet<string>;

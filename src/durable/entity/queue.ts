@@ -73,7 +73,7 @@ export type Request =
   | { readonly type: 'row'; readonly row: InboxRow }
   /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
-  /** An ordinary actor's reply to a request that the entity had delegated to it. */
+  /** An ordinary actor's reply to a request whose `replyTo` the entity had passed on to it. */
   | { readonly type: 'answer'; readonly id: string; readonly reply: Reply };
 
 /** The caller that waits for the outcome of a request. */
@@ -118,7 +118,10 @@ export class Entry {
   hasWaited = false;
   /** True once the entity has started to carry out this `retry`. */
   hasBegun = false;
-  /** The execution in which this `retry` has reset the steps' attempts; null if it has not. */
+  /**
+   * The running machine in which this `retry` has given the steps their attempts back; null if it
+   * has not done so.
+   */
   resetIn: Execution | null = null;
   isNotified = false;
 
@@ -306,7 +309,7 @@ export class Queue {
   outdate(): void {
     for (const entry of this.#entries) {
       entry.refusal = null;
-      // A repair is valid only for the record that it was planned for.
+      // Start a repair over, because it is valid only for the record that it was planned for.
       if (repairOf(entry)) entry.hasBegun = false;
     }
     this.#entries = [...this.#takeOpen(), ...this.#entries];

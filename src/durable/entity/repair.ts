@@ -183,7 +183,8 @@ function compared(
         between(`${path}.${name}`, from[name], to[name], [...names, name]),
       );
     }
-    // Compare arrays item by item: the difference may be redacted, or beyond the displayed items.
+    // Compare arrays item by item. If they were shown whole, the difference could be redacted, or
+    // lie beyond the displayed items.
     if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
       return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], names));
     }

@@ -9,7 +9,10 @@ import type { EventRequest } from './queue.ts';
 import { refusedCalls } from './refusals.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
-/** An outcome, or the id of the open request whose reply will be the outcome. */
+/**
+ * What a caller gets after the write: an outcome, or the id of a request that still waits for the
+ * machine's reply.
+ */
 export type Verdict = Outcome | string;
 
 export function settleCall(

@@ -64,7 +64,8 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
-  // An `askEntity` would mistake the output of a finished entity for the reply to its event.
+  // Never give the output of a finished entity to an `askEntity`, which would mistake it for the
+  // reply to its event.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&

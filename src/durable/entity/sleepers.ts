@@ -53,7 +53,9 @@ export class Sleeper implements TicketHolder {
     this.#host.wake(this.#kind, this.#key);
   }
 
-  /** Removes and returns the ticket of the step at this path. */
+  /**
+   * Removes and returns the ticket (the place in the queue for permits) of the step at this path.
+   */
   claim(path: string): Ticket | undefined {
     const found = this.#tickets.find((each) => each.path === path);
     this.#tickets = this.#tickets.filter((each) => each !== found);

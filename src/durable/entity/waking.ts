@@ -32,7 +32,10 @@ export class Waking {
   readonly #awake: (key: string) => Entity | undefined;
   /** The queued keys in arrival order, each with whether the inbox has rows for it. */
   readonly #waiting = new Map<string, boolean>();
-  /** The entities that hold a slot, each with the time at which it was woken, oldest first. */
+  /**
+   * The woken entities that count against `MAX_ACTIVE`, each with the time at which it was woken,
+   * oldest first.
+   */
   readonly #woken = new Map<Entity, number>();
   readonly #alarm: Alarm;
   #whenRoom: (() => void)[] = [];
@@ -72,7 +75,9 @@ export class Waking {
     return new Promise((resolve) => this.#whenRoom.push(resolve));
   }
 
-  /** Frees the slot of an entity that has done its work or has been unloaded. */
+  /**
+   * Stops counting an entity against `MAX_ACTIVE`, because it has done its work or was unloaded.
+   */
   done(entity: Entity): void {
     if (this.#woken.delete(entity)) this.#wakeNext();
   }
@@ -84,7 +89,7 @@ export class Waking {
   }
 
   #wakeNext(): void {
-    // Guard against reentry: waking an entity may passivate another, which calls `done`.
+    // Guard against reentry: waking an entity may unload another, which calls `done`.
     if (this.#isWaking) return;
     this.#isWaking = true;
     for (const [key, hasRows] of this.#waiting) {

@@ -84,7 +84,7 @@ export class Delays {
   #insert(delay: Waiting): void {
     // Delays with the same deadline fire in the order in which they were scheduled.
     const place = this.#list.findLastIndex(({ at }) => at <= delay.at) + 1;
-    // XState allows numeric ids, and compares ids as strings.
+    // Convert the id to a string. XState allows numeric ids, and compares them as strings.
     const id = delay.id === undefined ? undefined : String(delay.id);
     this.#list.splice(place, 0, id === delay.id ? delay : { ...delay, id });
     if (place === 0) this.#arm();

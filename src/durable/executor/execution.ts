@@ -130,14 +130,14 @@ export class Execution implements ActorsOwner, AnswerHost {
    * cannot be stored; the execution must then be discarded.
    */
   spoiled: Refusal | null = null;
-  /** Something has changed since the last record. */
+  /** True if the machine's state or its effects have changed since the last record was written. */
   isDirty = false;
   /**
    * True if effects have run that the last record still lists as pending. Another write must then
    * record that they are done.
    */
   isUnsettled = false;
-  /** A record of this execution has been stored, and its effects have started. */
+  /** True once a record of this execution has been stored, and its effects have started. */
   hasActed = false;
   /** The record that this execution was restored from has actions that have not run yet. */
   hasInheritedActions = false;
@@ -606,7 +606,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (ask?.back && !isPersistent(ask.id)) this.asks.drop(ask.id);
     else if (ask) ask.isLent = true;
     const back = this.#addressOf(question);
-    // An answered request loses its return address, since nobody waits for a second reply.
+    // If the request already has its reply, drop the return address, since nobody waits for a
+    // second one.
     return { ...question, id: idOf(back), back: this.carried.isAnswered(question) ? null : back };
   }
 

@@ -253,7 +253,7 @@ export class RecordForm {
     return this.#codec.write(event, RECORD_LIMITS);
   }
 
-  /** @throws MalformedError */
+  /** Decodes the event of a message. @throws MalformedError */
   readEvent(bytes: Uint8Array, places = NO_PLACES): unknown {
     this.#beginRead(places);
     return this.#codec.read(bytes);

@@ -121,7 +121,8 @@ function firstParts(container: object, count: number): object {
   if (Array.isArray(container)) return container.slice(0, count);
   if (isSet(container)) return new Set([...container].slice(0, count));
   if (isMap(container)) return new Map([...container].slice(0, count));
-  // Skip the live fields of snapshots, which `onSnapshot` events contain whole.
+  // Skip the fields of an XState snapshot that refer to live objects. `onSnapshot` events contain
+  // whole snapshots.
   const skipped = ['__proto__', ...liveFieldsOf(container)];
   const fields = Object.entries(container).filter(
     ([key, each]) => !skipped.includes(key) && typeof each !== 'function',

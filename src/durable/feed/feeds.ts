@@ -36,7 +36,7 @@ export class Feeds {
   /** One entry for each store from which the node currently serves kinds. */
   readonly stores = new Set<StoreFeeds>();
 
-  /** @throws InvalidEntityOptionError */
+  /** Registers the handler of a feed, and starts consuming it. @throws InvalidEntityOptionError */
   add(
     kind: EntityKind,
     name: string,
@@ -87,7 +87,11 @@ export class Feeds {
   }
 }
 
-/** @throws InvalidEntityOptionError */
+/**
+ * Validates the options of `feed()`, and returns the handler's timeout.
+ *
+ * @throws InvalidEntityOptionError
+ */
 function timeoutIn(options: unknown): number {
   const { timeoutMs = FEEDS.handlerMs, ...others } = fieldsOf(options);
   const isKnown = typeof options === 'object' && Object.keys(others).length === 0;

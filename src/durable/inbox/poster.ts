@@ -191,7 +191,11 @@ export class Poster {
     return closed.length === 0 ? null : Promise.allSettled(closed);
   }
 
-  /** @throws EntityError, NotSerializableError */
+  /**
+   * Validates the event, and encodes it as the body of an inbox row.
+   *
+   * @throws EntityError, NotSerializableError
+   */
   #bodyOf(type: 'event' | 'create', entity: string, event: unknown, from: string | null) {
     const { node, ports } = this.#life;
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));

@@ -13,7 +13,7 @@ export class LocalPermits extends Permits {
   readonly #rules: LimitOptions;
   readonly #clock: PermitClock;
   readonly #running = new Set<Ticket>();
-  /** The number of running tickets by group. It is only kept for `perGroup`. */
+  /** The number of permits that each group holds. It is kept only if `perGroup` is set. */
   readonly #groups = new Map<string, number>();
   /**
    * For each recent start: when it stops counting against the rate. The times are in ascending
@@ -57,7 +57,8 @@ export class LocalPermits extends Permits {
   }
 
   #admit(): void {
-    // `granted` may release at once. The flag keeps a long queue from overflowing the stack.
+    // A `granted` callback may release its permit at once, and so call this again. The flag
+    // prevents that recursion, which would overflow the stack on a long queue.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

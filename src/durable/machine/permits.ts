@@ -4,7 +4,9 @@ import type { Timers } from './attempts.ts';
 import { type Queued, TicketQueue } from './ticket-queue.ts';
 
 export interface TicketHolder {
-  /** Called when a queued ticket gets its permit, and not if `enter` granted it at once. */
+  /**
+   * Called when a queued attempt gets its permit. It is not called if `enter` granted it at once.
+   */
   granted(): void;
   /** Called now and then while the holder has its permit and others wait. */
   checkOverdue?(): void;
@@ -51,12 +53,12 @@ export abstract class Permits {
     this.#timers = timers;
   }
 
-  /** The number of tickets that wait. */
+  /** The number of attempts that wait for a permit. */
   get queued(): number {
     return this.queue.size;
   }
 
-  /** Returns true if the permit is granted at once. Otherwise the ticket is queued. */
+  /** Requests a permit. Returns true if it is granted at once; otherwise the ticket is queued. */
   abstract enter(ticket: Ticket): boolean;
 
   /**

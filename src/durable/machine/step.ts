@@ -43,7 +43,10 @@ export interface StepOptions<TInput = unknown> {
   readonly concurrency?: number | undefined;
   /** A `limit()` for the whole cluster, in place of `concurrency`. Several steps may share it. */
   readonly limit?: Limit | undefined;
-  /** Computes a group, such as a tenant. Groups that wait for permits are served in turn. */
+  /**
+   * Computes the step's group from its input, such as a tenant. Groups that wait for permits are
+   * served in turn.
+   */
   readonly group?: ((args: { readonly input: TInput }) => string) | undefined;
 }
 

@@ -49,7 +49,9 @@ export function evenOut(
   return targets.map((target) => target ?? open[next++] ?? 0);
 }
 
-/** Uses up one of the owner's slots and returns the owner; null if it has no slot left. */
+/**
+ * Counts one shard against the owner's quota, and returns the owner. Null if its quota is used up.
+ */
 function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId | null {
   const slots = owner === null ? 0 : (freeSlots.get(owner) ?? 0);
   if (owner === null || slots === 0) return null;

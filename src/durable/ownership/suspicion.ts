@@ -57,7 +57,8 @@ export class Suspicion {
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
-    // After a gap in its own renewals, this node may have noticed the lost session too late.
+    // Do nothing if this node's own renewals had a gap. It may then have noticed the lost session
+    // too late, after the holder's rapid renewals had ended.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });

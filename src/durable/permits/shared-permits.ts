@@ -1,6 +1,7 @@
 /**
- * The permits of one `limit()` on this node. Tickets wait in the node's own queue, and the ledger
- * in the store decides how many may start. While nothing waits or runs, no statement is sent.
+ * The permits of one `limit()` on this node. Attempts wait in the node's own queue, and the limit's
+ * shared row in the store (the ledger) decides how many may start. While nothing waits or runs, no
+ * statement is sent.
  */
 import { StoreError } from '../../errors/stores.ts';
 import { PERMITS } from '../../limits.ts';
@@ -167,7 +168,10 @@ export class SharedPermits extends Permits {
     this.#syncing = null;
   }
 
-  /** Reports to the ledger, and takes the permits whose turn has come. */
+  /**
+   * Writes what this node holds and wants to the shared ledger, and takes the permits that it
+   * grants.
+   */
   async #sync(): Promise<void> {
     const { clock, notify } = this.#host;
     const mustRead = this.#mustRead;
@@ -209,7 +213,7 @@ export class SharedPermits extends Permits {
 
   #grant(groups: readonly string[]): void {
     for (const group of groups) {
-      // If the ticket was cancelled during the write, the next report returns its permit.
+      // If the waiting attempt was cancelled during the write, the next write returns its permit.
       const ticket = this.queue.take(group);
       if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
       ticket?.holder.granted();

@@ -81,7 +81,7 @@ export async function takeDeadLetters(
   return { count: taken.keys.length, lastId: taken.lastId };
 }
 
-/** @throws InvalidEntityOptionError */
+/** Validates the page size for dead letters, and returns it. @throws InvalidEntityOptionError */
 export function checkLimit(limit: unknown): number {
   const most = DURABLE.maxLetters;
   if (Number.isInteger(limit) && Number(limit) >= 1 && Number(limit) <= most) return Number(limit);

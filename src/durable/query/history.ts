@@ -12,7 +12,11 @@ import type { HistoryQuery, StoreSession } from '../store/entity-store.ts';
 
 type CheckedPage = Pick<HistoryQuery, 'after' | 'limit' | 'descending'>;
 
-/** @throws InvalidEntityOptionError */
+/**
+ * Validates the argument of `history()`, and fills in its defaults.
+ *
+ * @throws InvalidEntityOptionError
+ */
 export function checkHistoryPage(page: unknown = {}): CheckedPage {
   if (typeof page !== 'object' || page === null || Array.isArray(page)) {
     throw new InvalidEntityOptionError(`history() takes { after, limit }, got ${preview(page)}`);

@@ -45,7 +45,11 @@ interface Loaded {
   readonly columns: RecordColumns;
 }
 
-/** @throws EntityError, InvalidEntityOptionError, StoreError */
+/**
+ * Runs `list`, and returns as much of the page as fits in one message.
+ *
+ * @throws EntityError, InvalidEntityOptionError, StoreError
+ */
 export async function listEntities(host: ListHost, args: unknown): Promise<PagePart> {
   const filter = checkFilter('list', args);
   const selection = selectionOf(host.kind, filter);
@@ -59,7 +63,11 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
   });
 }
 
-/** @throws EntityError, InvalidEntityOptionError, StoreError */
+/**
+ * Runs `count`: the number of stored entities that match the filter.
+ *
+ * @throws EntityError, InvalidEntityOptionError, StoreError
+ */
 export async function countEntities(host: ListHost, args: unknown): Promise<number> {
   const selection = selectionOf(host.kind, checkFilter('count', args));
   return Listing.run(host, selection, (listing) => listing.count());

@@ -32,7 +32,7 @@ export interface RowPage {
   readonly last: FoundRow | null;
 }
 
-/** @throws StoreError */
+/** Lists a page of matching entities, those longest in their state first. @throws StoreError */
 export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter): Promise<RowPage> {
   const { store, clock } = host;
   const { olderThanMs, isHalted, text, after, limit } = filter;
@@ -123,7 +123,7 @@ function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Check `value` too, because `stored` has only a prefix of a very long state.
+    // Check `value` too, because the list `stored` has only the beginning of a very long state.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

@@ -32,7 +32,11 @@ export interface Order {
   compare(a: string, b: string): number;
 }
 
-/** @throws InvalidEntityOptionError */
+/**
+ * The order that the filter requests: one of the kind's sorts, or by key.
+ *
+ * @throws InvalidEntityOptionError
+ */
 export function orderOf(kind: EntityKind, filter: CheckedFilter): Order {
   const sort = filter.sort === null ? undefined : kind.sorts.get(filter.sort);
   return sort ? sortOrder(sort, filter) : keyOrder(filter.descending);

@@ -140,7 +140,8 @@ export class Selection {
 
   #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
-    // A node of another version may have started writing since the signatures were read.
+    // Check the version again: a node of another version may have written records since the query
+    // began.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
     const position = positionOf(this.#kind, state, version);

@@ -144,7 +144,9 @@ export interface OldMessage {
   readonly key: string;
   readonly to: unknown;
   readonly event: EventObject;
-  /** The id of the request that this entity has delegated to the receiver; null if none. */
+  /**
+   * The id of the request whose `replyTo` this entity has passed on to the receiver; null if none.
+   */
   readonly question: string | null;
 }
 
@@ -194,7 +196,10 @@ export interface StoredAsk {
   readonly answer: Uint8Array | null;
   /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
-  /** True if `replyTo` was delegated to another entity or an ordinary actor, which may reply. */
+  /**
+   * True if the request's `replyTo` was passed on to another entity or an ordinary actor, which may
+   * reply.
+   */
   readonly isLent: boolean;
   readonly back: ReturnAddress | null;
 }

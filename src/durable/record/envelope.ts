@@ -54,7 +54,11 @@ export class EnvelopeCodec {
     return this.#codec.write(parts);
   }
 
-  /** @throws UnreadableRecordError */
+  /**
+   * Decodes the stored bytes of an entity, of any supported format.
+   *
+   * @throws UnreadableRecordError
+   */
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];

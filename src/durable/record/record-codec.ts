@@ -37,7 +37,7 @@ export class RecordCodec {
     this.#reader = new Reader(foreign, () => 0);
   }
 
-  /** @throws NotStorableError */
+  /** Encodes a value into a buffer of its own. @throws NotStorableError */
   write(value: unknown, limits?: SizeLimits): Uint8Array {
     return this.#withWriter((writer) => {
       this.#put(writer, value, limits);

@@ -80,7 +80,7 @@ const codec = new RecordCodec({
   fromParts: ([id, kind, key]) => (kind === undefined ? { id } : { id, kind, key }),
 });
 
-/** @throws NotStorableError */
+/** Encodes a transition's event and emitted events, within `maxBytes`. @throws NotStorableError */
 export function writeFacts({ event, emitted, omitted }: Facts, maxBytes: number): Uint8Array {
   const parts = omitted === undefined ? [event, emitted] : [event, emitted, omitted];
   return codec.write(parts, { maxBytes, maxValues: maxBytes });

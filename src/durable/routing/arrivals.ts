@@ -23,7 +23,9 @@ export interface Turn {
  * unprocessed, the rest of the turn is rejected. The caller then resends them in a new turn.
  */
 export class Arrivals {
-  /** The current turn of each channel, with the index of the request that is expected next. */
+  /**
+   * For each channel: its current series of requests (turn), and the index that is expected next.
+   */
   readonly #turns = new LRUCache<string, Turn>({
     max: MAX_CHANNELS,
     dispose: (known, id) => {
@@ -31,8 +33,8 @@ export class Arrivals {
     },
   });
   /**
-   * Turns that were evicted from `#turns` while they had pending requests. If they were dropped,
-   * the caller would hold new requests back until all pending ones had a reply.
+   * The entries that were evicted from `#turns` while their channels had pending requests. If they
+   * were dropped, the caller would hold new requests back until all pending ones had a reply.
    */
   readonly #busy = new Map<string, Turn>();
 

@@ -145,7 +145,8 @@ class Follower {
         this.#admit(joiners);
       } catch (error) {
         if (signal.aborted) continue;
-        // Nobody serves the entity for the moment, or this node does not run.
+        // Retry after a pause if no node serves the entity for the moment, or this node is not
+        // running.
         if (isRetryable(error)) await pause(this.#clock, RETRY_MS);
         else this.#fail(error);
       }
@@ -189,7 +190,7 @@ class Follower {
     const last = this.#last;
     this.#last = shown;
     const isNew = last === null || isOtherGeneration(shown, last) || !isSameState(shown, last);
-    // A new record may differ only in marking effects as done, which watchers do not see.
+    // Skip a record that differs only in marking effects as done, which watchers do not see.
     if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
     if (shown.state !== undefined || last?.state !== undefined) this.#emit([...this.#sinks], isNew);
   }

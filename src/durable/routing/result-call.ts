@@ -118,7 +118,7 @@ export class ResultCall {
 
   #isSameGeneration(life: unknown): boolean {
     this.#hasOwnerAnswered = true;
-    // A node of format 1 reports null as the generation.
+    // An owner of storage format 1 reports no generation id, so null matches any.
     this.#generation ??= life ?? null;
     return life === null || life === this.#generation;
   }

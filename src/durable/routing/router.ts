@@ -441,7 +441,11 @@ export class Router implements EntityRouter {
     );
   }
 
-  /** @throws InvalidEntityOptionError */
+  /**
+   * The request id for an idempotency key, or a new id without one.
+   *
+   * @throws InvalidEntityOptionError
+   */
   #idOf(once: string | undefined): string {
     return once === undefined ? this.#nextId() : idOfOnce(once);
   }

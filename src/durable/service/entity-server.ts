@@ -272,7 +272,11 @@ export class EntityServer {
     });
   }
 
-  /** @throws TypeError, NotStorableError */
+  /**
+   * Validates a received event, and builds its entry for the entity's queue.
+   *
+   * @throws TypeError, NotStorableError
+   */
   #eventRequest(
     asked: Asked,
     { timeoutMs }: RequestFrame,
@@ -450,7 +454,7 @@ export class EntityServer {
   #hide(kind: string): void {
     const { inventory } = this.#life.node;
     const machine = `entity:${kind}`;
-    // The application may have moved the kind to another store meanwhile.
+    // Leave the inventory alone if the application has meanwhile moved the kind to another store.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);
@@ -535,6 +539,6 @@ export class EntityServer {
  */
 function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;
-  // Every retry sends a notice, and a string is cheaper than an error with its stack.
+  // Send a string: every retry causes a notice, and an error with its stack would cost more.
   response.notify('no', thrownText(outcome.cause));
 }

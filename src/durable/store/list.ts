@@ -2,7 +2,11 @@
 import type { EntityQuery, EntityRow } from './entity-store.ts';
 import type { Searches } from './search.ts';
 
-/** @throws StoreError, UnstorableTextError */
+/**
+ * Lists a page of entities, those longest in their state first.
+ *
+ * @throws StoreError, UnstorableTextError
+ */
 export async function listByFind(
   store: Pick<Searches, 'find'>,
   query: EntityQuery,

@@ -168,8 +168,8 @@ export function schemaSignature({ version, status, fields }: Columns): string {
 }
 
 /**
- * Notes that the kind may have records with this schema signature. It is stored as a row of
- * `chartmesh_field` without a field name.
+ * A note in the store that the kind may have records with this version and these index names
+ * (`shape`). It is stored as a row of `chartmesh_field` without a field name.
  */
 export interface SignatureNote {
   readonly shape: string;

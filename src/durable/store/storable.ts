@@ -62,35 +62,39 @@ function checkString(field: string, text: string, maxBytes = Number.POSITIVE_INF
   }
 }
 
-/** @throws UnstorableTextError */
+/** Checks that every store can hold this cluster name. @throws UnstorableTextError */
 export function checkCluster(cluster: string): void {
   checkString('cluster name', cluster, maxKindBytes);
 }
 
-/** @throws UnstorableTextError */
+/**
+ * Checks that every store can hold the node name and kinds of a lease.
+ *
+ * @throws UnstorableTextError
+ */
 export function checkLease(name: string, serves: readonly Served[]): void {
   checkString('node name', name);
   for (const { kind } of serves) checkKind(kind);
 }
 
-/** @throws UnstorableTextError */
+/** Checks that every store can hold this name of a kind. @throws UnstorableTextError */
 export function checkKind(kind: string): void {
   checkString('kind', kind, maxKindBytes);
 }
 
-/** @throws UnstorableTextError */
+/** Checks that every store can hold this kind and key. @throws UnstorableTextError */
 export function checkName({ kind, key }: Pick<EntityName, 'kind' | 'key'>): void {
   checkKind(kind);
   checkString('key', key, maxKeyBytes);
 }
 
-/** @throws UnstorableTextError */
+/** Checks the kind, key and request ids of a read. @throws UnstorableTextError */
 export function checkRead(request: ReadRequest): void {
   checkName(request);
   for (const id of request.once ?? []) checkString('id of once', id, maxIdBytes);
 }
 
-/** @throws UnstorableTextError */
+/** Checks the strings in a query for entities. @throws UnstorableTextError */
 export function checkQuery(query: EntityQuery): void {
   const { kind, states = [], except = [], text = '', after } = query;
   checkString('kind', kind);
@@ -99,7 +103,7 @@ export function checkQuery(query: EntityQuery): void {
   checkString('key', after?.key ?? '');
 }
 
-/** @throws UnstorableTextError */
+/** Checks the strings in a search. @throws UnstorableTextError */
 export function checkSearch(search: AnySearch): void {
   const { kind, fields, skippedStates } = search;
   checkKind(kind);
@@ -112,18 +116,18 @@ export function checkSearch(search: AnySearch): void {
   for (const { value } of fields) checkString('value of an index', value);
 }
 
-/** @throws UnstorableTextError */
+/** Checks the kinds and the cursor of a query for due entities. @throws UnstorableTextError */
 export function checkDue(shards: readonly ShardName[], after: DueEntity | undefined): void {
   for (const { kind } of shards) checkKind(kind);
   if (after !== undefined) checkPositions(after.kind, [after]);
 }
 
-/** @throws UnstorableTextError */
+/** Checks the kind and the cursor of an inbox poll. @throws UnstorableTextError */
 export function checkWaiting({ kind, after }: WaitingQuery): void {
   checkPositions(kind, after === null ? [] : [after]);
 }
 
-/** @throws UnstorableTextError */
+/** Checks the kind and the keys of inbox positions. @throws UnstorableTextError */
 export function checkPositions(kind: string, positions: readonly InboxPosition[]): void {
   checkKind(kind);
   for (const { key } of positions) checkString('key', key, maxKeyBytes);
@@ -326,7 +330,7 @@ function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRo
     checkInteger('id of a message', id, store);
     return {
       id,
-      // The index of dead letters in PostgreSQL has no times before 1970.
+      // Clamp at 0: the time is part of the dead letter's id, which has no sign.
       at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
       reason: sanitize(reason),
       error: sanitize(error.slice(0, DURABLE.maxErrorLength)),

@@ -11,7 +11,8 @@ export interface Repair {
   /** The names of the invocations that get a new idempotency key. */
   readonly newKeys: readonly string[];
   /**
-   * The stamp of the plan that the operator has seen. Null requests a plan, and changes nothing.
+   * The `stamp` (the hash of the record) from the plan that the operator has seen. Null requests a
+   * plan, and changes nothing.
    */
   readonly stamp: string | null;
   /** If true, the plan does not redact secret fields. */

@@ -160,7 +160,8 @@ export class HoldingScope {
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
-      // Stop it now: the rest of the transition may look up the `systemId` or reuse it.
+      // Stop this child now, and not in order: the rest of the transition may look up its
+      // `systemId` or reuse it.
       this.hosted.noteEffect();
       this.#scope.actionExecutor(held);
     } else this.#inOrder(() => this.#scope.actionExecutor(held));

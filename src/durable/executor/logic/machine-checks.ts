@@ -18,7 +18,11 @@ import { ANY_REFERENCE } from './outward.ts';
 
 const CONTEXTS = new RecordCodec(ANY_REFERENCE);
 
-/** @throws UnstorableMachineError */
+/**
+ * Checks that the logic comes from a supported release of XState.
+ *
+ * @throws UnstorableMachineError
+ */
 export function checkRelease(logic: AnyActorLogic, name: string): void {
   const release = otherReleaseOf(logic);
   if (release === null) return;

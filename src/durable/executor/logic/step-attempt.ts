@@ -128,8 +128,8 @@ export class StepAttempt implements TicketHolder {
     if (now - this.#place.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
-      // During the write, the machine may have left the state or the shard may have started to
-      // move.
+      // Check again before starting. During the write, the machine may have left the state, or the
+      // shard may have started to move.
       if (!this.#isActive || this.#leaveGate === null) return;
       const ticket = this.#ticket;
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
@@ -210,7 +210,7 @@ export class StepAttempt implements TicketHolder {
     this.#host.clock.clearTimeout(this.#reportTimer);
   }
 
-  /** @throws NotStorableError */
+  /** Encodes a progress report. @throws NotStorableError */
   #encode(progress: unknown): Uint8Array {
     return this.#host.codec.write(progress, STEPS.progressLimits);
   }

@@ -72,7 +72,8 @@ class Search {
     if (!isPlain(value)) return isCollection(value) ? this.#walk.into(value, visit) : value;
     const fields = unmarked(value);
     const cleaned = this.#walk.into(value, visit, fields);
-    // The spread keeps the fields with symbols as keys, which a walk does not copy.
+    // Spread the original fields first, to keep those with symbols as keys, which `Walk` does not
+    // copy.
     return cleaned === fields ? fields : { ...fields, ...fieldsOf(cleaned) };
   }
 }

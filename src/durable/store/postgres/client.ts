@@ -64,7 +64,7 @@ export class Dialer {
   readonly #pool: Pool;
   readonly #callsListeners: boolean;
 
-  /** @throws StoreSetupError */
+  /** Checks that `pool` is a pool of `pg`. @throws StoreSetupError */
   constructor(pool: PostgresPool, callsListeners = true) {
     if (!isPool(pool)) {
       const hint =

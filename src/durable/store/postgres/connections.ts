@@ -136,7 +136,8 @@ export class Connections {
   /** Runs several statements without parameters in one transaction. @throws StoreError */
   async script(text: string): Promise<void> {
     const settings = [
-      // After waiting for another node's lock, the script must see that node's changes.
+      // Use `read committed`, so that after waiting for another node's lock the script sees that
+      // node's changes.
       'set transaction isolation level read committed',
       `set local statement_timeout = ${DURABLE.openTimeoutMs * SERVER_TIMEOUT_RATIO}`,
       ...(this.#searchPath === null ? [] : [`set local search_path = ${this.#searchPath}`]),
@@ -170,7 +171,7 @@ export class Connections {
     });
   }
 
-  /** @throws StoreError */
+  /** Reserves a connection for a transaction, until its `release` is called. @throws StoreError */
   async checkOut(): Promise<CheckedOutConnection> {
     if (!this.#tryAcquireSlot()) await this.#waitForSlot();
     let connection: Connection;

@@ -112,7 +112,11 @@ export class PostgresFeedTransaction implements FeedTransaction {
     this.#limitMs = limitMs;
   }
 
-  /** @throws StoreError */
+  /**
+   * Begins a transaction on the connection, with timeouts derived from `limitMs`.
+   *
+   * @throws StoreError
+   */
   static async begin(
     connection: CheckedOutConnection,
     target: FeedTarget,

@@ -67,7 +67,11 @@ export class PostgresMailbox implements Mailbox {
     return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;
   }
 
-  /** @throws StoreError, StoreSetupError */
+  /**
+   * Creates the table of packets if it is missing, and checks that it is usable.
+   *
+   * @throws StoreError, StoreSetupError
+   */
   async prepare(): Promise<void> {
     const isMissing = (await this.#connections.run(FIND, [], DURABLE.slowStatementMs)).length === 0;
     try {

@@ -54,7 +54,7 @@ export class Reads {
     this.#large = queue(1, runSlow, (attempts) => 2 * sum(attempts, ({ bytes }) => bytes));
   }
 
-  /** @throws StoreError */
+  /** Reads one entity, and retries with a larger byte budget until it fits. @throws StoreError */
   async read(request: ReadRequest): Promise<ReadResult> {
     let found = await this.#first.add({ request, bytes: 0 });
     while (typeof found === 'number') {

@@ -50,7 +50,11 @@ const RESTORE_ID = 'insert into chartmesh_store default values on conflict do no
 const NOT_PERMITTED = ['42501', '3F000'];
 const LOCK_TIMEOUT = '55P03';
 
-/** @throws StoreError, StoreSetupError */
+/**
+ * Finds the store's tables, and creates or upgrades them if necessary.
+ *
+ * @throws StoreError, StoreSetupError
+ */
 export async function prepareTables(
   connections: Connections,
   schema: string | null,
@@ -109,7 +113,11 @@ export async function find(connections: Connections): Promise<Found | null> {
   return row === undefined ? null : { schema: row[0] ?? '', isUpToDate: row[1] === 't' };
 }
 
-/** @throws StoreError, StoreSetupError */
+/**
+ * Checks that row-level security hides no table, and that the format is supported.
+ *
+ * @throws StoreError, StoreSetupError
+ */
 export async function checkUsable(connections: Connections): Promise<void> {
   const [[hidden] = []] = await query(connections, HIDDEN);
   // Provoke an error that names the cause: with `row_security` off, the server rejects the query

@@ -56,7 +56,7 @@ async function importBetterSqlite(): Promise<unknown> {
   }
 }
 
-/** @throws MissingPackageError */
+/** Imports the optional package `libsql`. @throws MissingPackageError */
 async function importLibsql(): Promise<unknown> {
   try {
     // biome-ignore lint/suspicious/noTsIgnore: the types are there only with the optional package.
@@ -67,7 +67,7 @@ async function importLibsql(): Promise<unknown> {
   }
 }
 
-/** @throws MissingPackageError */
+/** Opens a database file with the first available driver. @throws MissingPackageError */
 export async function openDatabase(file: string): Promise<SqliteDatabase> {
   const { Database } = await loadDriver();
   return new Database(file);

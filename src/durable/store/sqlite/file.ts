@@ -27,7 +27,7 @@ export function pathOf(file: unknown): string {
   return resolve(decodeURIComponent(relative));
 }
 
-/** @throws StoreSetupError */
+/** Checks that the folder of the database file exists. @throws StoreSetupError */
 export function checkFolder(path: string): void {
   const folder = dirname(path);
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory()) return;

@@ -112,7 +112,11 @@ export class FeedScheduler {
     this.#file = file;
   }
 
-  /** @throws StoreError */
+  /**
+   * Starts a feed transaction, once the previous one has ended and the file is free.
+   *
+   * @throws StoreError
+   */
   async begin(queue: string): Promise<FeedTransaction> {
     const { clock } = this.#file;
     const before = this.#last;

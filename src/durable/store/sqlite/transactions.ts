@@ -10,7 +10,7 @@ const RETRY_MS = [1, 2, 4, 8];
 
 type Begin = 'begin' | 'begin immediate';
 
-/** @throws StoreError */
+/** Runs `work`, and retries for up to `limitMs` while the database is busy. @throws StoreError */
 export async function retryWhileBusy<Result>(
   clock: Clock,
   work: () => Result,

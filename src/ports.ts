@@ -329,6 +329,13 @@ export type Parcel = Exchange['parcels'][number];
 export interface OpenOptions {
   /** Rejects instead of creating or upgrading tables: a visitor may have named the wrong store. */
   readonly mustExist?: boolean | undefined;
+  /**
+   * Rejects if the cluster's data belongs to another environment, and stores this one at first use.
+   * Null is a node without an environment. If the field is missing, nothing is checked.
+   */
+  readonly environment?: string | null | undefined;
+  /** Replaces the stored environment instead of comparing it. */
+  readonly adopts?: boolean | undefined;
 }
 
 /** A store, as far as a node knows it. The stores of `chartmesh/durable` are such stores. */

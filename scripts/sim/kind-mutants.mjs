@@ -201,7 +201,11 @@ export const KIND_MUTANTS = [
       file: INBOX_TESTS,
       title: 'messages that the last owner has run after the read of the next one run once',
     },
-    edits: [edit(QUEUE, 'this.#entries];\n    this.dropRows(true);', 'this.#entries];')],
+    edits: [
+      edit(QUEUE, 'this.#entries];\n    this.dropRows(true);', 'this.#entries];'),
+      // The write's check of its messages would otherwise hide the mistake.
+      edit('src/durable/entity/batch.ts', 'this.parts.consumed.push(row);', ''),
+    ],
   },
   {
     name: 'a refused write removes its posts and messages from the inbox',

@@ -2,6 +2,7 @@
 
 import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { NodeInfo } from '../membership/node-info.ts';
+import { adopt } from './adopt.ts';
 import type { Command, Examination, StoreCommand } from './call.ts';
 import { copy } from './copy.ts';
 import { doctor } from './doctor.ts';
@@ -89,5 +90,6 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     check,
     migrate,
     copy,
+    adopt,
   }),
 );

@@ -1,6 +1,6 @@
 /** Asks before a change that cannot be taken back. */
 import { ClusterError } from '../errors.ts';
-import type { Call } from './call.ts';
+import type { BaseCall } from './call.ts';
 import { UsageError } from './failures.ts';
 import { printable } from './printer.ts';
 import { readLine } from './typed-text.ts';
@@ -11,7 +11,7 @@ class DeclinedError extends ClusterError {
 }
 
 /** Shows what is about to happen, also with `--yes`. @throws UsageError, DeclinedError */
-export async function confirm(call: Call, lines: readonly string[]): Promise<void> {
+export async function confirm(call: BaseCall, lines: readonly string[]): Promise<void> {
   const { flags, around } = call;
   // With --json standard error is for JSON, unless a person has to answer.
   if (!(flags.json && flags.yes)) {

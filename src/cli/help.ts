@@ -25,6 +25,7 @@ export const HELP = `Looks into a running cluster, and acts on it.
   chartmesh check MODULE         before a deploy: whether all stored entities fit their machines
   chartmesh migrate MODULE       after it: stores them with the new version, beside running nodes
   chartmesh copy FILE [URL]      all of a stopped cluster, from SQLite into an empty PostgreSQL
+  chartmesh adopt [ENVIRONMENT]  gives the --store, such as a copy, to the nodes of that environment
 
 TARGET is the name of an actor, or an ENTITY: its kind and key, such as orders/o-17.
   Or an actor of \`ls actors\`: cart/16, or cart/16@NODE when several nodes have that number.

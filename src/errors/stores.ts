@@ -62,7 +62,13 @@ function textOf(cause: Error): string {
   return cause.errors.map((each) => (isError(each) ? each.message : preview(each))).join(', ');
 }
 
-export type StoreSetupReason = 'invalid' | 'file' | 'tables' | 'format';
+export type StoreSetupReason =
+  | 'invalid'
+  | 'file'
+  | 'tables'
+  | 'format'
+  | 'environment'
+  | 'sequence';
 
 /** The store is unusable until you change its options, its tables or the installed release. */
 export class StoreSetupError extends ClusterError {
@@ -82,6 +88,19 @@ export class StoreSetupError extends ClusterError {
     this.store = store;
     this.reason = reason;
     this.hint = hint;
+  }
+}
+
+/** A kind is served from its own store, while the cluster's store has entities of that kind. */
+export class EntitiesLeftBehindError extends ClusterError {
+  readonly code = 'ENTITIES_LEFT_BEHIND';
+  readonly hint =
+    'A new `store` moves no entities. Remove the option to run them again, or forget them there before you give the kind its own store.';
+
+  constructor(kind: string) {
+    super(
+      `The kind ${preview(kind)} has its own store, but the cluster's store has entities of it, which no longer run`,
+    );
   }
 }
 

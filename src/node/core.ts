@@ -107,6 +107,7 @@ export function createCore(input: CoreInput): Core {
     guestsMayManage: config.guestsMayManage,
     leaseMs: config.leaseMs,
     entityCacheBytes: config.entityCacheBytes,
+    environment: config.environment,
     isLeaving: () => sessionLifecycle.isLeaving,
     links,
     nodes: () => nodes.withSessions(),

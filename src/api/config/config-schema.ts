@@ -124,6 +124,11 @@ const clusterName = text('must be a string', (value) =>
     : `must have 1 to ${FIXED.maxClusterNameBytes} printable ASCII characters`,
 );
 
+/** Explains why the name is no valid `environment`; null if it is valid. */
+export function environmentFault(name: string): string | null {
+  return /^[!-~]{1,64}$/.test(name) ? null : 'must have 1 to 64 ASCII characters, without spaces';
+}
+
 const logger = v.custom<Logger | false>(
   (value) => value === false || hasMethods(value, 'debug', 'info', 'warn', 'error'),
   'must have the methods debug, info, warn and error',
@@ -220,6 +225,7 @@ export const CONFIG_SCHEMA = {
   leaveTimeoutMs: upToTimer(0, CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS),
   leaseMs: v.optional(integer(DURABLE.minLeaseMs, DURABLE.maxLeaseMs), CLUSTER_DEFAULTS.LEASE_MS),
   entityCacheBytes: v.optional(integer(1, Number.MAX_SAFE_INTEGER)),
+  environment: v.optional(text('must be a string', environmentFault)),
   flapDamping: v.optional(v.boolean('must be true or false'), true),
   phiAccrual: v.optional(phiAccrual, false),
   guestsMayManage: v.optional(v.boolean('must be true or false'), false),

@@ -92,6 +92,12 @@ export interface ClusterConfig {
    */
   readonly entityCacheBytes?: number | undefined;
   /**
+   * A name such as 'production' or 'staging', which each store of this node keeps at first use. A
+   * node with another environment, or with none, then refuses that store and any copy of it, until
+   * `chartmesh adopt` changes the name.
+   */
+  readonly environment?: string | undefined;
+  /**
    * Delays nodeUp for flapping nodes. Default true. If a node goes up or down more than five times
    * in a minute, its next nodeUp comes after 1, 2, 4 ... 60 s, provided that it is still connected.
    * Queries and `connectedNodes$` show the node without delay.

@@ -83,7 +83,10 @@ export class Listing implements StoreMembership {
   open(): Promise<void> {
     const { clusterName, isGuest } = this.#config;
     const open = async () => {
-      this.#list = await this.#store.open(clusterName, this.#clock, { mustExist: isGuest });
+      // A guest runs no entities, so it needs no environment.
+      const environment = this.#config.environment ?? (isGuest ? undefined : null);
+      const options = { mustExist: isGuest, environment };
+      this.#list = await this.#store.open(clusterName, this.#clock, options);
       await this.#list.nodes();
       await this.#owner.links?.open(this.#list);
     };

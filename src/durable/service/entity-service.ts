@@ -286,6 +286,7 @@ export class EntityService {
       routed: () => router.routed(),
       announced: () => this.#poster?.announced(),
       feeds: this.#feeds,
+      store: () => this.#host.store() as EntityStore | null,
       stopped: () => {
         if (this.#session !== session) return;
         this.#session = null;

@@ -1,8 +1,9 @@
 /** The entities of one run of this node: a server for each store, and the routes to other nodes. */
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { StoreError } from '../../errors/stores.ts';
+import { EntitiesLeftBehindError, StoreError } from '../../errors/stores.ts';
 import { BlockReports } from '../admin/block-reports.ts';
+import { hasLeftEntities } from '../admin/left-behind.ts';
 import { CrashIsolation } from '../entity/crash-isolation.ts';
 import { defaultBudget, IdleCache } from '../entity/idle-cache.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -33,6 +34,8 @@ interface Wanted {
 export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'routed' | 'feeds'> {
   /** Called when a node has announced which kinds it serves. */
   announced(): void;
+  /** The store of `Cluster.start`. */
+  store(): EntityStore | null;
   /** Called when the node has stopped. */
   stopped(): void;
 }
@@ -137,6 +140,8 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
+      // A failure of the cluster's store is reported by the list of nodes.
+      this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
         const id = stores.get(kind.name);
@@ -258,6 +263,14 @@ export class EntitySession {
     await server.stop();
   }
 
+  async #reportLeftEntities(kind: string, own: EntityStore): Promise<void> {
+    const { clusterName, ports, reporter } = this.#life;
+    const stores = { own, ofCluster: this.#host.store() };
+    if (await hasLeftEntities(stores, clusterName, kind, ports.clock)) {
+      reporter.entityTroubled(kind, new EntitiesLeftBehindError(kind));
+    }
+  }
+
   #announce(): void {
     this.mesh.announce(new Map([...this.#serving].map(([kind, { storeId }]) => [kind, storeId])));
   }
@@ -278,12 +291,12 @@ export class EntitySession {
 
   /** Retries while the store is unavailable. Rejects on an error that is not retryable. */
   async #open(store: EntityStore): Promise<EntityServer> {
-    const { clusterName, ports } = this.#life;
+    const { clusterName, ports, environment = null } = this.#life;
     const { clock } = ports;
     const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
     for (let tries = 1; ; tries += 1) {
       try {
-        const opened = await store.open(clusterName, clock);
+        const opened = await store.open(clusterName, clock, { environment });
         if (tries > 1) this.#life.reporter.storeRecovered(store.name);
         if (!this.#isLeaving && kinds().length > 0) return this.#newServer(store, opened);
         await opened.close();

@@ -39,6 +39,7 @@ export interface NodeConfig {
   readonly guestsMayManage: boolean;
   readonly leaseMs: number;
   readonly entityCacheBytes?: number | undefined;
+  readonly environment?: string | undefined;
   /** Whether the node delays the nodeUp of a peer that comes and goes. */
   readonly flapDamping: boolean;
   /** Null: a fixed time of silence decides that a peer is down. */

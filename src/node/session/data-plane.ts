@@ -57,6 +57,8 @@ export interface DataPlaneHost {
   readonly leaseMs?: number | undefined;
   /** The budget for idle entities. Missing: it follows the heap limit. */
   readonly entityCacheBytes?: number | undefined;
+  /** The environment to which this node's stores must belong. */
+  readonly environment?: string | undefined;
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Ports;
   readonly limits: Limits;

@@ -39,6 +39,7 @@ it('fills in every default', () => {
     isGuest: false,
     leaseMs: 4_000,
     entityCacheBytes: undefined,
+    environment: undefined,
     guestsMayManage: false,
     collectGarbage: false,
     store: null,
@@ -304,6 +305,7 @@ describe('refuses, naming option, value and rule', () => {
     ],
     [{ joinTimeoutMs: 0 }, `joinTimeoutMs must be an integer from 1 to ${max}, got 0`],
     [{ leaveTimeoutMs: -1 }, `leaveTimeoutMs must be an integer from 0 to ${max}, got -1`],
+    [{ environment: '' }, 'environment must have 1 to 64 ASCII characters, without spaces, got ""'],
     [{ leaseMs: 1_999 }, 'leaseMs must be an integer from 2000 to 600000, got 1999'],
     [{ leaseMs: 600_001 }, 'leaseMs must be an integer from 2000 to 600000, got 600001'],
     [
@@ -352,7 +354,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, leaseMs, entityCacheBytes, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
+        'leaveTimeoutMs, leaseMs, entityCacheBytes, environment, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
     );
   });
 });

@@ -1,5 +1,5 @@
 import { DURABLE } from '../../../limits.ts';
-import type { Clock, ListedNode, Mailbox, NodeEntry } from '../../../ports.ts';
+import type { Clock, ListedNode, Mailbox, NodeEntry, OpenOptions } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import { CheckedSession, type Generated } from '../checked-session.ts';
 import type {
@@ -24,6 +24,7 @@ import type {
   WaitingQuery,
   WriteRequest,
 } from '../entity-store.ts';
+import { checkEnvironment } from '../environment.ts';
 import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import { type Call, invoke } from '../operations.ts';
@@ -47,6 +48,7 @@ import { bytesArray, int8Array, textArray } from './binary-array.ts';
 import { bytesIn, numberIn, statusIn } from './columns.ts';
 import { type Connections, quoted } from './connections.ts';
 import { byShard, readDue } from './due-pages.ts';
+import { environmentRow } from './environment-row.ts';
 import { DROP_STEPS, END_FEED, FIRST_STEPS, LAG, lagIn, PostgresFeedTransaction } from './feeds.ts';
 import { CLEAN_HISTORY, KEEP_HISTORY, readHistory } from './history.ts';
 import * as letters from './letters.ts';
@@ -83,10 +85,16 @@ export class PostgresSession extends CheckedSession {
   readonly mailbox: () => Mailbox;
   readonly #statements: Statements;
 
-  constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
+  constructor(
+    cluster: string,
+    tables: Tables,
+    connections: SessionConnections,
+    clock: Clock,
+    options: OpenOptions,
+  ) {
     super(NAME, tables.id);
     this.mailbox = () => new PostgresMailbox(connections.leases, clock);
-    this.#statements = new Statements(cluster, tables, connections, clock);
+    this.#statements = new Statements(cluster, tables, connections, clock, options);
   }
 
   protected execute(call: Call<Generated>): Promise<unknown> {
@@ -117,6 +125,7 @@ export class PostgresSession extends CheckedSession {
 class Statements implements Omit<StoreSession, 'list'> {
   readonly id: string;
   readonly #cluster: string;
+  readonly #options: OpenOptions;
   readonly #holdsUnicode: boolean;
   readonly #leases: Connections;
   readonly #polls: Connections;
@@ -134,10 +143,17 @@ class Statements implements Omit<StoreSession, 'list'> {
   #slow: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
-  constructor(cluster: string, tables: Tables, connections: SessionConnections, clock: Clock) {
+  constructor(
+    cluster: string,
+    tables: Tables,
+    connections: SessionConnections,
+    clock: Clock,
+    options: OpenOptions,
+  ) {
     const { leases: lives, polls, others } = connections;
     this.id = tables.id;
     this.#cluster = cluster;
+    this.#options = options;
     this.#holdsUnicode = tables.holdsUnicode;
     this.#leases = lives;
     this.#polls = polls;
@@ -195,6 +211,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     serves: readonly Served[],
     shards: number,
   ): Promise<void> {
+    await this.#checkEnvironment(this.#leases);
     const kinds = textArray(serves.map(({ kind }) => kind));
     const values = [this.#cluster, `${life}`, name, JSON.stringify(serves), kinds, `${shards}`];
     await this.#leases.run(sql.JOIN, values);
@@ -428,6 +445,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async beginFeed(queue: string, limitMs: number): Promise<FeedTransaction> {
+    await this.#checkEnvironment(this.#feeds);
     const target = { cluster: this.#cluster, queue, table: this.#inbox };
     return PostgresFeedTransaction.begin(await this.#feeds.checkOut(), target, limitMs);
   }
@@ -459,6 +477,15 @@ class Statements implements Omit<StoreSession, 'list'> {
     await Promise.all([this.#reads.close(), this.#writes.close()]);
     const all = [this.#leases, this.#polls, this.#others, this.#feeds];
     await Promise.all(all.map((connections) => connections.close()));
+  }
+
+  /**
+   * A restore may replace the tables under a running node. Its lease is then gone, so entities wait
+   * for the next `join`. Feeds need no lease.
+   */
+  async #checkEnvironment(connections: Connections): Promise<void> {
+    if (!this.#options.environment) return;
+    await checkEnvironment(NAME, environmentRow(connections, this.#cluster), this.#options);
   }
 
   async #assignShards(

@@ -3,10 +3,13 @@ import { preview } from '../../../errors.ts';
 import { FEEDS } from '../../../limits.ts';
 import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore, StoreSession } from '../entity-store.ts';
+import { checkEnvironment } from '../environment.ts';
 import type { StoreAddress } from '../letters.ts';
 import { checkCluster } from '../storable.ts';
 import { Dialer, type PostgresPool } from './client.ts';
 import { Connections, quoted } from './connections.ts';
+import { environmentRow } from './environment-row.ts';
+import { checkSequence, warnOfStrayFunction } from './moved-tables.ts';
 import { PostgresSession } from './postgres-session.ts';
 import { clustersIn, recordsIn } from './records.ts';
 import { find, prepareTables, schemaOfFormat1, type Tables } from './tables.ts';
@@ -86,18 +89,27 @@ async function open(
   cluster: string,
   clock: Clock,
   found: (tables: Tables) => void,
-  { mustExist }: OpenOptions = {},
+  options: OpenOptions = {},
 ): Promise<StoreSession> {
   checkCluster(cluster);
   const schema = given ?? (await schemaBeforeListeners(dialer, clock));
   const lives = connectionsOf(dialer, schema, 1, clock);
   try {
-    const tables = await prepareTables(lives, schema, clock, mustExist);
+    const tables = await prepareTables(lives, schema, clock, options.mustExist);
+    await checkEnvironment('postgres', environmentRow(lives, cluster), options);
+    await checkSequence(lives, tables.schema);
+    await warnOfStrayFunction(lives, tables.schema);
     found(tables);
     const polls = connectionsOf(dialer, schema, 1, clock);
     const others = connectionsOf(dialer, schema, RECORD_CONNECTIONS, clock);
     const feeds = connectionsOf(dialer, schema, FEEDS.maxConnections, clock);
-    return new PostgresSession(cluster, tables, { leases: lives, polls, others, feeds }, clock);
+    return new PostgresSession(
+      cluster,
+      tables,
+      { leases: lives, polls, others, feeds },
+      clock,
+      options,
+    );
   } catch (error) {
     await lives.close();
     throw error;

@@ -9,6 +9,7 @@ import type { WriteRequest } from '../entity-store.ts';
 import { timeoutOfWritesMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
 import { DEAD_LETTER_EVENT, DEAD_LETTER_RECEIPT_ID } from './letters.ts';
+import { failIfOvertaking, rethrowSequenceFailure } from './moved-tables.ts';
 import { Parameters, rowsOf } from './parameters.ts';
 import { fieldParts } from './searches.ts';
 import { entityOf, erasing } from './sql.ts';
@@ -120,7 +121,7 @@ sent as (
     shard: to.numbers(rows, ({ row }) => row.shard),
     once: to.strings(rows, ({ row }) => row.once),
     body: to.bytes(rows, ({ row }) => row.body),
-  })} where ${IS_STORED} order by n
+  })} where ${IS_STORED} order by n returning id
 )`;
 };
 
@@ -267,7 +268,11 @@ export function writeStatement(cluster: string, requests: readonly WriteRequest[
   const sorted = [...requests].sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));
   const parameters = new Parameters(cluster);
   const parts = PARTS.flatMap((part) => part(sorted, parameters) ?? []);
-  return { text: `with ${parts.join(',')} select tag from stored`, values: parameters.values };
+  const guard = sorted.some(({ sent }) => sent?.length)
+    ? `union all (${failIfOvertaking('sent')})`
+    : '';
+  const text = `with ${parts.join(',')} select tag from stored ${guard}`;
+  return { text, values: parameters.values };
 }
 
 /** Resolves to whether each write was stored. @throws StoreError */
@@ -277,7 +282,9 @@ export async function writeRecords(
   requests: readonly WriteRequest[],
 ): Promise<readonly boolean[]> {
   const { text, values } = writeStatement(cluster, requests);
-  const rows = await connections.run(text, values, timeoutOfWritesMs(requests), true);
+  const rows = await connections
+    .run(text, values, timeoutOfWritesMs(requests), true)
+    .catch(rethrowSequenceFailure);
   const stored = new Set(rows.map(([tag]) => Number(tag)));
   return requests.map(({ tag }) => stored.has(tag));
 }

@@ -1,11 +1,13 @@
 import { StoreSetupError, unusedStore } from '../../../errors/stores.ts';
 import { DURABLE } from '../../../limits.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore } from '../entity-store.ts';
+import { checkEnvironment } from '../environment.ts';
 import type { StoreAddress } from '../letters.ts';
 import { checkCluster } from '../storable.ts';
 import { Connection } from './connection.ts';
 import { isDatabase, loadDriver, type SqliteDatabase } from './driver.ts';
+import { environmentRow } from './environment-row.ts';
 import { openFailureOf } from './failure.ts';
 import { checkFile, checkFolder, pathOf } from './file.ts';
 import { clustersIn, recordsIn } from './records.ts';
@@ -63,12 +65,12 @@ function storeOn(
   return {
     name: 'sqlite',
     addressOf: () => address,
-    open: async (cluster, clock, { mustExist = false } = {}) => {
+    open: async (cluster, clock, options = {}) => {
       checkCluster(cluster);
       let connection: Connection | undefined;
       try {
         connection = await open(clock);
-        const file = await prepare(connection, clock, mustExist);
+        const file = await prepare(connection, cluster, clock, options);
         address = {
           store: 'sqlite',
           id: file.id,
@@ -109,12 +111,13 @@ function storeOn(
 
 async function prepare(
   connection: Connection,
+  cluster: string,
   clock: Clock,
-  mustExist: boolean,
+  options: OpenOptions,
 ): Promise<OpenFile> {
   const transactions = new Transactions(connection, clock);
   const isUsed = () => hasTable(connection, 'chartmesh_node');
-  if (mustExist && !(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {
+  if (options.mustExist && !(await transactions.whenFree(isUsed, DURABLE.openTimeoutMs))) {
     throw unusedStore('sqlite');
   }
   // Retry while busy: the first process to enable WAL mode locks the file briefly.
@@ -127,6 +130,7 @@ async function prepare(
     () => transactions.run('begin immediate', create),
     DURABLE.openTimeoutMs,
   );
+  await checkEnvironment('sqlite', environmentRow(connection, cluster, clock), options);
   return { connection, id, wal: await WalFile.open(connection, clock) };
 }
 

@@ -2,14 +2,14 @@
  * The commands and recipes of docs/postgres.md. Its other claims have tests in the files beside.
  */
 import { cpSync, readFileSync } from 'node:fs';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
 import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
 import { DURABLE } from '../../../../src/limits.ts';
 import { blockOf } from '../../../readme/blocks.ts';
 import { runProgram } from '../../../readme/run-program.ts';
 import { freePort } from '../../../support/free-port.ts';
-import { describePostgres } from '../../../support/postgres-server.ts';
+import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
 import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 
@@ -76,16 +76,71 @@ describePostgres('docs/postgres.md', () => {
     expect([await renamed.due([SHARD], 6, 9), await renamed.waitingKinds()]).toEqual([[], []]);
   });
 
-  test('tables that are moved to a schema keep their entities', async () => {
+  test('tables that are moved to a schema are backed up, and restored on an empty server', async () => {
     const database = await lab.database();
+    const user = await lab.role();
     const record = newRecord(LIFE, 'a');
     await (await lab.owned(database)).write(record);
-    const tables = await lab.sql(database, 'select relname from pg_stat_user_tables');
-    const moves = tables.map(([table]) => `alter table ${table} set schema chartmesh`);
-    await lab.sql(database, ['create schema chartmesh', ...moves].join(';'));
-    const session = await lab.open(storeIn(database));
+    await lab.sql(database, `grant all on all tables in schema public to ${user}`);
+    await lab.sql(database, blockOf('docs/postgres.md', 'set schema chartmesh'));
+    await lab.sql(database, `grant usage on schema chartmesh to ${user}`);
+    const [dump = '', restore = ''] = blockOf('docs/postgres.md', 'pg_restore').split('\n');
+    await shell(dump, database);
+    const empty = await PostgresServer.start();
+    lab.atEnd(() => empty.stop());
+    cpSync(`${lab.server.options.host}/entities.dump`, `${empty.options.host}/entities.dump`);
+    await lab.sql(empty.options, `create role ${user} login`);
+    await empty.shell(restore, {});
+    const session = await lab.open(storeIn({ ...empty.options, user }));
     const sent = [{ ...SHARD, key: 'b', once: null, body: Buffer.of(1) }];
     expect(await session.write(newRecord(LIFE, 'a', { was: record.tag, sent }))).toBe(true);
+  });
+
+  test('a function that has not moved with the tables is reported with the remedy', async () => {
+    const database = await lab.database();
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    lab.atEnd(() => warn.mockRestore());
+    await lab.open(storeIn(database));
+    await lab.sql(database, 'alter function chartmesh.chartmesh_skip set schema public');
+    await lab.open(storeIn(database));
+    await lab.sql(database, String(warn.mock.calls[0]?.[0]).split('Run: ')[1] ?? '');
+    await lab.open(storeIn(database));
+    expect(warn.mock.calls.map(([, options]) => options)).toEqual([
+      { code: 'CHARTMESH_STORE_FUNCTION' },
+    ]);
+  });
+
+  test.each([
+    ['on the id of a message', 1, () => blockOf('docs/postgres.md', 'select setval')],
+    ['between the ids of messages', 2, (hint: string) => hint.split('tables: ')[1] ?? ''],
+  ])('a sequence that is %s is refused until it is set', async (_, next, remedyOf) => {
+    const database = await lab.database();
+    const user = await lab.role();
+    const sent = [1, 2, 3].map((n) => ({ ...SHARD, key: 'b', once: null, body: Buffer.of(n) }));
+    const running = await lab.owned(storeIn(database));
+    await running.write(newRecord(LIFE, 'a', { sent }));
+    await lab.sql(
+      database,
+      `grant usage on schema chartmesh to ${user};
+      grant select, insert, update, delete on all tables in schema chartmesh to ${user};
+      delete from chartmesh.chartmesh_inbox where id = 2`,
+    );
+    const restart = `alter table chartmesh.chartmesh_inbox alter id restart ${next}`;
+    await lab.sql(database, restart);
+    const overtaking = newRecord(LIFE, 'c', { sent: sent.slice(1, 2) });
+    await expect(running.write(overtaking)).rejects.toMatchObject({
+      reason: 'failed',
+      message: expect.stringContaining('sequence of chartmesh_inbox is behind'),
+    });
+    await lab.sql(database, restart);
+    const store = storeIn({ ...database, user });
+    const error = await lab.open(store).catch((error) => error);
+    expect(error).toMatchObject({ code: 'STORE_SETUP', reason: 'sequence' });
+    await lab.sql(database, remedyOf(error.hint));
+    const session = await lab.open(store);
+    await session.write(overtaking);
+    const { inbox } = await read(session, 'b', { inbox: 9 });
+    expect(inbox.map(({ body }) => body?.[0])).toEqual([1, 3, 2]);
   });
 
   test('the inbox asks for a vacuum after 5,000 dead rows', async () => {

@@ -1,0 +1,58 @@
+/**
+ * The environment of a cluster's data, which keeps nodes for staging off a copy of production. It
+ * is one row of `chartmesh_history` under a name that no kind can have. So it needs no new table,
+ * every backup has it, and earlier releases ignore it.
+ */
+import { StoreSetupError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
+import type { OpenOptions } from '../../ports.ts';
+
+/** The SQL for that row, given the dialect's expressions for the cluster and for the body. */
+export function environmentSql(cluster: string, body: string) {
+  const row = `chartmesh_history where cluster = ${cluster} and kind = '/' and key = 'environment'`;
+  const insert = `insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
+    values (${cluster}, '/', 'environment', 0, 0, 0, ${body})
+    on conflict (cluster, kind, key, born, revision) do`;
+  return {
+    row,
+    add: `${insert} nothing`,
+    replace: `${insert} update set body = excluded.body`,
+    remove: `delete from ${row}`,
+  };
+}
+
+export interface StoredEnvironment {
+  read(): Promise<string | null>;
+  /** Stores the name, unless another node has just stored one. */
+  add(name: string): Promise<unknown>;
+  replace(name: string | null): Promise<unknown>;
+}
+
+/**
+ * Applies `environment` and `adopts` of the options. `store` names the store in errors.
+ *
+ * @throws StoreSetupError, StoreError
+ */
+export async function checkEnvironment(
+  store: string,
+  stored: StoredEnvironment,
+  { environment, adopts, mustExist }: OpenOptions,
+): Promise<void> {
+  if (environment === undefined) return;
+  if (adopts) return void (await stored.replace(environment));
+  let found = await stored.read();
+  // A visitor stores nothing: with the wrong store it would lock the nodes out.
+  if (found === null && environment !== null && !mustExist) {
+    await stored.add(environment);
+    found = await stored.read();
+  }
+  if (found === null || found === environment) return;
+  const own = environment === null ? 'has no `environment`' : `has ${preview(environment)}`;
+  throw new StoreSetupError(
+    store,
+    'environment',
+    `it belongs to the environment ${preview(found)}, and this node ${own}`,
+    'Correct the store or the option `environment`. If the store is a copy whose due work may ' +
+      'run here, run: chartmesh adopt ENVIRONMENT --store STORE',
+  );
+}

@@ -1,0 +1,109 @@
+/** Finds what a move of the tables, to another server or schema, has left behind. */
+import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { DURABLE } from '../../../limits.ts';
+import { type Connections, quoted } from './connections.ts';
+import { failure, failureOf, stateOf } from './failure.ts';
+
+/** The highest id of a waiting message, and the sequence that gives the next. */
+const HIGHEST_ID = `
+select id, pg_get_serial_sequence('chartmesh_inbox', 'id') from chartmesh_inbox
+order by id desc limit 1`;
+
+/**
+ * Draws the next id, and leaves no row. Reading the sequence itself would need a right that the
+ * nodes' role lacks. The query returns a row if that id is higher than `highest`.
+ */
+const drawId = (table: string, highest: string) => `
+begin;
+set local statement_timeout = ${DURABLE.slowStatementMs};
+with drawn as (
+  insert into ${table} (cluster, kind, key, body) values ('', '', 'probe', '')
+  on conflict do nothing returning id
+) select from drawn where id > ${BigInt(highest)};
+rollback`;
+
+/** SQLSTATEs of a role or a connection that can insert no message, and so reorder none. */
+const CANNOT_INSERT = ['42501', '25006'];
+
+/**
+ * Logical replication copies rows but no sequence. New messages would then get lower ids than
+ * those that wait, and overtake them.
+ *
+ * @throws StoreError, StoreSetupError
+ */
+export async function checkSequence(connections: Connections, schema: string): Promise<void> {
+  const table = `${quoted(schema)}.chartmesh_inbox`;
+  try {
+    const rows = await connections.run(HIGHEST_ID, [], DURABLE.slowStatementMs);
+    const [[highest, sequence] = []] = rows;
+    if (!highest || (await drawsHigherId(connections, table, highest))) return;
+    throw new StoreSetupError(
+      'postgres',
+      'sequence',
+      `the sequence ${sequence} is behind the waiting messages, so new ones would overtake them`,
+      'Logical replication copies no sequence. Run as the owner of the tables: ' +
+        `select setval(pg_get_serial_sequence(tableoid::regclass::text, 'id'), id) from ${table} ` +
+        'order by id desc limit 1',
+    );
+  } catch (error) {
+    if (!StoreError.is(error) || !CANNOT_INSERT.includes(stateOf(error.cause) ?? '')) throw error;
+  }
+}
+
+async function drawsHigherId(connections: Connections, table: string, highest: string) {
+  const connection = await connections.checkOut();
+  try {
+    const text = drawId(table, highest);
+    const results = await connection.query(
+      { text },
+      DURABLE.slowStatementMs + DURABLE.statementTimeoutMs,
+    );
+    connection.release(true);
+    return [results].flat().some(({ rows }) => rows.length > 0);
+  } catch (error) {
+    connection.release(false);
+    throw StoreError.is(error) ? error : failureOf(error);
+  }
+}
+
+const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
+
+/**
+ * Builds a query that returns no row, and fails its statement if a waiting message has a higher id
+ * than those in the CTE `inserted`. That covers nodes that keep running through a move. The
+ * statement's snapshot is older than its ids, so it sees no id that was drawn later. Plain SQL
+ * raises an error only through a cast.
+ */
+export function failIfOvertaking(inserted: string): string {
+  return `select ('${BEHIND} ' || id)::bigint from chartmesh_inbox
+    where id > (select max(id) from ${inserted}) order by id limit 1`;
+}
+
+/** Names a sequence that is behind as the cause. Otherwise the entity's values would be blamed. */
+export function rethrowSequenceFailure(error: unknown): never {
+  const { constraint, message } = fieldsOf(fieldsOf(error).cause);
+  if (constraint !== 'chartmesh_inbox_pkey' && !String(message).includes(BEHIND)) throw error;
+  throw failure(
+    'failed',
+    'undone',
+    `${BEHIND}, as after logical replication: advance it with setval`,
+  );
+}
+
+const STRAY_FUNCTION = `
+select p.pronamespace::regnamespace::text || '.' || p.proname from pg_trigger t
+join pg_class c on c.oid = t.tgrelid join pg_proc p on p.oid = t.tgfoid
+where t.tgrelid = to_regclass('chartmesh_shard') and t.tgname = 'chartmesh_format_2'
+  and p.pronamespace <> c.relnamespace`;
+
+/** A dump of the tables' schema lacks a function that lies elsewhere. @throws StoreError */
+export async function warnOfStrayFunction(connections: Connections, schema: string): Promise<void> {
+  const [[name] = []] = await connections.run(STRAY_FUNCTION, [], DURABLE.slowStatementMs);
+  if (!name) return;
+  process.emitWarning(
+    `A dump of the schema ${quoted(schema)} cannot be restored, because the function ${name} has ` +
+      `not moved with the tables. Run: alter function ${name} set schema ${quoted(schema)}`,
+    { code: 'CHARTMESH_STORE_FUNCTION' },
+  );
+}

@@ -141,7 +141,7 @@ describeRelease(OLD, 'the data of release', () => {
 
       orders = await deploy(OLD);
       expect(await orders.ask('emptied', { type: 'note', text: 'c' })).toBe(3);
-      await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('format 3');
+      await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('does not fit');
       await orders.post('waiting', { type: 'note', text: 'c' }, 'c');
 
       orders = await deploy('today');

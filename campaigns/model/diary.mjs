@@ -36,6 +36,10 @@ export class Diary {
   histories = new Map();
   /** `{ kind, filter }` with `value` or `error`, for each list at the end. */
   lists = [];
+  /** The calls to desks. `storedBy` is the time at which the caller knew its event to be stored. */
+  deskCalls = [];
+  /** `{ key, state, log, deadline, letters }` for each desk at the end. */
+  desks = [];
   /** `{ isStuck, text }` if the simulation could not be played to its end. */
   breakdown = null;
   clockEvents = 0;

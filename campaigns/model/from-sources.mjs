@@ -9,13 +9,13 @@ import {
   StoreError,
 } from '../../src/durable/index.ts';
 import { reply } from '../../src/index.ts';
-import { step } from '../../src/machine.ts';
+import { step, withDeferred } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
 import { planFor, play } from './play.mjs';
 
 const durable = { defineKind, entities, invocationKey, memoryStore, StoreError, step };
-const chartmesh = { ...durable, reply, createSimulation, seededRandom, xstate };
+const chartmesh = { ...durable, withDeferred, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planFor(chartmesh, seed);

@@ -10,6 +10,7 @@ import { groupBy, historiesOf } from './history.mjs';
 import { judgeLimit } from './limits.mjs';
 import { judgeAttempts } from './rules/attempts.mjs';
 import { judgeCall } from './rules/calls.mjs';
+import { judgeDesks } from './rules/desks.mjs';
 import { judgeFate, judgeOrder, offersOf } from './rules/events.mjs';
 import { isOverflow } from './rules/failures.mjs';
 import { judgeFeeds, judgeHistory, judgeLists } from './rules/kinds.mjs';
@@ -74,10 +75,18 @@ export function judge(plan, diary) {
     for (const call of history.calls) judgeCall(own, call);
   }
   const steps = sound.reduce((sum, history) => sum + history.steps.length, 0);
+  const notes = judgeDesks(diary, find);
   const messages = [...offers.values()].filter(({ cause }) => cause).length;
   return {
     findings,
-    counts: { calls: diary.calls.length, messages, steps, fed: diary.fed.length, ...ofAttempts },
+    counts: {
+      calls: diary.calls.length,
+      messages,
+      steps,
+      notes,
+      fed: diary.fed.length,
+      ...ofAttempts,
+    },
   };
 }
 

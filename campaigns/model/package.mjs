@@ -9,8 +9,8 @@ export async function loadPackage(folder) {
   const { reply } = await load('chartmesh');
   const durable = await load('chartmesh/durable');
   // A release without kinds has no steps either.
-  const { step, limit } = durable.defineKind ? await load('chartmesh/machine') : {};
+  const { step, limit, withDeferred } = durable.defineKind ? await load('chartmesh/machine') : {};
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
   const xstate = require('xstate');
-  return { ...durable, step, limit, reply, createSimulation, seededRandom, xstate };
+  return { ...durable, step, limit, withDeferred, reply, createSimulation, seededRandom, xstate };
 }

@@ -1,4 +1,5 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
+import { callDesk, deskKind, readDesks, withDesks } from './desks.mjs';
 import { Diary } from './diary.mjs';
 import { consume, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './kinds.mjs';
 import { withLimits } from './limits.mjs';
@@ -75,13 +76,14 @@ const FAULTS = {
   },
 };
 
-/** The plan of the seed, with kinds, steps and limits if that chartmesh has them. */
-export function planFor({ seededRandom, defineKind, limit }, seed) {
+/** The plan of the seed, with kinds, steps, limits and desks if that chartmesh has them. */
+export function planFor({ seededRandom, defineKind, limit, withDeferred }, seed) {
   const plan = planOf(seededRandom(seed).fork('plan'));
   if (!defineKind) return plan;
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
   const ofSteps = withSteps(ofKinds, seededRandom(seed).fork('steps'));
-  return limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
+  const ofLimits = limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
+  return withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
 }
 
 /** Resolves to the diary. */
@@ -94,6 +96,7 @@ export async function play(chartmesh, plan, seed) {
     const own = events.filter(({ entity }) => entity.startsWith(`${name}/`));
     budget += KIND_BUDGET.forAll + KIND_BUDGET.perEvent * own.length;
   }
+  if (plan.desks) budget += KIND_BUDGET.forAll;
   sim.onEvent(() => {
     diary.clockEvents += 1;
     const { type, id, entity } = diary.endless ?? {};
@@ -126,6 +129,7 @@ async function perform(stage, plan) {
   const cues = [
     ...plan.calls.map((call) => ({ at: call.at, run: () => stage.call(call) })),
     ...plan.faults.flatMap((fault) => cuesOf(stage, fault)),
+    ...(plan.desks ? cuesOfDesks(stage, plan.desks) : []),
     { at: plan.endsAt, run: () => {} },
   ];
   for (const { at, run } of cues.sort((a, b) => a.at - b.at)) {
@@ -146,6 +150,17 @@ function cuesOf(stage, fault) {
   return [
     { at, run: begin },
     { at: to, run: () => end?.() },
+  ];
+}
+
+function cuesOfDesks(stage, { from, calls }) {
+  const call = (planned) => {
+    const desks = stage.runningOn(planned.node)?.desks;
+    if (desks) callDesk(desks, stage.diary, planned);
+  };
+  return [
+    { at: from, run: () => stage.serveDesks() },
+    ...calls.map((planned) => ({ at: planned.at, run: () => call(planned) })),
   ];
 }
 
@@ -174,6 +189,7 @@ async function close(stage, plan) {
   const reads = await callEach(entitiesOf([...diary.calls, ...diary.steps]), 'snapshot');
   for (const read of reads) diary.last.set(read.entity, read);
   for (const design of plan.designs) if (design.isKind) await readKind(stage, design);
+  if (plan.desks) await readDesks(sim, stage.processes.get('n1').desks, diary, plan.desks.keys);
 }
 
 /** Reads the history of each entity, and a list for each state and each value of the index. */
@@ -224,6 +240,7 @@ class Stage {
   diary;
   /** Only a plan with steps has one. */
   tap;
+  #servesDesks = false;
 
   constructor(chartmesh, { nodes, designs }, seed) {
     const ownStore = chartmesh.memoryStore();
@@ -237,6 +254,7 @@ class Stage {
       onLife: (node) => {
         const process = new Process(chartmesh, node, { designs, storeOf, diary: this.diary });
         this.processes.set(node.name, process);
+        if (this.#servesDesks) process.serveDesks();
       },
     });
     if (designs.some(({ hasSteps }) => hasSteps)) {
@@ -260,11 +278,20 @@ class Stage {
     return () => this.sim.start(node);
   }
 
-  /** Resolves to the entry in the diary. A node that does not run makes no call. */
+  serveDesks() {
+    this.#servesDesks = true;
+    for (const process of this.processes.values()) process.serveDesks();
+  }
+
+  /** The process of the node; undefined if that does not run, and so makes no call. */
+  runningOn(node) {
+    const { status, isFrozen } = this.sim.node(node);
+    return status === 'running' && !isFrozen ? this.processes.get(node) : undefined;
+  }
+
+  /** Resolves to the entry in the diary. */
   call(planned) {
-    const { status, isFrozen } = this.sim.node(planned.node);
-    if (status !== 'running' || isFrozen) return undefined;
-    return this.processes.get(planned.node).call(planned);
+    return this.runningOn(planned.node)?.call(planned);
   }
 }
 
@@ -274,6 +301,8 @@ class Process {
   served = new Map();
   watchers = [];
   kinds = new Map();
+  desks;
+  serveDesks;
   #isKind;
   #serve;
   #diary;
@@ -296,6 +325,9 @@ class Process {
       }
       const options = { name: kind, machine, store: storeOf(design), idleMs, forgetAfterMs };
       return chartmesh.entities(cluster, options);
+    };
+    this.serveDesks = () => {
+      this.desks = chartmesh.entities(cluster, deskKind(chartmesh, clock, diary));
     };
     for (const design of designs) {
       this.kinds.set(design.name, chartmesh.entities(cluster, { name: design.name }));

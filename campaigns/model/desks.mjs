@@ -1,0 +1,102 @@
+// What deferred events add to a run: a last act, in which desks open and shut while notes arrive.
+//
+// A desk takes notes only while it is open, and defers them otherwise. It takes bids in any state,
+// and has one deadline. Its context logs what has run, and rules/desks.mjs judges that log.
+
+const ACT_MS = 65_000;
+const DEADLINE_MS = 9_000;
+const DESKS = 4;
+const CALLS = 30;
+const TYPES = ['note', 'note', 'note', 'note', 'open', 'shut', 'bid'];
+const RETRIED = { retries: Number.POSITIVE_INFINITY };
+const OF_PROCESS = ['kill', 'deploy', 'freeze'];
+const OTHERS = ['cut', 'cut', 'lostReply', 'outage', 'badStore'];
+
+/** Appends the act. It has its own `random`, so the earlier acts stay the same. */
+export function withDesks(plan, random) {
+  const pick = (list) => list[Math.floor(random.float() * list.length)];
+  const from = plan.endsAt;
+  const createdAt = from + 3_000;
+  const callsOf = (key, index) => {
+    const call = (at, type, how = 'post') => ({ key, at, type, how, node: pick(plan.nodes) });
+    const some = Array.from({ length: CALLS }, () => {
+      const type = pick(TYPES);
+      const at = createdAt + 1_000 + random.float() * 12_000;
+      return call(at, type, type === 'note' ? pick(['post', 'post', 'ask']) : 'post');
+    });
+    const lastBids = [400, 30, 8].map((ms) => call(createdAt + DEADLINE_MS - ms, 'bid'));
+    const end = index === 0 ? [call(createdAt + 11_000, 'end')] : [];
+    return [call(createdAt, 'hello'), ...some, ...lastBids, ...end].flatMap((each, number) => {
+      const first = { ...each, id: `${key}-${number}` };
+      const again = { ...first, at: first.at + pick([1, 300, 5_000]), node: pick(plan.nodes) };
+      return first.type === 'note' && random.float() < 0.3 ? [first, again] : [first];
+    });
+  };
+  const keys = Array.from({ length: DESKS }, (_, index) => `d${index}`);
+  const faults = [OF_PROCESS, OTHERS, OTHERS].map((types) => {
+    const node = pick(plan.nodes);
+    return {
+      type: pick(types),
+      node,
+      others: plan.nodes.filter((other) => other !== node),
+      isOneWay: false,
+      at: createdAt + 2_000 + random.float() * 10_000,
+      forMs: pick([50, 1_500, 7_000]),
+    };
+  });
+  return {
+    ...plan,
+    desks: { from, keys, calls: keys.flatMap(callsOf) },
+    faults: [...plan.faults, ...faults],
+    endsAt: from + ACT_MS,
+  };
+}
+
+export function deskKind({ xstate: { setup, assign }, defineKind, reply, step }, clock, diary) {
+  const log = (entryOf) => assign({ log: (args) => [...args.context.log, entryOf(args.event)] });
+  const machine = setup({
+    actors: { unlock: step(() => new Promise((done) => clock.setTimeout(done, 300)), RETRIED) },
+    actions: { log: log(({ id }) => id), logDeadline: log(() => 'deadline') },
+  }).createMachine({
+    context: () => ({ log: [], deadline: diary.now() + DEADLINE_MS }),
+    initial: 'shut',
+    after: { [DEADLINE_MS]: { actions: 'logDeadline' } },
+    on: { hello: {}, open: {}, shut: {}, bid: { actions: 'log' }, end: '.ended' },
+    states: {
+      shut: { meta: { defer: ['note'] }, on: { open: 'opening' } },
+      opening: { meta: { defer: ['note', 'shut'] }, invoke: { src: 'unlock', onDone: 'open' } },
+      open: {
+        on: {
+          note: { actions: ['log', reply(({ context }) => context.log.length)] },
+          shut: { target: 'shut', actions: 'log' },
+        },
+      },
+      ended: { type: 'final' },
+    },
+  });
+  return defineKind({ name: 'desks', machine, input: () => undefined, idleMs: 500 });
+}
+
+/** Each event has its id as its idempotency key, so a repeated call must not run it again. */
+export async function callDesk(desks, diary, planned) {
+  const { key, how, type, id } = planned;
+  const call = { ...planned, at: diary.now() };
+  diary.deskCalls.push(call);
+  try {
+    call.value = await desks.get(key)[how]({ type, id }, { once: id });
+    call.storedBy = diary.now();
+  } catch (error) {
+    if (error.delivered === 'yes') call.storedBy = diary.now();
+  }
+}
+
+/** Opens each desk, so that no note has a reason to wait, and reads what has become of all. */
+export async function readDesks(sim, desks, diary, keys) {
+  await sim.settle(Promise.all(keys.map((key) => desks.get(key).post({ type: 'open' }))));
+  await sim.advance(20_000);
+  for (const key of keys) {
+    const reads = [desks.get(key).snapshot(), desks.deadLetters({ key })];
+    const [{ value, context }, letters] = await sim.settle(Promise.all(reads));
+    diary.desks.push({ key, state: value, ...context, letters });
+  }
+}

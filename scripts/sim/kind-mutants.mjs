@@ -5,6 +5,7 @@ const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const FEEDS = 'src/durable/store/memory/memory-feeds.ts';
 const INBOX = 'src/durable/store/memory/inbox.ts';
 const QUEUE = 'src/durable/entity/queue.ts';
+const DEFERRED = 'src/durable/executor/deferred-events.ts';
 const INBOX_TESTS = 'test/durable/entities/inbox.test.ts';
 const TRANSACTION_TESTS = 'test/durable/store/postgres/user-transaction.test.ts';
 const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false;';
@@ -28,6 +29,23 @@ export const KIND_MUTANTS = [
         'return statement();',
       ),
     ],
+  },
+  {
+    name: 'the newest deferred event runs first',
+    seed: 1,
+    edits: [
+      edit(DEFERRED, 'const next = this.#waiting.find(', 'const next = this.#waiting.findLast('),
+    ],
+  },
+  {
+    name: 'deferred events are kept only in memory',
+    seed: 1,
+    edits: [edit(DEFERRED, 'this.#waiting = stored?.waiting ?? [];', 'this.#waiting = [];')],
+  },
+  {
+    name: 'a deadline fires without a read of the inbox',
+    seed: 1,
+    edits: [edit(QUEUE, 'this.hasRows ? NEVER_READ.at : this.#inboxRead.at', 'Infinity')],
   },
   {
     name: 'the history of a refused write is stored',

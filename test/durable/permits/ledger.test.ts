@@ -1,0 +1,50 @@
+/** The rules of a limit's ledger, without nodes. */
+import { expect, test } from 'vitest';
+import {
+  EMPTY_LEDGER,
+  type Report,
+  type Rules,
+  updateLedger,
+} from '../../../src/durable/permits/ledger.ts';
+
+/** Returns a function by which a node reports at a time, and gets the number of its new permits. */
+function ledgerWith(rules: Rules) {
+  let ledger = EMPTY_LEDGER;
+  return (id: number, at: number, changes: Partial<Report> = {}) => {
+    const report = { id, node: `n${id}`, rules: [rules], held: [], reserved: 0, starts: 0 };
+    const time = { earliest: at, latest: at };
+    const update = updateLedger(ledger, { ...report, wants: [['', 5]], ...changes }, time);
+    ledger = update.ledger;
+    return update.granted.length;
+  };
+}
+
+test('a silent node loses its permits after its grace', () => {
+  const write = ledgerWith({ concurrency: 2, graceMs: 3_000 });
+  expect(write(1, 0)).toBe(2);
+  expect([1_000, 2_000, 2_999, 3_000].map((at) => write(2, at))).toEqual([0, 0, 0, 2]);
+});
+
+test('the time in which no node could write is not silence', () => {
+  const write = ledgerWith({ concurrency: 2, graceMs: 3_000 });
+  expect(write(1, 0)).toBe(2);
+  expect([60_000, 61_000, 62_000].map((at) => write(2, at))).toEqual([0, 0, 2]);
+});
+
+test('the permits of a node that has died count as starts', () => {
+  const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
+  expect(write(1, 0)).toBe(2);
+  expect([1_500, 3_000, 3_999, 4_000].map((at) => write(2, at))).toEqual([0, 0, 0, 2]);
+});
+
+test('a repeated report counts its starts once', () => {
+  const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
+  expect(write(1, 0, { wants: [['', 1]] })).toBe(1);
+  expect([write(1, 100, { starts: 1 }), write(1, 100, { starts: 1 })]).toEqual([1, 1]);
+});
+
+test('a clock that is set back blocks the rate for one window only', () => {
+  const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
+  expect(write(1, 900_000)).toBe(2);
+  expect([900_000, 0, 1_000].map((at) => write(1, at, { starts: 2 }))).toEqual([0, 0, 2]);
+});

@@ -477,6 +477,10 @@ export const WEB_LIMITS = {
   streamsPerCaller: 20,
   /** Open streams of all callers. Bounds memory however many accounts an attacker has. */
   streams: 20_000,
+  /** Estimated memory of the states that one caller watches: a full page of 160 kB strings. */
+  stateBytesPerCaller: 33_554_432,
+  /** The same for all callers. An entity counts once, however many watch it. */
+  stateBytes: 268_435_456,
   /** Sustained request rate of one caller. High enough for a user who drags a slider. */
   requestsPerSecond: 50,
   /** Burst size for `requestsPerSecond`: one event for each entity of two full pages. */
@@ -528,6 +532,8 @@ export const WEB = {
    * its streams.
    */
   reportMs: 1_000,
+  /** Minimum interval between reports of one exceeded limit, which clients keep running into. */
+  limitReportMs: 60_000,
   /** `toNode` closes the socket of a client that reads nothing for this long. */
   stalledMs: 30_000,
   /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */

@@ -1,5 +1,6 @@
 /** The one request by which a client watches all its entities: a stream, or else polls. */
 
+import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import { deadline, pause } from './deadline.ts';
@@ -12,7 +13,8 @@ export interface ConnectionState {
   /** Why the handler refused the request. Absent after a network failure. */
   readonly reason?: Reason;
   /**
-   * If there is no `reason`: the first error from `headers` or `fetch`, or the end of the stream.
+   * The first error from `headers` or `fetch`, or the end of the stream. Beside a `reason`, it
+   * describes a redirect.
    */
   readonly cause?: unknown;
 }
@@ -56,11 +58,13 @@ export function connectionTo(server: Server): Connection {
   /** Requests in a row that have neither told all first states nor ended by themselves. */
   let unfinished = 0;
   let isRefreshDue = false;
+  /** Lets the handler end this client's last stream, which a proxy may have kept open. */
+  let client: string | undefined;
 
   function report(status: ConnectionState['status'], reason?: Reason, cause?: unknown): void {
     const last = state.getSnapshot();
     if (last.status === status && last.reason === reason) return;
-    setState(reason ? { status, reason } : cause ? { status, cause } : { status });
+    setState({ status, ...(reason && { reason }), ...(cause ? { cause } : {}) });
   }
 
   /** Drops the entities without subscribers. */
@@ -112,7 +116,7 @@ export function connectionTo(server: Server): Connection {
         const reason = error instanceof AskError ? error.reason : undefined;
         if (reason === 'unauthenticated') server.logOut();
         for (const watcher of [...watchers.keys()]) watcher.doubt();
-        if (!signal.aborted) report('offline', reason, error);
+        if (!signal.aborted) report('offline', reason, reason ? fieldsOf(error).cause : error);
         pauseMs = server.pauseAfter(failures++, CLIENT.maxPauseMs);
       }
     }
@@ -136,7 +140,8 @@ export function connectionTo(server: Server): Connection {
       isRefreshDue = false;
       for (const watcher of asked) watcher.begin();
       const entities = asked.map(({ kind, key }) => ({ kind, key }));
-      const response = await server.post('watch', () => ({ entities, poll }), signal);
+      client ??= server.random.bytes(8).join('-');
+      const response = await server.post('watch', () => ({ entities, poll, client }), signal);
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
         if (!frame) {

@@ -32,25 +32,26 @@ export async function deliver(
   for (let failures = 0; !signal.aborted; failures += 1) {
     // A page that is offline, or whose `headers` fails, learns of the refusal, too.
     checkedBody();
-    if (!server.page?.isOffline()) {
-      const attempt = deadline(server.clock, CLIENT.attemptMs, signal);
-      try {
-        const response = await server.post(action, checkedBody, attempt.signal);
-        const outcome = (await response.json()) as Outcome;
-        if (outcome.state.status) return outcome;
-      } catch (error) {
-        cause = error;
-        const failure = error instanceof AskError ? error : undefined;
-        if (delivered !== 'yes' && failure?.delivered !== 'no') {
-          delivered = failure?.delivered ?? 'maybe';
-        }
-        // Events that have waited leave faster than the rate of their caller allows.
-        if (failure && failure.reason !== 'unavailable' && failure.reason !== 'too_many_requests') {
-          throw new AskError({ ...failure, delivered });
-        }
-      } finally {
-        attempt.end();
+    const attempt = deadline(server.clock, CLIENT.attemptMs, signal);
+    try {
+      // `navigator.onLine` may be wrong. Trying with the event itself would turn each click of a
+      // page that really is offline into `delivered: 'maybe'`.
+      if (server.page?.isOffline()) await server.reach(attempt.signal);
+      const response = await server.post(action, checkedBody, attempt.signal);
+      const outcome = (await response.json()) as Outcome;
+      if (outcome.state.status) return outcome;
+    } catch (error) {
+      cause = error;
+      const failure = error instanceof AskError ? error : undefined;
+      if (delivered !== 'yes' && failure?.delivered !== 'no') {
+        delivered = failure?.delivered ?? 'maybe';
       }
+      // Events that have waited leave faster than the rate of their caller allows.
+      if (failure && failure.reason !== 'unavailable' && failure.reason !== 'too_many_requests') {
+        throw new AskError({ ...failure, delivered }, failure);
+      }
+    } finally {
+      attempt.end();
     }
     await pause(server.clock, server.pauseAfter(failures, CLIENT.maxEventPauseMs), signal);
   }

@@ -45,11 +45,29 @@ export interface Server {
     body: () => object,
     signal: AbortSignal,
   ): Promise<Response>;
+  /** Resolves if anything answers a request that has no effect. @throws AskError */
+  reach(signal: AbortSignal): Promise<void>;
   pauseAfter(failures: number, maxMs: number): number;
 }
 
+type Send = (action: string, body: string, more?: RequestInit) => Promise<Response>;
+
 export function serverAt(url: string, options: ConnectOptions, dropStates: () => void): Server {
   const { clock = realClock, random = realRandom, timeoutMs = CLIENT.timeoutMs } = options;
+  /** Redirects have led to the handler, so a redirect is no sign of a login page. */
+  let isHandlerMoved = false;
+
+  async function sender(signal: AbortSignal): Promise<Send> {
+    const own = await Promise.race([options.headers?.(), aborted(signal)]);
+    signal.throwIfAborted();
+    const headers = new Headers(own);
+    headers.set('content-type', 'application/json');
+    const { credentials = 'same-origin' } = options;
+    const init = { method: 'POST', headers, credentials, signal };
+    return async (action, body, more) =>
+      (options.fetch ?? fetch)(`${url.replace(/\/$/, '')}/${action}`, { ...init, body, ...more });
+  }
+
   const server: Server = {
     clock,
     random,
@@ -65,25 +83,56 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
       server.login.id = id;
     },
     async post(action, body, signal) {
-      const own = await Promise.race([options.headers?.(), aborted(signal)]);
-      signal.throwIfAborted();
-      const headers = new Headers(own);
-      headers.set('content-type', 'application/json');
-      const response = await (options.fetch ?? fetch)(`${url.replace(/\/$/, '')}/${action}`, {
-        method: 'POST',
-        body: JSON.stringify(body()),
-        headers,
-        credentials: options.credentials ?? 'same-origin',
-        signal,
+      const send = await sender(signal);
+      const response = await send(action, JSON.stringify(body())).catch(async (error) => {
+        // A browser reports a redirect to another origin, as to a login service, like an outage.
+        const mayBeLogin = server.page && !isHandlerMoved && !signal.aborted;
+        const probed = mayBeLogin ? await probe(send).catch(() => {}) : undefined;
+        throw probed?.type === 'opaqueredirect' ? loggedOut('another origin', 'maybe') : error;
       });
-      if (response.ok) return response;
+      if (response.redirected) {
+        checkRedirect(response, action);
+        isHandlerMoved = true;
+      }
+      if (response.ok) {
+        if (!response.headers.get('content-type')?.startsWith('text/html')) return response;
+        throw new Error(`${url} answers with an HTML page instead of the handler's response`);
+      }
       const { error } = fieldsOf(await response.json().catch(() => {}));
       throw new AskError(fieldsOf(error).delivered ? (error as Failure) : foreign(response.status));
+    },
+    async reach(signal) {
+      try {
+        await probe(await sender(signal));
+      } catch (cause) {
+        throw new AskError({ reason: 'unavailable', delivered: 'no' }, { cause });
+      }
     },
     pauseAfter: (failures, maxMs) =>
       Math.min(CLIENT.minPauseMs * 2 ** failures, maxMs) * (1 - random.float() / 2),
   };
   return server;
+}
+
+/** Polls no entities, and follows no redirect. */
+function probe(send: Send): Promise<Response> {
+  return send('watch', '{"entities":[],"poll":true}', { redirect: 'manual' });
+}
+
+/** Accepts a redirect that has brought the POST to the handler. @throws AskError */
+function checkRedirect({ url, status }: Response, action: string): void {
+  // The query of a login page may hold tokens.
+  const target = url.replace(/\?.*/, '');
+  const isHandler = target.replace(/\/$/, '').endsWith(`/${action}`);
+  if (!isHandler && status < 500) throw loggedOut(target, 'no');
+  if (status !== 405) return;
+  const cause = new Error(`A redirect to ${target} turned the POST into a GET: use 307 or 308`);
+  throw new AskError({ reason: 'bad_request', delivered: 'no' }, { cause });
+}
+
+function loggedOut(target: string, delivered: Failure['delivered']): AskError {
+  const cause = new Error(`The request was redirected to ${target}, probably for a login`);
+  return new AskError({ reason: 'unauthenticated', delivered }, { cause });
 }
 
 /** The failure for a response that came from a proxy or a framework instead of the handler. */

@@ -11,6 +11,8 @@ const VALUE = /\\"[^"]*"|"(?:[^"\\]|\\.)*"?|'[^']*'?|(?:Bearer |Basic )?[^\s,;&"
 const FORMS = [
   /(:\/\/[^\s:/@]*:)[^\s/]+(?=@)/g,
   /(\bBearer )[\w.~+/=-]{8,}/g,
+  // All values in a query string: signed URLs give their secrets names such as `sig` or `key`.
+  /([?&][\w.%[\]-]{1,64}=)[^\s&#"'<>\\]*[^\s&#"'<>\\.,:;)]/g,
   // JSON Web Tokens, and keys such as `sk_live_...`.
   /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
   /()\b[a-z]{2}_(?:live|test)_\w+/g,

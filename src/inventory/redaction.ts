@@ -4,6 +4,7 @@ import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
 import { isDate, isMap, isSet } from '../wire/payload/realm.ts';
 import { isCollection, Walk } from '../wire/payload/walk.ts';
+import { isRequest, isResponse, requestLine } from './http-requests.ts';
 import { HIDDEN, redactedText } from './redacted-text.ts';
 
 export { HIDDEN };
@@ -42,7 +43,8 @@ export interface Format {
 /**
  * Copies a value without its secrets: the values of secret fields, and whatever `redactedText`
  * finds in the strings of an error. A stored error is plain data, so a field name such as
- * `lastError` marks an error, too.
+ * `lastError` marks an error, too. Of the request in an error or an HTTP response, only the method
+ * and the URL stay.
  */
 export function redacted(value: unknown, isSecret: IsSecret, format: Format): unknown {
   const { walk, convert, hide = () => HIDDEN } = format;
@@ -54,6 +56,9 @@ export function redacted(value: unknown, isSecret: IsSecret, format: Format): un
         if (isList || key === undefined) return copy(each, isErrorPart);
         const name = typeof key === 'string' ? key : textOf(key);
         if (each != null && isSecret(name)) return hide(each);
+        if (isRequest(name, each) && (isErrorPart || isResponse(container))) {
+          return copy(requestLine(each), true);
+        }
         return copy(each, isErrorPart || isErrorName(name));
       };
       return walk.into(container, visit, contents);

@@ -3,19 +3,37 @@
  * only the newest of each entity waits. So a slow reader costs no memory, and gets nothing
  * outdated.
  */
+import { hash } from 'node:crypto';
 import type { Frame } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { WEB } from '../limits.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
+import { bytesOf } from './held-states.ts';
 import type { Settings } from './options.ts';
 import { jsonWith, MISSING, type Shown, UNAVAILABLE, type Views } from './views.ts';
 
 export interface Wanted {
+  /** Equal in all streams that watch this entity. */
+  readonly id: string;
   readonly kind: string;
   readonly key: string;
   /** Undefined if no entity can have this kind and key. */
   readonly views: Views | undefined;
+}
+
+/** The budget for the states that a stream keeps in this process. */
+export interface Memory {
+  hold(id: unknown): void;
+  /** Notes the size of a held state. If it does not fit, the stream must release it. */
+  fits(id: unknown, bytes: number): boolean;
+  release(id: unknown): void;
+}
+
+/** What a stream remembers of a state that it has sent. Views are too large to keep. */
+interface Sent {
+  readonly looks: string;
+  readonly progress: string;
 }
 
 const encoder = new TextEncoder();
@@ -26,6 +44,7 @@ export class Stream {
   readonly body: ReadableStream<Uint8Array>;
   readonly #caller: Caller;
   readonly #settings: Settings;
+  readonly #memory: Memory;
   readonly #ended: () => void;
   /**
    * Makes the newest state of each entity that has one to tell. Null keeps the place of a first
@@ -33,8 +52,9 @@ export class Stream {
    */
   readonly #waiting = new Map<Wanted, (() => Shown) | null>();
   /** The last state that was sent of each entity. */
-  readonly #sent = new Map<Wanted, Shown>();
-  readonly #unwatches: (() => void)[] = [];
+  readonly #sent = new Map<Wanted, Sent>();
+  /** For each entity that is followed, the function that ends its watch and frees its memory. */
+  readonly #unfollows = new Map<Wanted, () => void>();
   #wanted: readonly Wanted[] = [];
   #isPoll = false;
   #hasGreeted = false;
@@ -49,9 +69,10 @@ export class Stream {
   /** Set while the reader waits for a frame. */
   #reader: ReadableStreamDefaultController<Uint8Array> | null = null;
 
-  constructor(caller: Caller, settings: Settings, ended: () => void) {
+  constructor(caller: Caller, settings: Settings, memory: Memory, ended: () => void) {
     this.#caller = caller;
     this.#settings = settings;
+    this.#memory = memory;
     this.#ended = ended;
     this.body = new ReadableStream<Uint8Array>(
       {
@@ -97,7 +118,7 @@ export class Stream {
     for (const timer of [this.#endTimer, this.#pingTimer, this.#firstTimer]) {
       this.#settings.live.clock.clearTimeout(timer);
     }
-    for (const unwatch of this.#unwatches.splice(0)) unwatch();
+    for (const unfollow of this.#unfollows.values()) unfollow();
     this.#waiting.clear();
     this.#sent.clear();
     this.#ended();
@@ -107,12 +128,35 @@ export class Stream {
   #follow(wanted: Wanted): void {
     const { views, key } = wanted;
     if (!views) return this.#tell(wanted, () => MISSING);
-    const next = (seen: Seen | null) =>
-      this.#tell(wanted, () => views.stateFor(this.#caller, key, seen));
+    if (this.#isOver) return;
+    // Watchers share the state of an entity, but each poll reads a copy of its own.
+    const id = this.#isPoll ? wanted : wanted.id;
+    let unwatch = () => {};
+    const unfollow = () => {
+      this.#unfollows.delete(wanted);
+      this.#memory.release(id);
+      unwatch();
+    };
+    const next = (seen: Seen | null) => {
+      if (this.#isOver) return;
+      if (this.#memory.fits(id, bytesOf(seen))) {
+        return this.#tell(wanted, () => views.stateFor(this.#caller, key, seen));
+      }
+      unfollow();
+      // A caller without the right to read must not learn that the entity exists.
+      this.#tellUnwatched(wanted, views.stateFor(this.#caller, key, seen) === MISSING);
+    };
     const error = (cause: unknown) => this.#tell(wanted, () => views.failed(cause));
     const { live } = views.exposure;
+    this.#memory.hold(id);
+    this.#unfollows.set(wanted, unfollow);
     if (this.#isPoll) live.read(key).then(next, error);
-    else this.#unwatches.push(live.watch(key, { next, error }));
+    else unwatch = live.watch(key, { next, error });
+  }
+
+  /** A method of its own, since a closure beside the state would keep that state in memory. */
+  #tellUnwatched(wanted: Wanted, isMissing: boolean): void {
+    this.#tell(wanted, () => (isMissing ? MISSING : UNAVAILABLE));
   }
 
   #tell(wanted: Wanted, state: () => Shown): void {
@@ -154,10 +198,11 @@ export class Stream {
       const state = make();
       const { kind, key } = wanted;
       const last = this.#sent.get(wanted);
-      this.#sent.set(wanted, state);
-      if (last?.looks === state.looks) {
+      const sent = { looks: digestOf(state.looks), progress: digestOf(state.progress) };
+      this.#sent.set(wanted, sent);
+      if (last?.looks === sent.looks) {
         // A step of which this caller sees nothing makes no frame.
-        if (last.progress === state.progress) continue;
+        if (last.progress === sent.progress) continue;
         return jsonWith({ type: 'progress', kind, key }, { ...state, looks: '{}' });
       }
       this.#hasUnavailable ||= state === UNAVAILABLE;
@@ -188,4 +233,8 @@ export class Stream {
     clock.clearTimeout(this.#endTimer);
     this.#endTimer = clock.setTimeout(() => this.end(), ms);
   }
+}
+
+function digestOf(json: string | undefined): string {
+  return json === undefined ? '' : hash('sha256', json, 'base64');
 }

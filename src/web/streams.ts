@@ -1,46 +1,86 @@
 /** The open streams of a handler, within its limits. */
+import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import { WEB } from '../limits.ts';
 import type { Caller } from './caller.ts';
+import { HeldStates } from './held-states.ts';
 import type { Settings } from './options.ts';
-import { Refusal } from './refusal.ts';
-import { Stream, type Wanted } from './stream.ts';
+import { Refusal, type Report } from './refusal.ts';
+import { type Memory, Stream, type Wanted } from './stream.ts';
 import type { Views } from './views.ts';
 import { isKey } from './writes.ts';
+
+type Limit = 'streams' | 'streamsPerCaller' | 'stateBytes' | 'stateBytesPerCaller';
+
+const TOO_LARGE = 'so further entities are unavailable. Watch fewer or smaller entities';
+const CONSEQUENCES: Readonly<Record<Limit, string>> = {
+  streams: 'so further streams are refused',
+  streamsPerCaller:
+    'so further streams are refused. Behind a proxy that does not pass on a disconnect, each closed page counts until `streamMs` is over',
+  stateBytes: TOO_LARGE,
+  stateBytesPerCaller: TOO_LARGE,
+};
+
+class StreamLimitError extends ClusterError {
+  readonly code = 'WEB_STREAM_LIMIT';
+  readonly hint = 'Raise the named limit in the option `limits` of web().';
+
+  constructor(limit: Limit, value: number, caller: string) {
+    const fact = `A stream of the caller ${preview(caller)} exceeds limits.${limit} (${value})`;
+    super(`${fact}, ${CONSEQUENCES[limit]}`);
+  }
+}
+
+interface CallerStreams {
+  /** By the id of their client. The stream of a client without an id has a key of its own. */
+  readonly byClient: Map<string | symbol, Stream>;
+  readonly states: HeldStates;
+}
 
 export class Streams {
   readonly #settings: Settings;
   readonly #kinds: ReadonlyMap<string, Views>;
+  readonly #report: Report;
   readonly #open = new Set<Stream>();
-  readonly #countByCaller = new Map<string, number>();
+  readonly #states = new HeldStates();
+  readonly #byCaller = new Map<string, CallerStreams>();
+  readonly #reportedAt = new Map<Limit, number>();
 
-  constructor(settings: Settings, kinds: ReadonlyMap<string, Views>) {
+  constructor(settings: Settings, kinds: ReadonlyMap<string, Views>, report: Report) {
     this.#settings = settings;
     this.#kinds = kinds;
+    this.#report = report;
   }
 
   /** @throws Refusal */
   open(
     caller: Caller,
-    { entities, poll }: Readonly<Record<string, unknown>>,
+    { entities, poll, client }: Readonly<Record<string, unknown>>,
     signal: AbortSignal,
   ): ReadableStream<Uint8Array> {
-    const { limits } = this.#settings;
     const { id } = caller;
-    if (!Array.isArray(entities)) throw new Refusal('bad_request');
-    if (entities.length > limits.entitiesPerStream) throw new Refusal('too_large');
-    const wanted = entities.map((each) => this.#wanted(each));
-    const isFull = this.#open.size >= limits.streams;
-    if (isFull || (this.#countByCaller.get(id) ?? 0) >= limits.streamsPerCaller) {
-      throw new Refusal('too_many_streams');
-    }
+    const wanted = this.#wanted(entities);
+    const clientId = clientIdOf(client);
+    // A client has one stream at a time, and some proxies do not pass on that it closed the last.
+    this.#byCaller.get(id)?.byClient.get(clientId)?.end();
+    const own: CallerStreams = this.#byCaller.get(id) ?? {
+      byClient: new Map(),
+      states: new HeldStates(),
+    };
+    const hasRoom =
+      this.#isWithin('streams', this.#open.size + 1, id) &&
+      this.#isWithin('streamsPerCaller', own.byClient.size + 1, id);
+    if (!hasRoom) throw new Refusal('too_many_streams');
     const end = () => stream.end();
-    const stream = new Stream(caller, this.#settings, () => {
+    const stream = new Stream(caller, this.#settings, this.#memoryOf(id, own.states), () => {
       signal.removeEventListener('abort', end);
       this.#open.delete(stream);
-      this.#count(id, -1);
+      own.byClient.delete(clientId);
+      if (own.byClient.size === 0) this.#byCaller.delete(id);
     });
     this.#open.add(stream);
-    this.#count(id, 1);
+    own.byClient.set(clientId, stream);
+    this.#byCaller.set(id, own);
     signal.addEventListener('abort', end);
     if (signal.aborted) end();
     else stream.begin(wanted, poll === true);
@@ -51,16 +91,61 @@ export class Streams {
     for (const stream of [...this.#open]) stream.end();
   }
 
-  /** A bad key is only a missing entity, so that it spares the others of its page. */
-  #wanted(entity: unknown): Wanted {
-    const { kind, key } = fieldsOf(entity);
-    if (typeof kind !== 'string' || typeof key !== 'string') throw new Refusal('bad_request');
-    return { kind, key, views: isKey(key) ? this.#kinds.get(kind) : undefined };
+  /**
+   * An entity that is named twice is watched once. A bad key is only a missing entity, so that it
+   * spares the others of its page.
+   */
+  #wanted(entities: unknown): readonly Wanted[] {
+    if (!Array.isArray(entities)) throw new Refusal('bad_request');
+    if (entities.length > this.#settings.limits.entitiesPerStream) throw new Refusal('too_large');
+    const wanted = new Map<string, Wanted>();
+    for (const entity of entities) {
+      const { kind, key } = fieldsOf(entity);
+      if (typeof kind !== 'string' || typeof key !== 'string') throw new Refusal('bad_request');
+      const id = JSON.stringify([kind, key]);
+      wanted.set(id, { id, kind, key, views: isKey(key) ? this.#kinds.get(kind) : undefined });
+    }
+    return [...wanted.values()];
   }
 
-  #count(id: string, change: number): void {
-    const count = (this.#countByCaller.get(id) ?? 0) + change;
-    if (count > 0) this.#countByCaller.set(id, count);
-    else this.#countByCaller.delete(id);
+  #memoryOf(caller: string, own: HeldStates): Memory {
+    const all = this.#states;
+    return {
+      hold: (id) => {
+        own.hold(id);
+        all.hold(id);
+      },
+      release: (id) => {
+        own.release(id);
+        all.release(id);
+      },
+      fits: (id, bytes) => {
+        own.resize(id, bytes);
+        all.resize(id, bytes);
+        return (
+          this.#isWithin('stateBytesPerCaller', own.bytes, caller) &&
+          this.#isWithin('stateBytes', all.bytes, caller)
+        );
+      },
+    };
   }
+
+  /** Reports a limit that is exceeded, since only the operator can raise it. */
+  #isWithin(limit: Limit, value: number, caller: string): boolean {
+    const { limits, live } = this.#settings;
+    if (value <= limits[limit]) return true;
+    const now = live.clock.now();
+    if (now - (this.#reportedAt.get(limit) ?? Number.NEGATIVE_INFINITY) >= WEB.limitReportMs) {
+      this.#reportedAt.set(limit, now);
+      this.#report(new StreamLimitError(limit, limits[limit], caller));
+    }
+    return false;
+  }
+}
+
+/** @throws Refusal */
+function clientIdOf(client: unknown): string | symbol {
+  if (client === undefined) return Symbol();
+  if (typeof client === 'string' && client.length <= WEB.maxOnceLength) return client;
+  throw new Refusal('bad_request');
 }

@@ -35,7 +35,6 @@ export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
 /** Returns undefined if a `Request` cannot represent the request, as with the method TRACE. */
 function requestOf(req: IncomingMessage, signal: AbortSignal): Request | undefined {
   const { method = 'GET' } = req;
-  const { originalUrl = req.url } = fieldsOf(req);
   try {
     const headers = new Headers();
     for (const [name, values = []] of Object.entries(req.headers)) {
@@ -43,13 +42,28 @@ function requestOf(req: IncomingMessage, signal: AbortSignal): Request | undefin
       if (!name.startsWith(':')) for (const value of [values].flat()) headers.append(name, value);
     }
     const body = method === 'GET' || method === 'HEAD' ? null : bodyOf(req);
-    const url = new URL(String(originalUrl), 'http://localhost');
     // Not passed as a literal: pages check this file against the DOM types, which lack `duplex`.
     const init = { method, headers, body, signal, duplex: 'half' } as const;
-    return new Request(url, init);
+    return new Request(urlOf(req), init);
   } catch {
     return undefined;
   }
+}
+
+/** A name or an address, and a port. It has no character that could begin a path or a user. */
+const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d+)?$/i;
+
+/** Any client can send `X-Forwarded-*`, so only `Host` and the socket decide the origin. */
+function urlOf(req: IncomingMessage): string {
+  const target = String(fieldsOf(req).originalUrl ?? req.url);
+  const host = String(req.headers[':authority'] ?? req.headers.host ?? '');
+  const scheme = fieldsOf(req.socket).encrypted === true ? 'https' : 'http';
+  const isValid = HOST.test(host) && URL.canParse(`${scheme}://${host}`);
+  const origin = `${scheme}://${isValid ? host : 'localhost'}`;
+  // Resolved as a relative URL, a path that begins with `//` would replace the host.
+  if (target.startsWith('/')) return origin + target;
+  const { pathname, search } = new URL(target, origin);
+  return `${origin}/${pathname.replace(/^\//, '')}${search}`;
 }
 
 function bodyOf(

@@ -3,6 +3,8 @@ import { inspect } from 'node:util';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
 import { shortened } from '../errors/short-text.ts';
+import { withoutRequests } from '../inventory/http-requests.ts';
+import { isSecretName } from '../inventory/redaction.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
 import { inTime } from './in-time.ts';
@@ -70,7 +72,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   const kinds = new Map(
     [...settings.exposures].map(([name, exposure]) => [name, new Views(exposure, report)]),
   );
-  const streams = new Streams(settings, kinds);
+  const streams = new Streams(settings, kinds, report);
   const rate = new Rate(limits);
   let isClosed = false;
 
@@ -82,7 +84,8 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   }
 
   async function route(request: Request, extra: unknown): Promise<Response> {
-    const action = new URL(request.url).pathname.split('/').pop();
+    // Some frameworks redirect each path to one with a trailing slash.
+    const action = new URL(request.url).pathname.replace(/\/$/, '').split('/').pop();
     if (action !== 'watch' && action !== 'ask' && action !== 'create') throw new Refusal('missing');
     if (isClosed) throw new Refusal('unavailable');
     const caller = await callerOf(request, extra);
@@ -183,6 +186,6 @@ function refused({ failure, status }: Refusal): Response {
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */
 function warn(error: unknown, id: string): void {
-  const text = JSON.stringify(shortened(inspect(error)));
+  const text = JSON.stringify(shortened(inspect(withoutRequests(error, isSecretName))));
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
 }

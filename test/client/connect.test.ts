@@ -371,6 +371,28 @@ describe('an event', () => {
     });
   });
 
+  test('runs although `navigator.onLine` is false, if the server answers', async () => {
+    const shop = await Shop.open();
+    browser().navigator.onLine = false;
+    const fetch = (url: string, init: RequestInit) => shop.api()(new Request(url, init));
+    const order = shop.client('ann', { fetch }).entity('orders', 'o-1');
+    expect(await shop.settle(order.ask(ADD))).toBe(1);
+  });
+
+  test('that a browser cannot follow to a login service is `unauthenticated`', async () => {
+    const shop = await Shop.open();
+    browser();
+    const fetch = async (_: string, { redirect }: RequestInit) => {
+      if (redirect !== 'manual') throw new TypeError('Failed to fetch');
+      return Object.defineProperty(Response.error(), 'type', { value: 'opaqueredirect' });
+    };
+    const asked = shop.client('ann', { fetch }).entity('orders', 'o-1').ask(ADD);
+    await expect(shop.settle(asked)).rejects.toMatchObject({
+      reason: 'unauthenticated',
+      cause: { message: 'The request was redirected to another origin, probably for a login' },
+    });
+  });
+
   test('rejects after 30 s offline, and never runs later', async () => {
     const shop = await Shop.open();
     const { navigator } = browser();
@@ -444,6 +466,19 @@ describe('an event', () => {
 });
 
 describe('the connection', () => {
+  test('is not locked out by a proxy that keeps its closed streams open', async () => {
+    const shop = await Shop.open({ limits: { streamsPerCaller: 2 } });
+    const fetch = (url: string, init: RequestInit) =>
+      shop.api()(new Request(url, { ...init, signal: null }));
+    const client = shop.client('ann', { fetch });
+    for (const key of ['o-2', 'o-3', 'o-4', 'o-1']) {
+      client.entity('orders', key).subscribe(() => {});
+      await shop.sim.advance(200);
+    }
+    expect(client.entity('orders', 'o-1').getSnapshot().status).toBe('active');
+    expect(shop.errors).toEqual([]);
+  });
+
   test('is one stream for all entities, also for components that mount twice', async () => {
     const shop = await Shop.open();
     const client = shop.client('ann');

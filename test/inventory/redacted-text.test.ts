@@ -3,7 +3,11 @@ import { redactedText } from '../../src/inventory/redacted-text.ts';
 import { isSecretName } from '../../src/inventory/redaction.ts';
 
 test.each([
-  ['401 at /pay?api_key=abc&cents=5', '401 at /pay?api_key=[hidden]&cents=5'],
+  ['401 at /pay?api_key=abc&cents=5', '401 at /pay?api_key=[hidden]&cents=[hidden]'],
+  [
+    'GET https://a.test/f?key=k1&sig=a%2Fb: 403',
+    'GET https://a.test/f?key=[hidden]&sig=[hidden]: 403',
+  ],
   ['Error: password: "a b" is wrong', 'Error: password: [hidden] is wrong'],
   ['sent {"token":"a\\"b","cents":5}', 'sent {"token":[hidden],"cents":5}'],
   ['Authorization: Basic YTpi refused', 'Authorization: [hidden] refused'],

@@ -3,6 +3,7 @@ import { onTestFinished } from 'vitest';
 import { type ConnectOptions, connect } from '../../src/client/index.ts';
 import type { Frame } from '../../src/client/protocol.ts';
 import { type EntityCluster, entities } from '../../src/durable/index.ts';
+import { fieldsOf } from '../../src/fields.ts';
 import { createSimulation, type Simulation, seededRandom } from '../../src/testing/index.ts';
 import { type Caller, type WebOptions, web } from '../../src/web/index.ts';
 import { exposeOrders, type OrderEvent, orderKind } from './orders.ts';
@@ -141,11 +142,13 @@ export class Shop {
     this.sim.start(node);
   }
 
-  /** As `fetch`, it fails when its signal aborts, or the process is killed. */
+  /** As `fetch`, it fails when its signal aborts, the process is killed, or the page is offline. */
   readonly fetch = async (url: string, init: RequestInit): Promise<Response> => {
     const all = [...this.#processes.values()];
     const process = all[this.requests.length % all.length];
     if (!process || !init.signal) throw new Error('a request needs a process and a signal');
+    if (fieldsOf(fieldsOf(globalThis).navigator).onLine === false)
+      throw new TypeError('fetch failed');
     this.requests.push(JSON.parse(String(init.body)).poll ? 'poll' : url.replace(/.*\//, ''));
     const cut = AbortSignal.any([init.signal, process.life.signal]);
     cut.throwIfAborted();

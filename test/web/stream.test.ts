@@ -112,6 +112,10 @@ test('streams are limited for a caller and for all, and one that ends frees its 
     error: { reason: 'too_many_streams', delivered: 'no' },
   });
   expect([await statusOf('bob'), await statusOf('eve')]).toEqual([200, 429]);
+  expect(shop.errors.map(({ error }) => String(error))).toEqual([
+    expect.stringMatching(/"ann" exceeds limits.streamsPerCaller \(2\).* Behind a proxy/),
+    expect.stringContaining('"eve" exceeds limits.streams (3)'),
+  ]);
   await cancelled.body?.cancel();
   leaving.abort();
   expect(aborted.signal.aborted).toBe(true);
@@ -125,6 +129,30 @@ test('a stream has at most 100 entities, and a bad key spares the others', async
   expect(statuses.sort()).toEqual(['active', ...Array(99).fill('missing')]);
   expect((await shop.stream(ANN, [...keys, 'more'])).status).toBe(413);
 });
+
+test('an entity that is named twice is watched once', async () => {
+  const shop = await Shop.open();
+  expect(statesIn(await shop.watch(ANN, ['o-1', 'o-1']))).toHaveLength(1);
+});
+
+test.each(['stateBytesPerCaller', 'stateBytes'])(
+  'beyond %s an entity is unavailable, until a stream frees its memory',
+  async (limit) => {
+    const shop = await Shop.open({ limits: { [limit]: 30_000 } });
+    await shop.settle(shop.orders().create('o-2', { owner: 'ann', cents: 0 }));
+    for (const key of ['o-1', 'o-2']) await shop.tell({ type: 'note', text: 'x'.repeat(1e4) }, key);
+    const statusOf = async (key: string, user = ANN) =>
+      statesIn(await shop.watch(user, [key]))[0]?.status;
+    expect([await statusOf('o-1'), await statusOf('o-1')]).toEqual(['active', 'active']);
+    expect([await statusOf('o-2'), await statusOf('o-2')]).toEqual(['unavailable', 'unavailable']);
+    expect(await statusOf('o-2', { user: 'bob' })).toBe('missing');
+    expect(shop.errors).toMatchObject([
+      { error: { code: 'WEB_STREAM_LIMIT', message: expect.stringContaining(`${limit} (30000)`) } },
+    ]);
+    await shop.sim.advance(60_000);
+    expect(await statusOf('o-2')).toBe('active');
+  },
+);
 
 test('a poll ends after the first states', async () => {
   const shop = await Shop.open();

@@ -184,3 +184,18 @@ test('a slow reader of a large frame gets 30 s for each part of it', async () =>
   expect(Math.max(...sizes)).toBe(65_536);
   expect(waits.length).toBeGreaterThanOrEqual(15);
 });
+
+test.each([
+  ['shop.example:8080', '/api/ask?a=1', 'http://shop.example:8080/api/ask?a=1'],
+  ['[::1]:3000', '/api/ask', 'http://[::1]:3000/api/ask'],
+  ['shop.example', '//other.example/ask', 'http://shop.example//other.example/ask'],
+  ['shop.example', 'http://other.example/api/ask', 'http://shop.example/api/ask'],
+  ['shop.example/admin?', '/api/ask', 'http://localhost/api/ask'],
+  ['ann@shop.example', '/api/ask', 'http://localhost/api/ask'],
+  ['shop.example:99999', '/api/ask', 'http://localhost/api/ask'],
+])('the `Host` %s and the path %s make the URL %s', async (host, path, expected) => {
+  const url = await serve(toNode(async (given) => new Response(given.url)));
+  const headers = { host, 'x-forwarded-host': 'other.example', 'x-forwarded-proto': 'https' };
+  const [response] = await once(request(url, { path, headers }).end(), 'response');
+  expect(await text(response)).toBe(expected);
+});

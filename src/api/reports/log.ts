@@ -2,6 +2,8 @@ import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/du
 import { explainedText, isError, textOf } from '../../errors/short-text.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
+import { withoutRequests } from '../../inventory/http-requests.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
 import type { Logger } from '../../ports.ts';
 import { guarded } from './callbacks.ts';
 
@@ -36,10 +38,20 @@ export function levelOf(event: ClusterEvent): Level {
 
 /** Logs an event: the event as fields, and a text. An error of the logger cannot be logged. */
 export const logEvent = guarded(
-  (logger: Logger | undefined, event: ClusterEvent) =>
-    logger?.[levelOf(event)](event, `chartmesh ${describe(event)}`),
+  (logger: Logger | undefined, given: ClusterEvent) => {
+    if (!logger) return undefined;
+    const event = withoutRequest(given);
+    return logger[levelOf(event)](event, `chartmesh ${describe(event)}`);
+  },
   () => {},
 );
+
+/** Loggers print all fields of an error, and so the request in the error of an HTTP client. */
+function withoutRequest(event: ClusterEvent): ClusterEvent {
+  if (!('error' in event)) return event;
+  const error = withoutRequests(event.error, isSecretName);
+  return error === event.error ? event : Object.assign({}, event, { error });
+}
 
 /** Hides the secrets in the text of an error. */
 export type Redact = (text: string) => string;

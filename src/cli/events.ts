@@ -1,7 +1,8 @@
 /** Events and other JSON from the command line, from a file or from standard input. */
 import { preview } from '../errors.ts';
 import { UsageError } from './failures.ts';
-import { decoded, type Input, readAll, readBytes } from './typed-text.ts';
+import { placeOfMistake } from './json-position.ts';
+import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
 
 /** A path such as `events/pay.json` is a mistake, and no type. */
 const TYPE = /^(?!.*[:/].*\.json$)[\p{L}_][\p{L}\p{N}_.:/-]*$/u;
@@ -16,8 +17,10 @@ export async function textFor(
 ): Promise<string> {
   // cmd.exe passes single quotes on.
   const text = argument.replace(/^'(.*)'$/s, '$1');
-  if (text === '-') return decoded(await readAll(around.stdin));
-  return text.startsWith('@') ? decoded(readBytes(text.slice(1))) : text;
+  if (text === '-') return decodedWhole(await readAll(around.stdin), 'standard input');
+  if (!text.startsWith('@')) return text;
+  const path = text.slice(1);
+  return decodedWhole(readBytes(path), `the file ${preview(path)}`);
 }
 
 /** @throws UsageError */
@@ -25,7 +28,7 @@ export function readEvent(given: string): unknown {
   // This also removes a byte order mark.
   const text = given.trim();
   if (TYPE.test(text) && !LITERALS.includes(text)) return { type: text };
-  return readJson(text, 'the event', '{"type":"pay","cents":20}');
+  return readJson(given, 'the event', '{"type":"pay","cents":20}');
 }
 
 /** `what` and `example` are for the error. @throws UsageError */
@@ -37,8 +40,11 @@ export function readJson(given: string, what: string, example: string): unknown 
   try {
     value = JSON.parse(text);
   } catch {
+    // Lines and columns count the white space before the JSON, too.
+    const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
+    const place = placeOfMistake(indent + text);
     throw new UsageError(
-      `${what} ${preview(text)} is no JSON: write it as '${example}', with the single quotes`,
+      `${what} ${preview(text)} is no JSON: write it as '${example}', with the single quotes. The mistake is at ${place}`,
       "Windows shells remove the double quotes: there, name a file as '@event.json', or give - and pipe the JSON to standard input.",
     );
   }

@@ -1,4 +1,5 @@
 /** Text as editors, shells and pipes hand it over. */
+import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { thrownText } from '../errors/short-text.ts';
 import { UsageError } from './failures.ts';
@@ -26,6 +27,17 @@ export function decoded(bytes: Buffer): string {
   if (mark === 'fffe') return bytes.toString('utf16le', 2);
   if (mark === 'feff') return Buffer.from(bytes).swap16().toString('utf16le', 2);
   return bytes.toString().replace(/^\ufeff/, '');
+}
+
+/** Like `decoded`, but refuses bytes that would become replacement characters. @throws UsageError */
+export function decodedWhole(bytes: Buffer, source: string): string {
+  const text = decoded(bytes);
+  const isUtf16 = bytes.length % 2 === 0 && /^(fffe|feff)/.test(bytes.toString('hex', 0, 2));
+  if (isUtf16 || isUtf8(bytes)) return text;
+  throw new UsageError(
+    `${source} is not encoded as UTF-8, nor as UTF-16 with a byte order mark`,
+    'Save it as UTF-8. Editors on Windows call their legacy encoding "ANSI".',
+  );
 }
 
 /** Reads to the end of the input. @throws UsageError */

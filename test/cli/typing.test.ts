@@ -33,6 +33,24 @@ test.each([
   }
 });
 
+test('an event in a legacy encoding is refused', async () => {
+  const content = Buffer.from(PAY, 'latin1');
+  for (const argument of [`@${fileWith(content)}`, '-']) {
+    const read = textFor(argument, { stdin: typed(content) });
+    await expect(read).rejects.toThrow('is not encoded as UTF-8');
+  }
+});
+
+test.each([
+  ['{\n  "type": "pay",\n}\n', 'line 3, column 1'],
+  ['\n {"type": pay}', 'line 2, column 11'],
+  ['{"type":"pay","all":tru}', 'line 1, column 24'],
+  ['{"type":"pay"', 'line 1, column 14'],
+  ['{"type":"pay"} {}', 'line 1, column 16'],
+])('the mistake in %j is at %s', (text, place) => {
+  expect(() => readEvent(text)).toThrow(new RegExp(`The mistake is at ${place}$`));
+});
+
 test('the quotes and backslashes that Windows shells pass on are taken off', async () => {
   for (const argument of [`'${PAY}'`, PAY.replaceAll('"', '\\"'), `\ufeff${PAY}`]) {
     expect(readEvent(await textFor(argument, {}))).toEqual({ type: 'pay', for: 'Zoë' });

@@ -16,7 +16,7 @@ export const HELP = `Looks into a running cluster, and acts on it.
   chartmesh send TARGET EVENT    sends an event, and ends when it has arrived
   chartmesh retry ENTITY         lets a halted entity go on; with --restart, begins invocations anew
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and lets it go on
-  chartmesh forget ENTITY        erases an entity
+  chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
   chartmesh discard KIND [ID]    removes them
   chartmesh drop-feed KIND FEED  ends a feed that the kind no longer declares

@@ -51,9 +51,10 @@ const ERASED = 'be erased for good, with state, history and dead letters';
 
 export const forget: Command = {
   takes: ['ENTITY|KIND'],
-  own: ['filters'],
+  own: ['filters', 'purge'],
   run: async (call) => {
-    const { guest, target, options } = call;
+    const { guest, target } = call;
+    const options = { ...call.options, purge: call.flags.purge };
     if (target === '') throw new UsageError('name an ENTITY, or a KIND and a filter');
     if (isMany(call)) {
       return actOnMany(call, {
@@ -64,7 +65,7 @@ export const forget: Command = {
     }
     const { ref, handle } = await findEntity(guest, target);
     const isMissing = (await glance(ref)) === 'missing';
-    // An entity that has expired may have left its history and its answers.
+    // An entity that has expired may have left its dead letters and its answers.
     await confirm(call, [
       isMissing ? `all that ${target} has left will be erased` : `${target} will ${ERASED}`,
     ]);

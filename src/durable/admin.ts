@@ -21,6 +21,14 @@ export interface RetryOptions extends AskOptions {
   readonly resetAttempts?: boolean | undefined;
 }
 
+export interface ForgetOptions extends AskOptions {
+  /**
+   * Also drops the messages and posts that wait for the entity, without dead letters. Default:
+   * false, which makes them the first events of its key.
+   */
+  readonly purge?: boolean | undefined;
+}
+
 export interface AdminCalls {
   /**
    * Lets a halted entity continue. Resolves to false if there was nothing to retry or restart.
@@ -38,13 +46,19 @@ export interface AdminCalls {
    * @throws RepairError, EntityError, InvalidEntityOptionError
    */
   repair(key: string, changes: RepairChanges, options?: RepairOptions): Promise<RepairResult>;
-  /** Removes an entity and its state. @throws EntityError */
-  forget(key: string, options: AskOptions): Promise<void>;
+  /**
+   * Removes an entity and its state.
+   *
+   * @throws InvalidEntityOptionError; EntityError, `not_served` for `purge` if the entity's node
+   * runs a release without it
+   */
+  forget(key: string, options: ForgetOptions): Promise<void>;
   /** Removes an entity and its state. @throws EntityError */
   forget(key: string): Promise<void>;
 }
 
 const RETRY_OPTIONS = ['restart', 'resetAttempts', 'timeoutMs', 'signal'];
+const FORGET_OPTIONS = ['purge', 'timeoutMs', 'signal'];
 
 export function adminCalls(router: Router, kind: string): AdminCalls {
   function retry(key: string, options: RetryOptions): Promise<boolean>;
@@ -64,9 +78,11 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
   return {
     retry,
     repair: (key, changes, options) => repair(router, kind, key, changes, options),
-    forget: async (key: string, given?: AskOptions) => {
+    forget: async (key: string, given?: ForgetOptions) => {
       const options = optionsOf('forget', given);
-      await router.manage(kind, checkKey(key), { type: 'forget' }, options);
+      router.reportIgnored('forget', options, FORGET_OPTIONS);
+      const request = { type: 'forget', purges: flagOf(options, 'purge') } as const;
+      await router.manage(kind, checkKey(key), request, options);
     },
   };
 }

@@ -29,7 +29,7 @@ export {
   UnstorableTextError,
 } from '../errors/stores.ts';
 export { UnsupportedXStateError } from '../errors/xstate.ts';
-export type { RetryOptions } from './admin.ts';
+export type { ForgetOptions, RetryOptions } from './admin.ts';
 export { check, migrateAll, type ScanOptions } from './check.ts';
 export type { DeadLetterPage, DeadLetterSelection } from './dead-letters.ts';
 export {

@@ -38,7 +38,7 @@ export interface EntityEndHandler {
 export interface EntityRouter {
   ask(kind: string, key: string, event: unknown, options?: EntityAskOptions): Promise<unknown>;
   /** Never throws: an undelivered event is a dead letter. */
-  send(kind: string, key: string, event: unknown, once?: string): void;
+  send(kind: string, key: string, event: unknown, options?: Pick<EntityAskOptions, 'once'>): void;
   post(kind: string, key: string, event: unknown, options?: EntityPostOptions): Promise<void>;
   snapshot(kind: string, key: string, options?: AskOptions): Promise<unknown>;
   snapshots(kind: string, key: string): Observable<unknown>;
@@ -99,7 +99,7 @@ export class EntityRef<
 
   /** Sends an event. Never throws: an event that cannot be processed becomes a dead letter. */
   send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
-    this.#host.entities?.send(this.kind, this.key, event, options?.once);
+    this.#host.entities?.send(this.kind, this.key, event, options);
   }
 
   /** Called by XState for `sendTo`. */

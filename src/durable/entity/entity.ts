@@ -26,6 +26,7 @@ import { launch } from './launch.ts';
 import { after, type Result, type State } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { answered, DONE, failed, MOVED, type Outcome } from './outcome.ts';
+import { purge } from './purge.ts';
 import { type Caller, type Entry, isGivenUp, Queue, type Request, repairOf } from './queue.ts';
 import { refusedCalls } from './refusals.ts';
 import { removalOf } from './removal.ts';
@@ -854,9 +855,13 @@ export class Entity {
         until: clock.wallNow() + DUPLICATE_WINDOW_MS,
         answer: form.nothing.bytes,
       };
-      const receipts = id === null ? parts.receipts : [...parts.receipts, { id, ...receipt }];
+      const receipts = id === null ? [] : [{ id, ...receipt }];
       queue.inFlight = isRequested ? 1 : 0;
-      await record.remove({ ...parts, receipts });
+      if (isRequested && first.request.type === 'forget' && first.request.purges) {
+        const isWanted = () => !isGivenUp(first, clock.now());
+        const isDone = await purge(record, form, { removal: parts, receipts, isWanted });
+        if (!isDone) first.settle(failed('timeout', 'maybe', undefined));
+      } else await record.remove({ ...parts, receipts: [...parts.receipts, ...receipts] });
       this.#discard('cancelled');
       this.#haltCause = null;
       this.#startFailure = null;

@@ -54,7 +54,8 @@ export interface EventRequest {
 
 /** An administrative command for an entity, from the application or an operator. */
 export type AdminCommand =
-  | { readonly type: 'forget' }
+  /** Deletes an entity. With `purges`, also the messages that wait for it. */
+  | { readonly type: 'forget'; readonly purges?: boolean }
   /** Resumes a halted entity. The reply says whether the retry had an effect. */
   | {
       readonly type: 'retry';

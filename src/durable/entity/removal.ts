@@ -64,7 +64,9 @@ export function removalOf(
     ...lastEntries(assignment, stored, record && lastState(record), event, clock.wallNow()),
   );
   const born = record ? generationOf(record.life) : (stored.row?.columns.born ?? 0);
-  return { receipts, messages, erases: isErased ? born : undefined };
+  if (isErased) return { receipts, messages, erases: born };
+  // Only an entity that has counted its transitions can have a history.
+  return { receipts, messages, erasesHistory: lastStepIn(stored) !== undefined };
 }
 
 /** Builds each feed's final entry, with the last state, so a handler can delete what it wrote. */

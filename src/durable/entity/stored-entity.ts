@@ -49,6 +49,7 @@ export interface Parts {
   readonly refused?: readonly RefusedRow[] | undefined;
   readonly ranOnce?: readonly string[] | undefined;
   readonly erases?: number | undefined;
+  readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
   /**
    * The hash of the input, in the write that creates the entity. It is stored in the `Envelope`.
@@ -204,6 +205,17 @@ export class StoredEntity {
     if (tag !== this.tag) throw new OutdatedError();
   }
 
+  /**
+   * Reads up to `limit` rows of the inbox, and leaves this node's copy of the record as it is.
+   *
+   * @throws OutdatedError if the store has another record
+   */
+  async readInbox(limit: number): Promise<Pick<ReadResult, 'inbox' | 'hasMore'>> {
+    const found = await this.#retried(() => this.#read([], limit));
+    if (found.tag !== this.tag) throw new OutdatedError();
+    return found;
+  }
+
   /** Stores the record of an execution. */
   async save(written: Written, life: string, attempts: number, parts: Parts, kept?: Kept) {
     const { body, due, nextDelay, awaitedUntil, snapshot } = written;
@@ -354,14 +366,13 @@ export class StoredEntity {
     envelope: Envelope | null,
     notesShape: boolean,
   ): Promise<void> {
-    const { messages, consumed, ran, refused, ranOnce, erases, history } = parts;
     const { refusals } = this.#host;
     const waiting = refusals.of(this.id);
     const refusalReceipts = this.#receiptsOf([...waiting, ...(parts.refusedCalls ?? [])]);
     const once = [...refusalReceipts, ...parts.receipts].map((receipt) =>
       this.#storedAnswer(receipt),
     );
-    const sent = messages.map(({ kind, key, once: id, body }) => {
+    const sent = parts.messages.map(({ kind, key, once: id, body }) => {
       // Shorten only ids that are too long, because a receiver of storage format 1 deduplicates by
       // the whole id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
@@ -370,7 +381,7 @@ export class StoredEntity {
     const tag = this.#nextTag();
     this.isInDoubt = false;
     try {
-      const all = { once, sent, consumed, ran, refused, ranOnce, erases, history, notesShape };
+      const all = { ...parts, once, sent, notesShape };
       if (!(await this.#send(tag, row, all))) throw new OutdatedError();
     } catch (error) {
       if (!(error instanceof StoreError) || error.outcome === 'undone') throw error;
@@ -437,7 +448,7 @@ export class StoredEntity {
     const { once, sent, ran, refused, erases, history = [] } = parts;
     const was = this.tag;
     const index = indexChanges(this.row?.columns, columns);
-    const { consumed, ranOnce, notesShape } = parts;
+    const { consumed, ranOnce, notesShape, erasesHistory } = parts;
     const request = {
       kind: kind.name,
       key,
@@ -453,6 +464,7 @@ export class StoredEntity {
       ranOnce,
       index,
       notesShape,
+      erasesHistory,
     };
     const hasMore = sent?.length || ran?.length || refused?.length || erases !== undefined;
     if (!hasMore && history.length === 0) return this.#host.store.write(request);
@@ -500,7 +512,10 @@ export class StoredEntity {
   }
 }
 
-type WriteParts = Pick<Parts, 'ran' | 'refused' | 'ranOnce' | 'erases' | 'history'> &
+type WriteParts = Pick<
+  Parts,
+  'ran' | 'refused' | 'ranOnce' | 'erases' | 'erasesHistory' | 'history'
+> &
   Pick<WriteRequest, 'once' | 'sent' | 'consumed' | 'notesShape'>;
 
 /**

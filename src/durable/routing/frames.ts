@@ -228,6 +228,7 @@ export function writeRequest(
 function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'result') return 'next';
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
+  if (request.type === 'forget' && request.purges) return 'purge';
   if (request.type === 'retry' && request.repair) return 'repair';
   if (request.type === 'retry' && request.resetsAttempts) return 'resetAttempts';
   return request.type === 'retry' && request.restarts ? 'restart' : request.type;
@@ -273,6 +274,8 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
     case 'retry':
     case 'forget':
       return { type, id: isString(id) ? id : null };
+    case 'purge':
+      return isString(id) ? { type: 'forget', id, purges: true } : null;
     case 'restart':
       return isString(id) ? { type: 'retry', id, restarts: true } : null;
     case 'resetAttempts':

@@ -18,8 +18,11 @@ import { withMatches } from '../../actors/refs/matches.ts';
 import { stream } from '../../actors/refs/observe.ts';
 import type { Delivered } from '../../errors/actors.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
+import { adviceFor } from '../../errors/unknown-name.ts';
+import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { DURABLE } from '../../limits.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import { checkBy, idOfOnce } from '../entity/checked-strings.ts';
 import type { Expectation } from '../entity/expectation.ts';
@@ -42,6 +45,9 @@ import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts
 
 /** Idle channels to keep, since another request for the same entity often follows soon. */
 const MAX_IDLE = 1_000;
+/** Warnings about ignored options. A program may pass any object as options by mistake. */
+const MAX_IGNORED = 20;
+const TX_ADVICE = 'the event runs even if the transaction is rolled back: use post() instead';
 /** Requests that change nothing. */
 const READS: readonly EntityRequest['type'][] = ['read', 'next', 'result', 'query'];
 
@@ -51,6 +57,7 @@ export interface RouterHost {
   readonly counters: Counters;
   /** Reports a failed `send` as a dead letter. */
   dead(entity: string, event: unknown, error: unknown): void;
+  warn(warning: Warning): void;
   readonly post: EntityRouter['post'];
   /**
    * The error for a request that would wait in vain for the node to start, because the application
@@ -73,6 +80,7 @@ export class Router implements EntityRouter {
   readonly #channels = new Map<string, Channel>();
   readonly #deadlines: Deadlines;
   readonly #acknowledgements = new Acknowledgements();
+  readonly #ignored = new Set<string>();
   /** Random prefix of this router's request ids. */
   readonly #name: string;
   #last = 0;
@@ -143,7 +151,9 @@ export class Router implements EntityRouter {
     return probe ? probe.ask('entity', kind, ask, kindOf(event)) : ask();
   }
 
-  send(kind: string, key: string, event: unknown, once?: string): void {
+  send(kind: string, key: string, event: unknown, options?: Pick<EntityAskOptions, 'once'>): void {
+    if (options !== undefined) this.reportIgnored('send', options, ['once']);
+    const once = options?.once;
     const ended = () => {
       this.#sends -= 1;
       if (this.#sends === 0) this.#sent?.resolve();
@@ -153,6 +163,20 @@ export class Router implements EntityRouter {
       this.#host.dead(`${kind}/${key}`, event, error);
       ended();
     });
+  }
+
+  /** Warns once of each unknown option of a call that has always accepted such options. */
+  reportIgnored(call: string, options: unknown, known: readonly string[]): void {
+    if (typeof options !== 'object' || options === null) return;
+    for (const [name, value] of Object.entries(options)) {
+      const id = `${call} ${name}`;
+      if (value === undefined || known.includes(name) || this.#ignored.has(id)) continue;
+      if (this.#ignored.size >= MAX_IGNORED) return;
+      this.#ignored.add(id);
+      const advice = name === 'tx' ? TX_ADVICE : adviceFor(name, known);
+      const message = `${call}() ignores the option ${preview(name)}; ${advice}`;
+      this.#host.warn({ code: 'CHARTMESH_IGNORED_OPTION', message });
+    }
   }
 
   /** Resolves when the event is stored. Rejects with EntityError. */

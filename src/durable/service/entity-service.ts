@@ -3,6 +3,7 @@ import type { Actors, Life } from '../../actors/actors.ts';
 import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
 import { idleCopyProblem } from '../../errors/copies.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock, ClusterStore, Counters, Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { Feeds } from '../feed/feeds.ts';
@@ -53,6 +54,8 @@ export class EntityService {
   readonly #earlyPosts: EarlyPosts;
   /** The current run of the node, or the last one while the node is stopped. */
   #life: Life | null = null;
+  /** Warnings from before the first start. The router bounds their number. */
+  readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
   /**
    * Callbacks that resume the start of a kind, once this node has joined the other nodes of its
@@ -69,12 +72,19 @@ export class EntityService {
       counters,
       random,
       dead: (...letter) => this.#life?.node.deadLetters.unanswerable(...letter),
+      warn: (warning) => {
+        this.#warnings.push(warning);
+        this.#flushWarnings();
+      },
       post: (...call) => this.post('event', ...call),
       idleCopyError: () => this.idleCopyError(),
     });
     actors.entities = this.router;
     actors.servesKinds = () => this.#served.size > 0;
-    actors.lives.add((life) => this.#begin(life));
+    actors.lives.add((life) => {
+      this.#begin(life);
+      this.#flushWarnings();
+    });
     actors.membershipChanges.add(() => this.#standingChanged());
     actors.beforeLeaving.add(() => this.#leave());
     const session = () => this.#session;
@@ -276,6 +286,10 @@ export class EntityService {
     await this.router.sent(SENDS_MS);
     const closed = this.#poster?.stop();
     if (closed) await atMost(this.#host.clock, SENDS_MS, closed);
+  }
+
+  #flushWarnings(): void {
+    this.#life?.warn?.(this.#warnings.splice(0));
   }
 
   #begin(life: Life): void {

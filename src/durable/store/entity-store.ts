@@ -250,6 +250,12 @@ export interface HistoryQuery {
   readonly maxBytes: number;
 }
 
+/**
+ * The generation of an erase job for `erasesHistory`. No entity has it, so the job removes the
+ * history of all deleted generations, and spares their receipts.
+ */
+export const NO_GENERATION = -1;
+
 /** One atomic write: the record and all other parts are stored together, or not at all. */
 export interface WriteRequest extends EntityName {
   /** The tag that the stored record must have; null if the store must have no record yet. */
@@ -308,6 +314,10 @@ export interface WriteRequest extends EntityName {
    * key. The receipts in `once` of this request are stored unchanged.
    */
   readonly erases?: number;
+  /**
+   * If true, the history of the key is removed as for `erases`, but receipts and dead letters stay.
+   */
+  readonly erasesHistory?: boolean | undefined;
   /** How `columns.fields` differs from that of the replaced record. */
   readonly index?: FieldChanges | undefined;
   /**

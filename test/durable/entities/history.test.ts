@@ -426,6 +426,9 @@ describe('a history', () => {
       seq: 5,
       event: { type: 'chartmesh.forget', isExpired: true },
     });
+    // With this retention, `clean` would count each row that is left.
+    await site.run(site.store.keepHistory('orders', 1));
+    expect(await site.run(site.store.clean(site.sim.clock.wallNow()))).toBe(0);
   });
 
   test('loses old steps, also by a shorter keepMs and after it is turned off', {

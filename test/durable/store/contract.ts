@@ -1161,6 +1161,24 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on)).toEqual([1, 2]);
     });
 
+    test('erases only the history of an expired entity, however long it is', async () => {
+      const { on, read, write, send, refuse } = await post();
+      const once = [{ id: 'pay', print: 'p', answer: text('paid'), until: 9 }];
+      await write('other', { history: steps(1, 2) });
+      await send([newMessage('o', 'm')]);
+      await refuse('o', 5_000);
+      await write('o', { history: steps(1, 1_005), once });
+      await write('o', { body: null, erasesHistory: true });
+      await write('o', { columns: newColumns({ born: 7 }), history: steps(1, 1) });
+      expect([await on.clean(0), await on.clean(0)]).toEqual([5, 0]);
+      expect([await numbers(on), await numbers(on, { key: 'other' })]).toEqual([[1], [1, 2]]);
+      expect((await read('o', { once: ['pay'] })).once[0]?.answer).toHaveLength(4);
+      expect(await on.deadLetters(KIND, 100)).toHaveLength(1);
+      // The first generation would show any rows that it has left.
+      await write('o');
+      expect(await numbers(on)).toEqual([]);
+    });
+
     test('removes old steps by the latest time of their kind, in portions', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });

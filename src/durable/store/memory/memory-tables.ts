@@ -3,31 +3,32 @@ import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { systemRandom } from '../../../system/random.ts';
 import { ByKind } from '../../support/by-kind.ts';
 import { byDue, compareStrings } from '../comparators.ts';
-import type {
-  DeadLetterRow,
-  DueEntity,
-  EntityName,
-  EntityStatus,
-  HistoryQuery,
-  HistoryRow,
-  InboxPosition,
-  KindTotals,
-  LeaseId,
-  LeaseRow,
-  ReadRequest,
-  ReadResult,
-  RelayBatch,
-  Renewal,
-  ScannedRecord,
-  Served,
-  ShardClaim,
-  ShardName,
-  ShardRow,
-  StateTotal,
-  WaitingKind,
-  WaitingPage,
-  WaitingQuery,
-  WriteRequest,
+import {
+  type DeadLetterRow,
+  type DueEntity,
+  type EntityName,
+  type EntityStatus,
+  type HistoryQuery,
+  type HistoryRow,
+  type InboxPosition,
+  type KindTotals,
+  type LeaseId,
+  type LeaseRow,
+  NO_GENERATION,
+  type ReadRequest,
+  type ReadResult,
+  type RelayBatch,
+  type Renewal,
+  type ScannedRecord,
+  type Served,
+  type ShardClaim,
+  type ShardName,
+  type ShardRow,
+  type StateTotal,
+  type WaitingKind,
+  type WaitingPage,
+  type WaitingQuery,
+  type WriteRequest,
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
@@ -193,6 +194,10 @@ export class MemoryTables implements Tables {
       this.#dead.erase(kind, key);
       const most = Math.max(...this.#erase({ kind, key }, null, limit, limit));
       if (most === limit) this.#erased.add({ kind, key, born: erases });
+    }
+    if (request.erasesHistory) {
+      const removed = this.#history.erase(kind, key, null, DURABLE.maxCleaned);
+      if (removed === DURABLE.maxCleaned) this.#erased.add({ kind, key, born: NO_GENERATION });
     }
     for (const answer of once) this.#once.set(idOf(kind, key), answer, erases ?? columns.born);
     for (const id of ran) this.#inbox.take(kind, key, id);

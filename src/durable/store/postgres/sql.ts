@@ -303,8 +303,8 @@ select (select count(*) from forgotten) + (select count(*) from answers)
   + (select count(*) from dead)`;
 
 /**
- * SQL condition: the history row belongs to an earlier, deleted entity with this key. Deletion
- * through `forgetAfterMs` leaves such rows behind.
+ * SQL condition: the history row belongs to an earlier, deleted entity with this key. A
+ * deletion leaves such rows behind if the history is long.
  */
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 

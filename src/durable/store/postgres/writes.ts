@@ -5,7 +5,7 @@
  * of a write applies only if its tag is listed there.
  */
 import { DURABLE } from '../../../limits.ts';
-import type { WriteRequest } from '../entity-store.ts';
+import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
 import { timeoutOfWritesMs } from '../storable.ts';
 import type { Connections } from './connections.ts';
 import { DEAD_LETTER_EVENT, DEAD_LETTER_RECEIPT_ID } from './letters.ts';
@@ -238,6 +238,25 @@ job as (
 )`;
 };
 
+const historyErased: Part = (writes, to) => {
+  const rows = writes.flatMap((write) => (write.erasesHistory ? [{ write }] : []));
+  if (rows.length === 0) return null;
+  return `
+expired_found as (
+  select p.kind, p.key, x.place from ${rowsOf('p', entityColumns(rows, to))} cross join lateral (
+    select ctid place from chartmesh_history where cluster = $1 and kind = p.kind and key = p.key
+    order by born, revision limit ${DURABLE.maxCleaned}
+  ) x where ${IS_STORED}
+), expired_erased as (
+  delete from chartmesh_history where ctid = any (array(select place from expired_found))
+), expired_unfinished as (
+  insert into chartmesh_erase (cluster, kind, key, born)
+  select $1, kind, key, ${NO_GENERATION} from expired_found
+  group by kind, key having count(*) = ${DURABLE.maxCleaned}
+  on conflict do nothing
+)`;
+};
+
 function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Parameters) {
   return {
     tag: to.numbers(rows, ({ write }) => write.tag),
@@ -259,6 +278,7 @@ const PARTS = [
   refused,
   superseded,
   erased,
+  historyErased,
   ...fieldParts(IS_STORED),
 ];
 

@@ -240,12 +240,12 @@ export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 const IS_OWN = 'coalesce(born = :born, true)';
 
 /**
- * SQL condition: the history row belongs to an earlier, deleted entity with this key. Deletion
- * through `forgetAfterMs` leaves such rows behind.
+ * SQL condition: the history row belongs to an earlier, deleted entity with this key. A
+ * deletion leaves such rows behind if the history is long.
  */
 const IS_PAST = `born is not (select born from chartmesh_entity where ${OF_KEY} and body is not null)`;
 
-const ERASE_HISTORY = `
+export const ERASE_HISTORY = `
 delete from chartmesh_history where rowid in (
   select rowid from chartmesh_history where ${OF_KEY} and (${IS_OWN} or ${IS_PAST}) limit :limit
 )`;

@@ -1,30 +1,31 @@
 import { DURABLE, LISTING } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { byDue, compareStrings } from '../comparators.ts';
-import type {
-  DeadLetterRow,
-  DueEntity,
-  HistoryQuery,
-  HistoryRow,
-  InboxPosition,
-  KindTotals,
-  LeaseId,
-  LeaseRow,
-  ReadRequest,
-  ReadResult,
-  RelayBatch,
-  Renewal,
-  Served,
-  ShardClaim,
-  ShardName,
-  ShardRow,
-  StateTotal,
-  StoredReceipt,
-  Tag,
-  WaitingKind,
-  WaitingPage,
-  WaitingQuery,
-  WriteRequest,
+import {
+  type DeadLetterRow,
+  type DueEntity,
+  type HistoryQuery,
+  type HistoryRow,
+  type InboxPosition,
+  type KindTotals,
+  type LeaseId,
+  type LeaseRow,
+  NO_GENERATION,
+  type ReadRequest,
+  type ReadResult,
+  type RelayBatch,
+  type Renewal,
+  type Served,
+  type ShardClaim,
+  type ShardName,
+  type ShardRow,
+  type StateTotal,
+  type StoredReceipt,
+  type Tag,
+  type WaitingKind,
+  type WaitingPage,
+  type WaitingQuery,
+  type WriteRequest,
 } from '../entity-store.ts';
 import type { FeedLag, WaitingStep } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
@@ -178,6 +179,7 @@ export class SqliteTables implements Tables {
     const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
     this.#searches.write(request);
     if (erases !== undefined) this.#erase({ kind, key, born: erases });
+    if (request.erasesHistory) this.#eraseHistory({ kind, key, born: NO_GENERATION });
     const born = erases ?? columns.born;
     for (const { id, print, until, answer } of once) {
       this.#statements.run(sql.STORE_RECEIPT, {
@@ -387,6 +389,11 @@ export class SqliteTables implements Tables {
       (sum, { left }) => sum + limit - left,
       expired + dead + this.#history.clean(now),
     );
+  }
+
+  #eraseHistory(erased: Erased): void {
+    const budget = { text: sql.ERASE_HISTORY, left: DURABLE.maxCleaned };
+    if (!this.#eraseWithin(erased, [budget])) this.#statements.run(sql.ADD_ERASED, erased);
   }
 
   /** Erases an entity's data. If rows remain, it adds a job to chartmesh_erase for `clean`. */

@@ -1,0 +1,65 @@
+/** Deletes an entity together with the messages that wait in its inbox. */
+import { DURABLE } from '../../limits.ts';
+import type { Receipt } from '../executor/asks.ts';
+import { idOf } from '../executor/execution.ts';
+import type { RecordForm } from '../executor/record-form.ts';
+import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
+import { answerTo, type Outgoing, readMessage } from '../record/message.ts';
+import type { InboxRow } from '../store/entity-store.ts';
+import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
+
+export interface Purge {
+  /** What the write that deletes the entity must store. */
+  readonly removal: Parts;
+  /** The receipt of the call. The last write stores it, so that a retry finishes the work. */
+  readonly receipts: readonly Receipt[];
+  /** False once the caller has given up. Senders could otherwise keep the loop going. */
+  isWanted(): boolean;
+}
+
+/**
+ * Drops one page of the inbox in each write. Resolves to whether the inbox was emptied.
+ *
+ * @throws the errors of `StoredEntity.remove`
+ */
+export async function purge(
+  record: StoredEntity,
+  form: RecordForm,
+  { removal, receipts, isWanted }: Purge,
+): Promise<boolean> {
+  const refused = `${record.id} was removed before the event ran`;
+  const refusal = form.reply({ refused, reason: 'forgotten', by: record.id }).bytes;
+  const isForOthers = ({ kind, key }: Outgoing) => `${kind}/${key}` !== record.id;
+  for (let parts = removal; ; parts = NO_PARTS) {
+    const { inbox, hasMore } = await record.readInbox(DURABLE.maxEventsInWrite);
+    const replies = inbox.flatMap((row) => askersOf(row, form)).map((to) => answerTo(to, refusal));
+    await record.remove({
+      ...parts,
+      receipts: hasMore ? parts.receipts : [...parts.receipts, ...receipts],
+      messages: [...parts.messages, ...replies].filter(isForOthers),
+      consumed: inbox,
+      ran: inbox.map(({ id }) => id),
+    });
+    if (!hasMore || !isWanted()) return !hasMore;
+  }
+}
+
+/** The entities that wait for a reply to this message, and would otherwise wait forever. */
+function askersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[] {
+  const askers = new Map<string, ReturnAddress>();
+  const add = (back: ReturnAddress | null) => back && askers.set(idOf(back), back);
+  const replyTo = (request: StoredQuestion) => {
+    add(request.back);
+    return request;
+  };
+  try {
+    const message = body && readMessage(body);
+    if (message?.type === 'event') {
+      add(message.back);
+      form.readEvent(message.event, { placeOf: () => null, replyTo });
+    }
+  } catch {
+    // An unreadable row is dropped, too.
+  }
+  return [...askers.values()];
+}

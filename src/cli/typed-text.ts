@@ -29,7 +29,7 @@ export function decoded(bytes: Buffer): string {
   return bytes.toString().replace(/^\ufeff/, '');
 }
 
-/** Like `decoded`, but refuses bytes that would become replacement characters. @throws UsageError */
+/** Like `decoded`, but refuses bytes that it would garble. @throws UsageError */
 export function decodedWhole(bytes: Buffer, source: string): string {
   const text = decoded(bytes);
   const isUtf16 = bytes.length % 2 === 0 && /^(fffe|feff)/.test(bytes.toString('hex', 0, 2));

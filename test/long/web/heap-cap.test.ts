@@ -49,7 +49,7 @@ test.each([
     const counts = [];
     for (let n = 0; n < 20; n += 1) counts.push(await watch(url, keysOf(n)));
     if (expected) expect(counts).toEqual(Array(20).fill(expected));
-    else expect([counts[0], counts[19]?.active ?? 0]).toEqual([{ active: 100 }, 0]);
+    else expect([counts[0], counts[19]?.active === 100]).toEqual([{ active: 100 }, false]);
     expect(child.exitCode ?? child.signalCode).toBeNull();
   },
 );

@@ -3,7 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../ports.ts';
 import type { EntityStore } from '../store/entity-store.ts';
 
-/** Both stores must have been opened. @throws StoreError, StoreSetupError */
+/**
+ * Whether the cluster's store still has entities of a kind that now uses its own store. Both stores
+ * must have been opened.
+ *
+ * @throws StoreError, StoreSetupError
+ */
 export async function hasLeftEntities(
   stores: { readonly own: EntityStore; readonly ofCluster: EntityStore | null },
   cluster: string,
@@ -11,7 +16,7 @@ export async function hasLeftEntities(
   clock: Clock,
 ): Promise<boolean> {
   const { own, ofCluster } = stores;
-  // Two store objects may lead to the same tables.
+  // Compare the addresses, since two store objects may lead to the same tables.
   const [here, there] = [own.addressOf?.(cluster), ofCluster?.addressOf?.(cluster)];
   if (!here || !there || isDeepStrictEqual(here, there)) return false;
   for await (const page of ofCluster?.records?.(cluster, kind, clock) ?? []) {

@@ -38,7 +38,11 @@ export interface Incoming {
   readonly by: string | null;
   /** The state that a web request has read, and that must be unchanged for the event to run. */
   readonly expect: Expectation | undefined;
-  /** What a state keeps if it defers the event. @throws NotStorableError */
+  /**
+   * The event's id and encoded form, which the record keeps if a state defers the event.
+   *
+   * @throws NotStorableError
+   */
   arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
   /** Returns the trace span in which the event runs, if any. Called at most once. */
   trace(): Work | undefined;

@@ -92,7 +92,8 @@ export class EntitySession {
       offered: (limit) => this.#each(({ permits }) => permits.notified(limit)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
-        // Outgoing messages may have been waiting for a node that serves a kind in another store.
+        // Poll the inbox: outgoing messages may have been waiting for a node that serves their kind
+        // from another store.
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
@@ -101,7 +102,8 @@ export class EntitySession {
       nodeGone: (node, isGuest) =>
         this.#each(({ ownership, table }) => {
           ownership.peerGone(node, isGuest);
-          // The node may have crashed after a write and before sending its inbox notifications.
+          // Poll the inbox: the lost node may have crashed after it wrote messages, and before it
+          // notified their receivers.
           if (!isGuest) table.poll.soon();
         }),
       routed: host.routed,
@@ -140,7 +142,8 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // A failure of the cluster's store is reported by the list of nodes.
+      // Ignore a failure of the cluster's store here, since discovery through that store reports
+      // it.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -247,13 +250,14 @@ export class EntitySession {
   }
 
   async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {
-    // The stop of another kind may have stopped the server.
+    // Nothing is left to do if the stop of another kind has already stopped the server.
     if (server === undefined || !this.#opened.has(server)) return;
     const isLast = [...this.#wanted.values()].every((wanted) => wanted.store !== store);
     if (isLast) await server.leave();
     else await server.withdraw(kind);
     for (const [name, of] of this.#serving) {
-      // The application may have moved the kind to another store meanwhile.
+      // Remove only this server's entries, since the application may have moved the kind to another
+      // store meanwhile.
       if (of === server && (isLast || name === kind)) this.#serving.delete(name);
     }
     this.#announce();

@@ -1,13 +1,17 @@
 /**
- * The environment of a cluster's data, which keeps nodes for staging off a copy of production. It
- * is one row of `chartmesh_history` under a name that no kind can have. So it needs no new table,
- * every backup has it, and earlier releases ignore it.
+ * Stores the name of the environment that a cluster's data belongs to. This keeps staging nodes,
+ * for example, from running on a copy of production. The name is one row of `chartmesh_history`,
+ * under a name that no kind can have. So it needs no new table, every backup has it, and earlier
+ * releases ignore it.
  */
 import { StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import type { OpenOptions } from '../../ports.ts';
 
-/** The SQL for that row, given the dialect's expressions for the cluster and for the body. */
+/**
+ * The SQL for the row with the environment's name, given the dialect's expressions for the cluster
+ * and for the body.
+ */
 export function environmentSql(cluster: string, body: string) {
   const row = `chartmesh_history where cluster = ${cluster} and kind = '/' and key = 'environment'`;
   const insert = `insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
@@ -29,7 +33,8 @@ export interface StoredEnvironment {
 }
 
 /**
- * Applies `environment` and `adopts` of the options. `store` names the store in errors.
+ * Checks that the store belongs to this node's `environment`, and stores that name if the store has
+ * none. With `adopts`, it overwrites the stored name instead. `store` names the store in errors.
  *
  * @throws StoreSetupError, StoreError
  */
@@ -41,7 +46,8 @@ export async function checkEnvironment(
   if (environment === undefined) return;
   if (adopts) return void (await stored.replace(environment));
   let found = await stored.read();
-  // A visitor stores nothing: with the wrong store it would lock the nodes out.
+  // A guest or a tool (`mustExist`) stores no name. If it had the wrong store, its name would lock
+  // that store's own nodes out.
   if (found === null && environment !== null && !mustExist) {
     await stored.add(environment);
     found = await stored.read();

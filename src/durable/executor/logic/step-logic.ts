@@ -25,7 +25,11 @@ import { latestAttempts as attempts, STEP_EVENT, StepAttempt, stepName } from '.
 const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
-  /** @throws what the option `group` throws */
+  /**
+   * Creates the step's next attempt, in the group of its input.
+   *
+   * @throws what the option `group` throws
+   */
   const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
     const place = { group: groupOf(rules, input), queuedAt };
     const attempt = new StepAttempt(rules, scope, hostOf(scope), place);

@@ -1,4 +1,7 @@
-/** Finds what a move of the tables, to another server or schema, has left behind. */
+/**
+ * Detects what was left behind when the tables were moved to another server or schema: the inbox's
+ * sequence, or a trigger's function.
+ */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { DURABLE } from '../../../limits.ts';
@@ -11,8 +14,9 @@ select id, pg_get_serial_sequence('chartmesh_inbox', 'id') from chartmesh_inbox
 order by id desc limit 1`;
 
 /**
- * Draws the next id, and leaves no row. Reading the sequence itself would need a right that the
- * nodes' role lacks. The query returns a row if that id is higher than `highest`.
+ * Builds a script that draws the next inbox id, and rolls its row back. It returns a row if that id
+ * is higher than `highest`. Reading the sequence directly would need a right that the nodes' role
+ * lacks.
  */
 const drawId = (table: string, highest: string) => `
 begin;
@@ -23,12 +27,16 @@ with drawn as (
 ) select from drawn where id > ${BigInt(highest)};
 rollback`;
 
-/** SQLSTATEs of a role or a connection that can insert no message, and so reorder none. */
+/**
+ * The SQLSTATEs for a role or connection that may not insert. It cannot put messages out of order,
+ * so it needs no check of the sequence.
+ */
 const CANNOT_INSERT = ['42501', '25006'];
 
 /**
- * Logical replication copies rows but no sequence. New messages would then get lower ids than
- * those that wait, and overtake them.
+ * Checks that the inbox's id sequence is ahead of all waiting messages. Logical replication copies
+ * rows but no sequence. New messages would then get lower ids than those that wait, and overtake
+ * them.
  *
  * @throws StoreError, StoreSetupError
  */
@@ -70,17 +78,21 @@ async function drawsHigherId(connections: Connections, table: string, highest: s
 const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
- * Builds a query that returns no row, and fails its statement if a waiting message has a higher id
- * than those in the CTE `inserted`. That covers nodes that keep running through a move. The
- * statement's snapshot is older than its ids, so it sees no id that was drawn later. Plain SQL
- * raises an error only through a cast.
+ * Builds a query that fails its statement if a waiting message has a higher id than those in the
+ * CTE `inserted`, and otherwise returns no row. This protects nodes that keep running while the
+ * tables are moved. Ids that others draw later cause no failure, because the statement's snapshot
+ * is older than its own ids. The error comes from an invalid cast, since plain SQL has no other way
+ * to raise one.
  */
 export function failIfOvertaking(inserted: string): string {
   return `select ('${BEHIND} ' || id)::bigint from chartmesh_inbox
     where id > (select max(id) from ${inserted}) order by id limit 1`;
 }
 
-/** Names a sequence that is behind as the cause. Otherwise the entity's values would be blamed. */
+/**
+ * Rethrows the error of a write. If the inbox's sequence being behind has caused it, the new error
+ * says so. Otherwise the entity's values would be blamed.
+ */
 export function rethrowSequenceFailure(error: unknown): never {
   const { constraint, message } = fieldsOf(fieldsOf(error).cause);
   if (constraint !== 'chartmesh_inbox_pkey' && !String(message).includes(BEHIND)) throw error;
@@ -97,7 +109,12 @@ join pg_class c on c.oid = t.tgrelid join pg_proc p on p.oid = t.tgfoid
 where t.tgrelid = to_regclass('chartmesh_shard') and t.tgname = 'chartmesh_format_2'
   and p.pronamespace <> c.relnamespace`;
 
-/** A dump of the tables' schema lacks a function that lies elsewhere. @throws StoreError */
+/**
+ * Warns if the trigger function of `chartmesh_shard` is in another schema than the tables. A dump
+ * of the tables' schema would lack it, and could not be restored.
+ *
+ * @throws StoreError
+ */
 export async function warnOfStrayFunction(connections: Connections, schema: string): Promise<void> {
   const [[name] = []] = await connections.run(STRAY_FUNCTION, [], DURABLE.slowStatementMs);
   if (!name) return;

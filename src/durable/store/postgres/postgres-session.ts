@@ -480,8 +480,9 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   /**
-   * A restore may replace the tables under a running node. Its lease is then gone, so entities wait
-   * for the next `join`. Feeds need no lease.
+   * Checks again that the store belongs to this node's environment, since a restore may replace the
+   * tables under a running node. It is called before each `join`, because a restore also removes
+   * the node's lease, and before each feed transaction, because feeds need no lease.
    */
   async #checkEnvironment(connections: Connections): Promise<void> {
     if (!this.#options.environment) return;

@@ -73,7 +73,11 @@ export function postgresStore(
   return store;
 }
 
-/** @throws StoreSetupError */
+/**
+ * Validates a pool or connection string, and returns a function that gives its `Dialer`.
+ *
+ * @throws StoreSetupError
+ */
 function dialerOf(database: PostgresPool | string): () => Promise<Dialer> {
   if (typeof database !== 'string') {
     const dialer = new Dialer(database);
@@ -158,7 +162,11 @@ function connectionsOf(dialer: Dialer, schema: string | null, max: number, clock
   return new Connections({ dialer, clock, max, schema });
 }
 
-/** @throws StoreSetupError */
+/**
+ * Validates the options of `postgresStore`, and returns the schema, if any.
+ *
+ * @throws StoreSetupError
+ */
 function schemaIn(options: unknown): string | null {
   const invalid = (problem: string) =>
     new StoreSetupError('postgres', 'invalid', problem, 'Write postgresStore(pool, { schema }).');
@@ -170,7 +178,7 @@ function schemaIn(options: unknown): string | null {
   const schema = 'schema' in options ? options.schema : undefined;
   if (schema === undefined) return null;
   const isString = typeof schema === 'string' && schema.isWellFormed() && !schema.includes('\0');
-  // In a `search_path`, `$user` expands to the role name even when quoted.
+  // Refuse `$user`, which a `search_path` expands to the role name even when it is quoted.
   const isName = isString && schema !== '' && schema !== '$user' && !schema.startsWith('pg_');
   if (isName && Buffer.byteLength(schema) <= MAX_NAME_BYTES) return schema;
   const rule = `a name of 1 to ${MAX_NAME_BYTES} bytes that PostgreSQL does not reserve`;

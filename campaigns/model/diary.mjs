@@ -40,6 +40,10 @@ export class Diary {
   deskCalls = [];
   /** `{ key, state, log, deadline, letters }` for each desk at the end. */
   desks = [];
+  /** `{ key, number, isDone, seen, reason }` for each racing `create`. */
+  creations = [];
+  /** By key: the number of the creation whose input is stored at the end. */
+  creators = new Map();
   /** `{ isStuck, text }` if the simulation could not be played to its end. */
   breakdown = null;
   clockEvents = 0;

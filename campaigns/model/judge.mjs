@@ -6,6 +6,7 @@
 //   stalling  a call, a message or own work was late or never ended, without a fault to blame
 //   loss      something stored or sent is gone, and nobody was told
 //   wrong     any other difference from the model
+import { judgeCreations } from './creations.mjs';
 import { groupBy, historiesOf } from './history.mjs';
 import { judgeLimit } from './limits.mjs';
 import { judgeAttempts } from './rules/attempts.mjs';
@@ -68,6 +69,7 @@ export function judge(plan, diary) {
   }
   judgeLists(facts);
   ofAttempts.limited = judgeLimit(facts);
+  judgeCreations(facts);
   // A passed question is judged with the places that `judgeOrder` has found at other entities.
   for (const history of sound) {
     const own = factsOf(history);
@@ -85,6 +87,7 @@ export function judge(plan, diary) {
       steps,
       notes,
       fed: diary.fed.length,
+      creations: diary.creations.length,
       ...ofAttempts,
     },
   };

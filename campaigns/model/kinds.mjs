@@ -1,4 +1,4 @@
-// What kinds of `defineKind` add to a run: a history, two feeds, an index, and posts.
+// What kinds of `defineKind` add to a run: a history, two feeds, an index, sorts, and posts.
 //
 // Each step emits its number in the diary, so an entry names the step that it stands for.
 
@@ -11,6 +11,19 @@ export const [STEADY, LATE] = ['steady', 'late'];
 export const INDEX = Object.fromEntries(
   [0, 1, 2, 3, 4, 5, 6, 7].map((bit) => [`bit${bit}`, ({ context }) => (context.step >> bit) % 2]),
 );
+
+/** The values have ties, both signs and fractions, and leave some entities out. */
+const rank = ({ context: { step } }) => (step % 11 === 0 ? null : (step % 7) / 2 - 1);
+export const SORT = { all: { by: rank }, byBit: { by: rank, within: 'bit0' } };
+
+/** Releases without sorts lack `ifExists` and `descending`, too. */
+export function hasSorts({ defineKind, xstate }) {
+  try {
+    return Boolean(defineKind({ name: 'probe', machine: xstate.createMachine({}), sort: {} }));
+  } catch {
+    return false;
+  }
+}
 
 /** No page may be the last one for ever. */
 const MAX_PAGES = 1_000;
@@ -32,9 +45,9 @@ export function withKinds(plan, random) {
   return { ...plan, designs, calls };
 }
 
-export function kindOf({ defineKind }, design, node, machine) {
+export function kindOf(chartmesh, design, node, machine) {
   const { name, idleMs, forgetAfterMs, lateOn } = design;
-  return defineKind({
+  return chartmesh.defineKind({
     name,
     machine,
     input: (key) => ({ key }),
@@ -43,6 +56,7 @@ export function kindOf({ defineKind }, design, node, machine) {
     history: { keepMs: Number.POSITIVE_INFINITY },
     feeds: feedsOn(node, lateOn),
     index: INDEX,
+    ...(hasSorts(chartmesh) && { sort: SORT }),
   });
 }
 
@@ -76,14 +90,17 @@ export async function wholeHistory(ref) {
 }
 
 export async function listedKeys(kind, filter) {
-  const listed = await allPages((last) => kind.list({ ...filter, after: last?.key, limit: 1_000 }));
+  // Short first pages put cursors to use, and longer ones keep a burst of entities cheap.
+  const listed = await allPages((last, pages) =>
+    kind.list({ ...filter, after: last?.cursor ?? last?.key, limit: pages < 2 ? 2 : 1_000 }),
+  );
   return listed.map(({ key }) => key);
 }
 
 async function allPages(pageAfter) {
   const all = [];
   for (let pages = 0; pages < MAX_PAGES; pages += 1) {
-    const page = await pageAfter(all.at(-1));
+    const page = await pageAfter(all.at(-1), pages);
     if (page.length === 0) break;
     all.push(...page);
   }

@@ -1,7 +1,8 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
+import { CREATED, create, createdKind, withCreations } from './creations.mjs';
 import { callDesk, deskKind, readDesks, withDesks } from './desks.mjs';
 import { Diary } from './diary.mjs';
-import { consume, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './kinds.mjs';
+import { consume, hasSorts, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './kinds.mjs';
 import { withLimits } from './limits.mjs';
 import { machineOf, named } from './machine.mjs';
 import { DONE, exceedsMessage } from './model.mjs';
@@ -77,13 +78,16 @@ const FAULTS = {
 };
 
 /** The plan of the seed, with kinds, steps, limits and desks if that chartmesh has them. */
-export function planFor({ seededRandom, defineKind, limit, withDeferred }, seed) {
+export function planFor(chartmesh, seed) {
+  const { seededRandom, defineKind, limit, withDeferred } = chartmesh;
   const plan = planOf(seededRandom(seed).fork('plan'));
   if (!defineKind) return plan;
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
   const ofSteps = withSteps(ofKinds, seededRandom(seed).fork('steps'));
   const ofLimits = limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
-  return withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
+  const ofDesks = withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
+  if (!hasSorts(chartmesh)) return ofDesks;
+  return withCreations({ ...ofDesks, hasSorts: true }, seededRandom(seed).fork('creations'));
 }
 
 /** Resolves to the diary. */
@@ -97,6 +101,7 @@ export async function play(chartmesh, plan, seed) {
     budget += KIND_BUDGET.forAll + KIND_BUDGET.perEvent * own.length;
   }
   if (plan.desks) budget += KIND_BUDGET.forAll;
+  if (plan.creations) budget += KIND_BUDGET.forAll;
   sim.onEvent(() => {
     diary.clockEvents += 1;
     const { type, id, entity } = diary.endless ?? {};
@@ -128,6 +133,7 @@ async function perform(stage, plan) {
   sim.start();
   const cues = [
     ...plan.calls.map((call) => ({ at: call.at, run: () => stage.call(call) })),
+    ...(plan.creations ?? []).map((call) => ({ at: call.at, run: () => stage.create(call) })),
     ...plan.faults.flatMap((fault) => cuesOf(stage, fault)),
     ...(plan.desks ? cuesOfDesks(stage, plan.desks) : []),
     { at: plan.endsAt, run: () => {} },
@@ -188,12 +194,15 @@ async function close(stage, plan) {
   if (large.length > 0) await rest(stage);
   const reads = await callEach(entitiesOf([...diary.calls, ...diary.steps]), 'snapshot');
   for (const read of reads) diary.last.set(read.entity, read);
-  for (const design of plan.designs) if (design.isKind) await readKind(stage, design);
+  for (const design of plan.designs) if (design.isKind) await readKind(stage, design, plan);
   if (plan.desks) await readDesks(sim, stage.processes.get('n1').desks, diary, plan.desks.keys);
+  if (!plan.creations) return;
+  const created = await sim.settle(stage.processes.get('n1').kinds.get(CREATED).list());
+  for (const { key, context } of created) diary.creators.set(key, context.creator);
 }
 
 /** Reads the history of each entity, and a list for each state and each value of the index. */
-async function readKind({ sim, diary, processes }, { name, states }) {
+async function readKind({ sim, diary, processes }, { name, states }, plan) {
   const kind = processes.get('n1').kinds.get(name);
   const outcomeOf = (promise) =>
     promise.then(
@@ -211,6 +220,16 @@ async function readKind({ sim, diary, processes }, { name, states }) {
     ...[...Object.keys(states), DONE].map((state) => ({ in: state })),
     ...Object.keys(INDEX).flatMap((field) => [0, 1].map((bit) => ({ where: { [field]: bit } }))),
   ];
+  const orders = [
+    {},
+    { sort: 'all' },
+    { sort: 'all', from: -0.5, below: 1.5 },
+    { sort: 'all', in: Object.keys(states)[0] },
+    { sort: 'byBit', where: { bit0: 1 } },
+  ];
+  for (const order of plan.hasSorts ? orders : []) {
+    filters.push(order, { ...order, descending: true });
+  }
   for (const filter of filters) {
     const outcome = await sim.settle(outcomeOf(listedKeys(kind, filter)));
     diary.lists.push({ kind: name, filter, ...outcome });
@@ -242,7 +261,7 @@ class Stage {
   tap;
   #servesDesks = false;
 
-  constructor(chartmesh, { nodes, designs }, seed) {
+  constructor(chartmesh, { nodes, designs, creations }, seed) {
     const ownStore = chartmesh.memoryStore();
     const storeOf = ({ hasOwnStore }) => (hasOwnStore ? ownStore : this.sim.store);
     this.diary = new Diary(() => this.sim.clock.now());
@@ -253,6 +272,9 @@ class Stage {
       maxEventsPerMoment: 1_000_000,
       onLife: (node) => {
         const process = new Process(chartmesh, node, { designs, storeOf, diary: this.diary });
+        if (creations) {
+          process.kinds.set(CREATED, chartmesh.entities(node.cluster, createdKind(chartmesh)));
+        }
         this.processes.set(node.name, process);
         if (this.#servesDesks) process.serveDesks();
       },
@@ -287,6 +309,11 @@ class Stage {
   runningOn(node) {
     const { status, isFrozen } = this.sim.node(node);
     return status === 'running' && !isFrozen ? this.processes.get(node) : undefined;
+  }
+
+  create({ node, key }) {
+    const served = this.runningOn(node)?.kinds.get(CREATED);
+    if (served) void create(served, key, this.diary);
   }
 
   /** Resolves to the entry in the diary. */

@@ -44,6 +44,7 @@ report({
     unjudged('stored steps replayed on the model', sum('steps')),
     unjudged('steps that feeds have written', sum('fed')),
     unjudged('events that have run at desks, which defer them', sum('notes')),
+    unjudged('racing creations', sum('creations')),
     unjudged('attempts of steps', sum('attempts')),
     unjudged('attempts under a limit', sum('limited')),
     unjudged('attempts that must not be repeated', sum('judged')),

@@ -1,7 +1,7 @@
 // Histories, feeds and lists show exactly the stored steps and states.
 import { isDeepStrictEqual } from 'node:util';
 import { groupBy } from '../history.mjs';
-import { INDEX, LATE, STEADY } from '../kinds.mjs';
+import { INDEX, LATE, SORT, STEADY } from '../kinds.mjs';
 
 /** The history has the steps of the present life, each with its states and its sender. */
 export function judgeHistory({ diary, history, offers, find }) {
@@ -75,18 +75,25 @@ function missingIn({ steps, lives }, feed, entries) {
   return untold ? ['loss', 'a feed missed a removal', untold.last.number] : null;
 }
 
-/** At rest, a list has exactly the entities whose last reads fit its filter. */
+/** At rest, a list has exactly the entities whose last reads fit its filter, in order. */
 export function judgeLists({ diary, find }) {
   for (const { kind, filter, value, error } of diary.lists) {
     const reads = [...diary.last.values()].filter(({ entity }) => entity.startsWith(`${kind}/`));
     if (reads.some((read) => read.error)) continue;
     const [[field, bit] = []] = Object.entries(filter.where ?? {});
+    const { sort, from = -Infinity, below = Infinity } = filter;
+    const rank = (context) => (sort ? SORT[sort].by({ context }) : 0);
     const fits = (context) =>
-      field ? INDEX[field]({ context }) === bit : context.state === filter.in;
+      (!field || INDEX[field]({ context }) === bit) &&
+      (!filter.in || context.state === filter.in) &&
+      rank(context) !== null &&
+      rank(context) >= from &&
+      rank(context) < below;
     const expected = reads
       .filter((read) => read.value && fits(read.value))
-      .map(({ entity }) => entity.slice(kind.length + 1))
-      .sort();
+      .sort((a, b) => rank(a.value) - rank(b.value) || (a.entity < b.entity ? -1 : 1))
+      .map(({ entity }) => entity.slice(kind.length + 1));
+    if (filter.descending) expected.reverse();
     if (isDeepStrictEqual(value, expected)) continue;
     const detail = `${JSON.stringify(filter)} gives ${error?.text ?? value}, not ${expected}`;
     find('wrong', 'a list differs from the stored states', kind, detail);

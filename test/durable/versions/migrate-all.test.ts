@@ -299,6 +299,7 @@ describe('migrations', () => {
 
   test.each([
     [{ state: {} }, 'migrate[1] has the unknown part "state"; did you mean "states"?'],
+    [{ reschedule: 'next' }, 'migrate[1].reschedule must be a list of names of delays'],
     [{ states: { a: null } }, 'migrate[1].states.a must be the new path of the state'],
     [{ states: new Map() }, 'migrate[1].states must be a plain object'],
     [{ context: {} }, 'migrate[1].context must be a function'],

@@ -3,6 +3,7 @@ import type { AnyMachineSnapshot, EventObject, StateValue } from 'xstate';
 import { emptiedByJson } from '../client/json.ts';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
+import { defers } from '../durable/machine/defer.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits.ts';
@@ -112,11 +113,13 @@ export class Views {
       const known = { type, by: caller.id };
       const hasData = events.get(type) !== null;
       const forGuards = hasData ? known : { ...live.withDefaults(type), by: caller.id };
+      const isTaken = (event: EventObject) => {
+        const snapshot = this.#snapshotOf(seen, value, type);
+        // A web request cannot wait, so the entity refuses an event that its state defers.
+        return snapshot.can(event) && !defers(snapshot, event);
+      };
       try {
-        return (
-          mayHold(known, hasData, isAllowed) &&
-          mayHold(forGuards, hasData, (event) => this.#snapshotOf(seen, value, type).can(event))
-        );
+        return mayHold(known, hasData, isAllowed) && mayHold(forGuards, hasData, isTaken);
       } catch (error) {
         // Nobody clicks a disabled button, so no request would report this error.
         this.failed(error);

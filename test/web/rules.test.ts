@@ -1,7 +1,7 @@
 /** Mistakes in rules, and races between a stream and an answer, as a page sees them. */
 import * as v from 'valibot';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { assign, setup } from 'xstate';
+import { assign, createMachine, setup } from 'xstate';
 import { connect } from '../../src/client/index.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
@@ -210,6 +210,20 @@ test.each([
   const page = await watched('ann');
   expect(page.getSnapshot().can({ type: 'invite' } as never)).toBe(can);
   await settle(page.ask({ type: 'invite' } as never).catch(() => {}));
+  expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
+});
+
+test.each([
+  ['toggle', false, 'refused'],
+  ['visit', true, 'runs'],
+])('`can` agrees with the entity on whether its state defers `%s`', async (type, can, outcome) => {
+  const held = { meta: { defer: ['toggle', 'visit'] }, on: { visit: { actions: () => {} } } };
+  const machine = createMachine({ initial: 'held', on: { toggle: '.held' }, states: { held } });
+  const kind = defineKind({ name: 'rooms', machine });
+  const { watched, settle } = await open({ view: () => ({}) }, kind as never);
+  const page = await watched('ann');
+  expect(page.getSnapshot().can({ type } as never)).toBe(can);
+  await settle(page.ask({ type } as never).catch(() => {}));
   expect(page.getSnapshot().failure?.reason ?? 'runs').toBe(outcome);
 });
 

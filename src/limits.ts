@@ -589,6 +589,12 @@ export const PERMITS = {
   maxGapMs: 1_500,
   /** A node that has missed two heartbeats gets no more turns. */
   unresponsiveMs: 2_500,
+  /** A node whose writes lose this often in a row asks the other nodes to pause theirs. */
+  conflictsBeforePause: 3,
+  /** The pause covers a write that is under way, a read and the next write of the losing node. */
+  pausedRoundTrips: 3,
+  /** The longest such pause, which must not make a node miss its heartbeats. */
+  maxPauseMs: 500,
   /** An attempt may start only within this share of `graceMs` after its node's last write. */
   validShare: 0.75,
   /**

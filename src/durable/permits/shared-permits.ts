@@ -32,6 +32,8 @@ export interface LimitHost extends LedgerHost {
    * next periodic read of the ledger.
    */
   notify(node: string, limit: string): void;
+  /** Asks a node not to write the ledger for a while. If this is lost, it is sent again. */
+  requestPause(node: string, limit: string, pauseMs: number): void;
   troubled(subject: string, error: unknown): void;
 }
 
@@ -59,6 +61,9 @@ export class SharedPermits extends Permits {
   #heartbeatAt = 0;
   /** Until these times, by the monotonic and the wall clock, no node can take this one for dead. */
   #validUntil = { now: 0, wallNow: 0 };
+  /** The number of writes in a row that have lost against those of other nodes. */
+  #conflicts = 0;
+  #pausedUntil = 0;
   #hasChanged = false;
   #mustRead = false;
   #syncing: Promise<void> | null = null;
@@ -125,6 +130,12 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
+  /** Delays the next write, so that a node whose writes keep losing gets its turn. */
+  pauseWrites(pauseMs: number): void {
+    const until = this.#host.clock.now() + Math.min(pauseMs, PERMITS.maxPauseMs);
+    if (until > this.#pausedUntil) this.#pausedUntil = until;
+  }
+
   /**
    * Stops, and resolves after a last attempt to return this node's unused permits. Those that
    * remain expire after `graceMs`.
@@ -149,6 +160,9 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
+      // A node that is losing itself does not pause, or two such nodes would wait for each other.
+      const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
+      if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
       // Wait for the end of the tick, so that all its changes share one write.
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       try {
@@ -187,7 +201,8 @@ export class SharedPermits extends Permits {
     const isSame = isMember && summaryOf(report) === this.#stored;
     if (!isSame || granted.length > 0 || now >= this.#heartbeatAt) {
       this.#stored = '';
-      if (!(await this.#ledger.swap(ledger))) return this.#changed();
+      if (!(await this.#ledger.swap(ledger))) return this.#lost(old, clock.now() - now);
+      this.#conflicts = 0;
       const entry = ledger.members.find(({ id }) => id === this.#id);
       this.#stored = entry ? summaryOf(entry) : null;
       this.#heartbeatAt = now + PERMITS.heartbeatMs;
@@ -199,6 +214,20 @@ export class SharedPermits extends Permits {
     if (this.#stored === null || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
     this.#alarm.set(Math.max(0, Math.min(this.#heartbeatAt, rateAt) - clock.now()));
+  }
+
+  /**
+   * Retries a write that has lost. A busy node always has the newest copy of the ledger, and so
+   * would win every time. After a few conflicts, the other nodes are therefore asked to pause.
+   */
+  #lost({ members }: Ledger, roundTripMs: number): void {
+    this.#conflicts += 1;
+    this.#changed();
+    if (this.#conflicts < PERMITS.conflictsBeforePause) return;
+    const pauseMs = Math.ceil(roundTripMs * PERMITS.pausedRoundTrips);
+    for (const { id, node } of members) {
+      if (id !== this.#id) this.#host.requestPause(node, this.#name, pauseMs);
+    }
   }
 
   get #holdsAny(): boolean {

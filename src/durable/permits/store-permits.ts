@@ -33,6 +33,11 @@ export class StorePermits implements PermitSource {
     this.#limits.get(limit)?.refresh();
   }
 
+  /** Called when another node's writes to the ledger of the limit keep losing. */
+  pauseWrites(limit: string, pauseMs: number): void {
+    this.#limits.get(limit)?.pauseWrites(pauseMs);
+  }
+
   /** The length of each queue, with the name of its limit. */
   get queues(): readonly (readonly [name: string, length: number])[] {
     return [...this.#limits].map(([name, { queued }]) => [name, queued]);

@@ -33,6 +33,8 @@ export interface MeshHost {
   nudged(kind: string, keys: readonly string[]): void;
   /** Called when permits of a limit are free for this node. */
   offered(limit: string): void;
+  /** Called when another node asks this one to pause its writes to the ledger of a limit. */
+  pauseRequested(limit: string, pauseMs: number): void;
   heard(message: unknown, from: string): void;
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
@@ -170,6 +172,12 @@ export class EntityMesh implements EndpointHandler {
     if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit]);
   }
 
+  /** Asks a node to pause its writes to the ledger of a limit. It may be lost. */
+  requestPause(node: string, limit: string, pauseMs: number): void {
+    const endpoint = this.routes.endpointOf(node);
+    if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit, pauseMs]);
+  }
+
   /** Sends an ownership message to one node, or to all others if `to` is null. It may be lost. */
   say(message: OwnershipMessage, to: string | null): void {
     if (message.type === 'hello') this.#leaseId = message.life;
@@ -197,7 +205,10 @@ export class EntityMesh implements EndpointHandler {
     if (frame === FRAME.notice) {
       return this.#waiting.get(number)?.listener.noticed?.(readDelivered(third), fourth);
     }
-    if (frame === FRAME.permits && isString(third)) return this.#host.offered(third);
+    if (frame === FRAME.permits && isString(third)) {
+      if (typeof fourth === 'number') return this.#host.pauseRequested(third, fourth);
+      return this.#host.offered(third);
+    }
     if (frame === FRAME.nudge && isString(third) && Array.isArray(fourth)) {
       return this.#host.nudged(
         third,

@@ -151,10 +151,16 @@ export class EntityServer {
     this.#form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
     this.#postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
-    const notify = (to: string, limit: string) => mesh.offerPermits(to, limit);
     const ledgers = Reflect.has(opened, 'swapLimit') ? store : missingLimitSession(name);
-    const limitHost = { node: nodeId, store: ledgers, clock, random, notify, troubled };
-    this.permits = new StorePermits(host.turns, limitHost);
+    this.permits = new StorePermits(host.turns, {
+      node: nodeId,
+      store: ledgers,
+      clock,
+      random,
+      notify: (to, limit) => mesh.offerPermits(to, limit),
+      requestPause: (to, limit, pauseMs) => mesh.requestPause(to, limit, pauseMs),
+      troubled,
+    });
     this.table = new EntityTable(
       {
         node: nodeId,

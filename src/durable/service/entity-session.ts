@@ -90,6 +90,7 @@ export class EntitySession {
         for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
       },
       offered: (limit) => this.#each(({ permits }) => permits.notified(limit)),
+      pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
         // Poll the inbox: outgoing messages may have been waiting for a node that serves their kind

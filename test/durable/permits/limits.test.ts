@@ -24,6 +24,22 @@ test('three nodes together keep the rate, and reach 90 % of it', { tags: 'slow' 
   expect(jobs.mostWithin(1_000)).toBe(20);
 });
 
+test('a busy node does not starve one that is further from the store', {
+  tags: 'slow',
+}, async () => {
+  const jobs = await startProvider(limited({ concurrency: 1_000 }), { nodes: 2, callMs: 20 });
+  jobs.sim.store.degrade({ latencyMs: { min: 4, max: 5 } }, 'n2');
+  const sentAt = new Map<string, number>();
+  for (const key of keysOf('a', 300)) {
+    sentAt.set(key, jobs.sim.clock.now());
+    jobs.site.get('jobs', key).send({ type: 'go' });
+    await jobs.sim.advance(2);
+  }
+  await jobs.untilCalled(300);
+  const waits = jobs.calls.map(({ key, at }) => at - (sentAt.get(key) ?? 0));
+  expect(Math.max(...waits)).toBeLessThan(200);
+});
+
 test('groups are served in turn', async () => {
   const jobs = await startProvider(limited({ concurrency: 1 }), { callMs: 1_000 });
   await jobs.enqueue([...keysOf('a', 4), ...keysOf('b', 2), 'c-0']);

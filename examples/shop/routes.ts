@@ -6,6 +6,7 @@ import {
   EntityError,
   type EntityErrorReason,
   InvalidEntityOptionError,
+  type SortedPage,
 } from 'chartmesh/durable';
 import * as v from 'valibot';
 import type { Database, writeInvoice } from './database.ts';
@@ -23,6 +24,7 @@ export interface Release {
       history(page: { after: number | undefined }): Promise<unknown>;
     };
     create(...call: Parameters<Orders['create']>): Promise<unknown>;
+    list(query: SortedQuery): Promise<readonly { readonly key: string }[]>;
     list(query: ListQuery): Promise<readonly { readonly key: string }[]>;
     feed(name: 'invoices', handle: typeof writeInvoice): unknown;
   };
@@ -32,6 +34,7 @@ export interface Release {
 }
 
 type ListQuery = Omit<NonNullable<Parameters<Orders['list']>[0]>, 'in'> & { in?: 'charging' };
+type SortedQuery = SortedPage<'placed'> & { where: { customer: string } };
 
 export const Id = v.pipe(v.string(), v.regex(/^[a-z\d][\w-]{0,63}$/));
 const Count = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(100_000));

@@ -60,7 +60,7 @@ function loop(phase = 0) {
       sessionLifecycle: { lose: end('silent'), cut: end('stalled') },
       members: { begins: () => false },
       pings: { send: () => true },
-      renewals: { begin: nothing },
+      renewals: { begin: nothing, sweep: nothing },
       seeds: { sweep: nothing },
       rotation: { sweep: nothing },
       dialAddresses: { spread: nothing },

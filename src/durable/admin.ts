@@ -23,8 +23,8 @@ export interface RetryOptions extends AskOptions {
 
 export interface ForgetOptions extends AskOptions {
   /**
-   * Also drops the messages and posts that wait for the entity, without dead letters. Default:
-   * false, which makes them the first events of its key.
+   * Also drops the messages and posts that wait in the entity's inbox, without making dead letters.
+   * Default: false, which leaves them to a new entity with the same key.
    */
   readonly purge?: boolean | undefined;
 }
@@ -71,8 +71,9 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const resetsAttempts = flagOf(options, 'resetAttempts');
     const request = { type: 'retry', restarts, resetsAttempts } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
-    // The overload without options resolves to undefined. An owner of storage format 1 does not
-    // report whether the call had an effect, so anything but `false` counts as true.
+    // The overload without options resolves to undefined. A node of an earlier release (storage
+    // format 1) does not report whether the call had an effect, so anything but `false` counts as
+    // true.
     return options === given ? answer !== false : undefined;
   }
   return {

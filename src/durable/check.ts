@@ -40,8 +40,8 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
 }
 
 /**
- * Like `check`, but also rewrites each outdated entity that is compatible. It is safe beside
- * running nodes, and can be stopped and run again.
+ * Checks each stored entity like `check`, and rewrites those that are outdated and compatible. It
+ * is safe beside running nodes, and can be stopped and run again.
  *
  * @throws the errors of `check`; EntityError `outdated` while a node serves another version
  */

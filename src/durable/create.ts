@@ -36,8 +36,8 @@ export function createEntity(
       return service.post('create', kind, key, { type: 'xstate.init', ...creation }, options);
     }
     return service.router.create(kind, checkKey(key), creation, options).catch((error) => {
-      // An owner of an earlier release ignores `ifExists`, and refuses the call as `exists`. That
-      // also keeps the entity, so it counts as success.
+      // A node of an earlier release ignores `ifExists`, and refuses the call as `exists`. The
+      // entity is kept, as `ifExists` asks, so that refusal counts as success.
       if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
     });
   } catch (error) {

@@ -75,7 +75,10 @@ function pageIn(page: DeadLetterPage): DeadLetterPage {
   throw new InvalidEntityOptionError(problem);
 }
 
-/** Requires exactly one selector, so that an accidental `key: undefined` does not select all. */
+/**
+ * Requires exactly one selector, so that an accidental `key: undefined` does not select all dead
+ * letters.
+ */
 function selectionIn(given: unknown): object {
   const { ids, key, all } = fieldsOf(given);
   const isSingle = Object.keys(fieldsOf(given)).length === 1;

@@ -132,8 +132,8 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
   /** Your open transaction in the database of the store. The call takes effect at its commit. */
   readonly tx?: Transaction | SqliteDatabase | undefined;
   /**
-   * 'keep' leaves an existing entity as it is, whatever its input was. Default: another input is
-   * refused as `exists`.
+   * 'keep' leaves an existing entity as it is, whatever its input was. By default, the call is
+   * refused as `exists` if the entity was created with a different input.
    */
   readonly ifExists?: 'keep' | undefined;
 }
@@ -217,7 +217,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * Lists a page of stored entities, ordered by a `sort` of the kind. Only the last page is shorter
    * than `limit`. The result reflects every event that has been answered, and no entity is woken.
    *
-   * @throws InvalidEntityOptionError; EntityError, `outdated` where old records could be missed
+   * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
+   * earlier definition of the kind could be missed
    */
   list(
     query: Filter<TKind> & SortedPage<SortOf<TKind>>,
@@ -228,7 +229,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * is shorter than `limit`. The result reflects every event that has been answered, and no entity
    * is woken.
    *
-   * @throws InvalidEntityOptionError; EntityError, `outdated` where old records could be missed
+   * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
+   * earlier definition of the kind could be missed
    */
   list(
     query?: Filter<TKind> & Page<string> & { readonly descending?: boolean | undefined },
@@ -314,8 +316,8 @@ export function entities(
   // fails with the same error.
   started.catch(() => {});
   const { name } = given;
-  // Use the definition that the node really serves. With `ifServed: 'keep'`, that may be an earlier
-  // one.
+  // Use the definition that the node really serves. With `ifServed: 'keep'`, that may be the
+  // definition from an earlier call.
   const kind = isKind(given) ? (service.kindOf(name) ?? definitionOf(given)) : null;
   const get = (key: string) => service.refTo(name, checkKey(key));
   const handle = {

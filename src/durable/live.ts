@@ -21,12 +21,12 @@ export interface Seen {
     readonly halted?: string;
   };
   /**
-   * The generation id: a random value that distinguishes the entity from deleted ones with its key.
+   * The generation id: a random value that distinguishes this entity from earlier, deleted entities
+   * with the same key.
    */
   readonly life: string;
   /**
-   * Increases with each write within one generation. A state that only gains or loses `halted` may
-   * keep its revision.
+   * Increases with each write of this entity. It may stay the same if only `halted` has changed.
    */
   readonly revision: number;
   /** The version of the machine that `state` conforms to. */
@@ -49,7 +49,10 @@ export interface LiveAsk {
   readonly expect?: Expectation | undefined;
 }
 
-/** What this program knows of the kind. A program that only names the kind has no machine. */
+/**
+ * What this program knows of the kind. `machine` is undefined if the program has passed only the
+ * kind's name to `entities`.
+ */
 interface Definition {
   readonly name: string;
   readonly machine: AnyActorLogic | undefined;
@@ -122,8 +125,8 @@ export class LiveKind implements Definition {
 
   /**
    * Sends an event, and resolves to the reply and to `seen`: the state after the event, or a later
-   * one. A finished entity refuses the event, even for a kind defined without `defineKind`. Rejects
-   * with EntityError.
+   * one. A finished entity always refuses the event, and never replies with its output as it may to
+   * other asks. Rejects with EntityError.
    */
   async ask(
     key: string,
@@ -136,8 +139,8 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * Creates an entity, and resolves to its state. With `once`, a repeated call does not create it
-   * again after a `forget`. Rejects with EntityError.
+   * Creates an entity, and resolves to its state. A call that repeats an idempotency key (`once`)
+   * does not create the entity again, even after a `forget`. Rejects with EntityError.
    */
   async create(
     key: string,

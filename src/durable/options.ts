@@ -54,8 +54,8 @@ export interface EntityOptions<TMachine extends AnyActorLogic = AnyActorLogic> e
   /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
   readonly version?: number | undefined;
   /**
-   * For each other version, the function that takes a stored state from that version one step
-   * towards `version`. Default: none.
+   * Migrations, keyed by the version that they start from. Each takes a stored state one version
+   * closer to `version`. Default: none.
    */
   readonly migrate?: Migrations | undefined;
 }
@@ -69,9 +69,10 @@ export interface ServeOptions {
   readonly store?: EntityStore | undefined;
   /**
    * What to do if this node already serves the name, as after a hot reload. 'keep' ignores the new
-   * kind and store. 'replace' loads the entities again with them, by the time `started` resolves.
-   * Earlier handles and references keep working, and `feed` of the new handle keeps or replaces a
-   * running handler. Default: another machine or store is an error.
+   * kind and store. 'replace' reloads the entities with the new kind and store before `started`
+   * resolves. Earlier handles and references keep working. Calling `feed` on the new handle
+   * likewise keeps or replaces a running handler. By default, a different machine or store is an
+   * error.
    */
   readonly ifServed?: 'keep' | 'replace' | undefined;
 }
@@ -211,8 +212,8 @@ export function checkKindOptions(
 type Name = keyof typeof RULES;
 
 /**
- * Validates the options of a kind. `foreign` lists the options to refuse, because they belong to
- * the other way of defining a kind.
+ * Validates the options of `defineKind` or of `entities(cluster, { name, ... })`. `foreign` lists
+ * the options to refuse, because only the other of those two functions takes them.
  */
 function checkOptions(
   options: EntityOptions,

@@ -118,12 +118,15 @@ async function apply(
     const message = `${entity} has halted again, and the repair ${outcome}`;
     throw new RepairError(entity, 'halted_again', message, { cause, plan });
   });
-  // The owner found a different record. If the request was retried after a failure, that may be the
-  // result of this very repair, so the outcome is unknown.
+  // The owner's record is not the one that the plan was made for. If the request was retried after
+  // a failure, this very repair may have changed it, so the outcome is unknown.
   if (answer !== true) throw unconfirmed('the entity has changed');
 }
 
-/** Refuses to run an invocation whose input may be stale, unless the caller has named it. */
+/**
+ * Refuses to run an invocation whose input may be stale, unless the caller has named that
+ * invocation in `inputs` or `newKeys`.
+ */
 function checkPlan(entity: string, plan: RepairPlan): void {
   const { invocations, unknownNames } = plan;
   const [unknown] = unknownNames;

@@ -17,7 +17,9 @@ const PAGE = 5_000;
  * the next poll runs when the last timer fires.
  */
 const MAX_TIMERS = 10_000;
-/** The delay before polling again after a failure, or when some entities had to be left out. */
+/**
+ * The delay before polling again after a failure, or when the queue of entities to wake was full.
+ */
 const RETRY_MS = 200;
 
 export class Alarms {
@@ -29,8 +31,8 @@ export class Alarms {
   /** The shards whose due entities have yet to be read. */
   readonly #unread = new Map<string, ShardName>();
   /**
-   * The shards not read since this node acquired them. Their unreadable entities are woken once,
-   * since this node's machine may read records that the previous owner's could not.
+   * The shards that have not been polled since this node acquired them. The first poll also wakes
+   * entities that are marked as unreadable, since this node's machine may be able to read them.
    */
   readonly #fresh = new Set<string>();
   readonly #nextPoll: Alarm;

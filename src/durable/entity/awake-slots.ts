@@ -15,7 +15,9 @@ const REPORT_AFTER_MS = 60_000;
 export class AwakeSlots {
   readonly #max: number;
   readonly #awake = new Set<Entity>();
-  /** The entities that have become idle, longest idle first. Some may have work again. */
+  /**
+   * The entities that have become idle, longest idle first. Some may have become busy again since.
+   */
   readonly #idle = new Set<Entity>();
   /** The entities that wait for a slot, in arrival order. */
   readonly #waiting = new Map<Entity, { readonly since: number; readonly admit: () => void }>();

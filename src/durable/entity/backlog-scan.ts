@@ -1,7 +1,7 @@
 /**
- * Finds the entities of one kind whose steps wait for a permit, but have no place (ticket) in this
- * node's queues, as after a takeover. It wakes them oldest first; each then queues its steps and is
- * unloaded again. The regular poll for due entities skips them, so that a long backlog does not
+ * Finds the entities of one kind whose steps wait for a permit but are missing from this node's
+ * queues, for example after a takeover. It wakes them oldest first. Each then queues its steps and
+ * is unloaded again. The regular poll for due entities skips them, so that a long backlog does not
  * hold up delays.
  */
 import type { Clock } from '../../ports.ts';
@@ -13,8 +13,9 @@ import type { Waking } from './waking.ts';
 /** The maximum number of queued entities that one statement of a scan returns. */
 const PAGE = 5_000;
 /**
- * The pause between two rounds of a scan. The first entities to load get the free permits. So a
- * scan wakes them in growing rounds, oldest first, and pauses to let each round get ahead.
+ * The pause between two rounds of a scan. Free permits go to the entities that load first, and
+ * those should be the oldest. So a scan wakes entities oldest first, in rounds of growing size, and
+ * gives each round this head start.
  */
 const ROUND_PAUSE_MS = 25;
 
@@ -46,9 +47,8 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Like the store's `due`, but without the entities that only wait for permits. If the shards have
-   * any of those, it starts a scan. So each poll also finds the ones that this node has lost track
-   * of.
+   * Reads due entities like the store's `due`, but leaves out those that only wait for permits. If
+   * there are any, it starts a scan, which wakes those that this node has lost track of.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;

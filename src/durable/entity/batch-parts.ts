@@ -17,7 +17,10 @@ export class BatchParts implements Parts {
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];
-  /** The idempotency keys whose dead letters the write deletes, since their events have run. */
+  /**
+   * The idempotency keys of the events that have run. The write deletes the dead letters that
+   * earlier, refused events with these keys have left.
+   */
   readonly ranOnce: string[] = [];
   readonly refusedCalls: RefusedCall[] = [];
   /** The dead letters to report once the write has succeeded. */
@@ -44,7 +47,10 @@ export class BatchParts implements Parts {
     this.#refusedIds.set(row, id);
   }
 
-  /** Records that an event has run. Refused copies with its idempotency key are then discarded. */
+  /**
+   * Records that an event has run. If this batch has refused earlier inbox rows with the same
+   * idempotency key, they are deleted and do not become dead letters.
+   */
   noteRun(id: string): void {
     if (!isOnce(id)) return;
     this.ranOnce.push(id);

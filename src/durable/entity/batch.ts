@@ -1,7 +1,7 @@
 /**
- * The first entries of an entity's queue, which share one write. Each call and each row of the
- * inbox becomes an `Incoming`, gets a decision from the `Dispatcher`, and is settled. No caller
- * learns its outcome before the write has succeeded.
+ * The entries at the head of an entity's queue that share one write. The `Dispatcher` decides what
+ * happens to each call or inbox row, and the batch collects the outcomes. No caller learns its
+ * outcome before the write has succeeded.
  */
 import { EntityError } from '../../errors/durable.ts';
 import type { Work } from '../../ports.ts';
@@ -34,8 +34,8 @@ export class Batch implements Settlement {
    */
   readonly #traces: (readonly [Work, boolean])[] = [];
   /**
-   * True if so many refusals of calls wait in memory that they must be written, even if the record
-   * is unchanged.
+   * True if this entity has so many refused calls in memory that the batch must store them, even if
+   * the record is unchanged.
    */
   readonly #storesRefusals: boolean;
 
@@ -93,7 +93,8 @@ export class Batch implements Settlement {
     const content = fromRow(entry, row, this.kind, this.host);
     if (content.type === 'malformed') return refuseRow(this, { row, ...content }, content.refusal);
     if (content.type === 'reply') {
-      // A reply to an earlier entity with this key, which was forgotten, is dropped.
+      // Drop a reply that was meant for an earlier, deleted entity with this key. `life` is the
+      // generation id, which tells such entities apart.
       if (content.life === this.execution?.life) {
         this.dispatcher.receiveReply(entry, content.id, content.reply);
       }
@@ -150,7 +151,7 @@ export class Batch implements Settlement {
 
   /**
    * Reports the batch's dead letters. `delivered` is `maybe` if it is unknown whether the write
-   * succeeded. If it did not, the messages run again.
+   * succeeded. If the write has failed, the messages stay in the inbox and run again.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;

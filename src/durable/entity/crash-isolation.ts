@@ -2,7 +2,7 @@
  * Crash-loop isolation: finds the entity whose work kills its process. A crash looks the same as a
  * kill from outside, and some invocations are always running. So every entity whose work a dead
  * process left unfinished is a suspect. After each further crash, a node runs its suspects in
- * smaller groups, until only one can be the cause.
+ * smaller groups, until only one suspect can be the cause.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
@@ -71,15 +71,15 @@ interface Activity {
 }
 
 /**
- * Stands for any invoked code in `#awaited`. It is used when the real names are unknown, because
- * the entity was unloaded in between.
+ * A wildcard in `#awaited`, which matches the name of any invoked code. It is used after the entity
+ * was unloaded, because the real names are not stored.
  */
 const ANY_CODE = '';
 
 /**
- * Counts one entity's attempts at work that another process left unfinished. That work may be
- * postponed: a timeout may stop it, or a step's concurrency limit may keep it waiting. The count is
- * then suspended, and stored as a negative number, until the work starts.
+ * Counts one entity's attempts at work that another process left unfinished. That work is postponed
+ * if a timeout stops it or a step's concurrency limit keeps it waiting. Until the work starts
+ * again, the count is suspended, which is stored as a negative number.
  */
 export class Suspect {
   /** True until the entity has checked whether an earlier process left work unfinished. */
@@ -91,7 +91,10 @@ export class Suspect {
   readonly #isolation: CrashIsolation;
   readonly #clock: Clock;
   readonly #passed: () => void;
-  /** The names of the invoked code that has been postponed. When one starts, the count resumes. */
+  /**
+   * The names of the invoked code that has been postponed. When any of that code starts, attempts
+   * are counted again.
+   */
   #awaited: readonly string[] = [];
   /**
    * True if the current attempt has started postponed code. If that code ends, the process has
@@ -117,8 +120,8 @@ export class Suspect {
   }
 
   /**
-   * Sets the count of attempts to the one that was read from the store. A negative count is one
-   * that was suspended.
+   * Sets the count of attempts to the one that was read from the store. A negative count means that
+   * the work was postponed, and that counting resumes when it starts.
    */
   found(count: number): void {
     this.deaths = Math.abs(count);
@@ -157,8 +160,8 @@ export class Suspect {
   }
 
   /**
-   * Whether any of the code that is `starting` had been postponed. Its start counts as a new
-   * attempt.
+   * Whether any of the code that is `starting` had been postponed, by a timeout or a concurrency
+   * limit. Starting such code counts as a new attempt.
    */
   retries(activity: Activity, starting: readonly string[]): boolean {
     this.#await(activity);
@@ -176,9 +179,9 @@ export class Suspect {
   }
 
   /**
-   * Lowers the count of attempts after inbox messages have run, since those cannot have caused the
-   * earlier crashes. An entity that runs alone stays alone, because the fatal message may be one of
-   * the next.
+   * Lowers the count of attempts after inbox messages have run, since those messages cannot have
+   * caused the earlier crashes. An entity that runs without other suspects keeps doing so, because
+   * a later message may be the fatal one.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
@@ -186,8 +189,8 @@ export class Suspect {
   }
 
   /**
-   * The count of attempts to store in the next write. `hasRows` is true if more inbox rows wait
-   * behind that write.
+   * The count of attempts to store in the next write. `hasRows` is true if more inbox rows are
+   * queued for later writes.
    */
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;

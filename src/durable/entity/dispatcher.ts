@@ -34,7 +34,10 @@ export interface Earlier {
 }
 
 export type Decision =
-  /** The request has been seen before. `wasRefused` is true if this same call was refused then. */
+  /**
+   * The request has been seen before. `wasRefused` is true if this is a retry of a call that was
+   * refused.
+   */
   | { readonly type: 'duplicate'; readonly earlier: Earlier; readonly wasRefused: boolean }
   /** Another event has used the idempotency key. */
   | { readonly type: 'conflict'; readonly refusal: Refusal }
@@ -252,9 +255,9 @@ export class Dispatcher {
   }
 
   /**
-   * Handles a first event that created the entity under the policy `always_creates`, although the
-   * machine had no transition for it. Returns the refusal if the sender evidently meant the event
-   * to run, and null otherwise.
+   * Handles a first event that the machine did not use. Under the policy `always_creates`, such an
+   * event has created the entity anyway. Returns the refusal if the sender evidently meant the
+   * event to run, and null otherwise.
    */
   #unusedFirstEvent(
     execution: Execution,
@@ -276,8 +279,8 @@ export class Dispatcher {
 
 /**
  * Whether the sender expected the event to be handled, and not only to create the entity. That is
- * assumed if it has a payload, or comes from an `askEntity`, which would mistake the entity's
- * output for its reply.
+ * assumed if the event has a payload. It is also assumed for an `askEntity`, which would mistake
+ * the entity's output for its reply.
  */
 function isMeantToRun(event: EventObject, ask: Ask | undefined): boolean {
   if (ask === undefined) return Object.keys(event).length > 1;

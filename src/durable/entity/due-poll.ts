@@ -8,8 +8,8 @@ import { Alarm } from '../support/timers.ts';
 import { type Alarms, HORIZON_MS } from './alarms.ts';
 
 /**
- * The poll interval is half of the time for which timers are set ahead, so that a late poll misses
- * no due time.
+ * The poll interval. Each poll looks `HORIZON_MS` ahead, so at half of that time even a late poll
+ * misses no due time.
  */
 const POLL_MS = HORIZON_MS / 2;
 /**

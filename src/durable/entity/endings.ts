@@ -1,7 +1,7 @@
 /**
  * Keeps the last rows of entities that have just finished, for kinds with a very short
- * `forgetAfterMs`. A caller of `result()` may be between two polls when the entity is deleted, or
- * on its way to a new owner, and would otherwise miss the output.
+ * `forgetAfterMs`. Without them, a caller of `result()` could miss the output: the entity may be
+ * deleted between two of its polls, or while its request is being redirected to a new owner.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
@@ -37,7 +37,7 @@ export class Endings {
     return ending && this.#clock.now() < ending.until ? ending : undefined;
   }
 
-  /** Removes an entity's entry. Called for `forget`, which must erase the output, too. */
+  /** Removes an entity's last row from memory, because `forget` must erase the entity's output. */
   erase(kind: string, key: string): void {
     this.#rows.delete(`${kind}/${key}`);
   }

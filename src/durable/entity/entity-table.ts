@@ -41,7 +41,10 @@ export interface TableHost extends EntityHost {
   /** Called when the shard has a new owner, which may be this node. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
-  /** Receives the result of each inbox poll, as described at `PollHost.found`. */
+  /**
+   * Called after each inbox poll. `kinds` are the kinds that have messages, and `packed` those
+   * whose messages are being forwarded to another store.
+   */
   waiting(kinds: readonly string[], packed: readonly string[]): void;
 }
 
@@ -68,7 +71,10 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
   readonly #duePoll: DuePoll;
   readonly #cleaning: Alarm;
-  /** The kinds whose history retention the store may lack, because a write of it has failed. */
+  /**
+   * The kinds whose history retention time must be saved in the store again, because the last
+   * attempt has failed.
+   */
   readonly #unsavedRetention = new Set<string>();
   #cleanups = 0;
   #isStopped = false;
@@ -131,7 +137,8 @@ export class EntityTable implements ShardHost, EntityOwner {
       this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
     }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
-    // Resume the shards that no other node has taken since an earlier `withdraw`.
+    // If the kind was served before and then withdrawn, resume the shards that this node still
+    // owns.
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
@@ -398,8 +405,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // Forget the shard's unloaded entities with queued steps, which may have given up their places
-    // in the queues. The poll for due entities finds them again.
+    // Stop tracking the shard's unloaded entities whose steps wait for permits. They may have lost
+    // their places in the queues, and the poll for due entities will find and queue them again.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);
@@ -424,7 +431,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
 
-  /** The store has lost commits. Memory may now be ahead of it, so all entities are reloaded. */
+  /**
+   * Called when the store has lost commits. The entities in memory may now be newer than their
+   * stored records, so all of them are reloaded.
+   */
   rewound(): void {
     this.#host.rewound();
     for (const entity of this.#entities.all()) entity.drop();
@@ -464,8 +474,8 @@ export class EntityTable implements ShardHost, EntityOwner {
     try {
       let isFull = this.#owned.size > 0;
       // Save the history's retention time again, since a database restore or a node with an older
-      // definition may have replaced it. Only one kind does so per cleanup, so that idle traffic
-      // does not grow with the number of kinds.
+      // definition may have replaced it. Each cleanup does this for only one kind, so that idle
+      // traffic does not grow with the number of kinds.
       const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
       this.#cleanups += 1;
       for (const [index, kind] of kinds.entries()) {

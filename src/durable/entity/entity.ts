@@ -35,13 +35,13 @@ import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-entity.ts';
 
 /**
- * A later write must record that effects have run. The entity waits this long for a write that it
- * needs anyway, before it makes one only for that.
+ * After effects have run, another write must record that they are done. The entity waits this long
+ * for a write that it needs anyway, before it makes an extra one.
  */
 const RECORD_EFFECTS_MS = 50;
 /**
  * If a write takes longer than this, another node may have taken over and run the write's effects.
- * The entity then confirms its ownership with the store before it runs them itself.
+ * The entity then confirms its ownership with the store before it runs the effects.
  */
 const CONFIRM_AFTER_MS = 1_500;
 /** How long after an entity's removal duplicates of its last requests may still arrive. */
@@ -111,8 +111,8 @@ export class Entity {
   /** Why the entity cannot run. A `retry`, a `forget` or a different stored record clears it. */
   #haltCause: HaltCause | null = null;
   /**
-   * The `order` of the newest entry that was queued before the last read of the store started. -1
-   * before any read.
+   * The sequence number (`order`) of the newest entry that was in the queue when the last read of
+   * the store started. It is -1 before the first read.
    */
   #readUpTo = -1;
   /**
@@ -171,9 +171,10 @@ export class Entity {
   }
 
   /**
-   * Whether the entity must stay in memory for its running code. With `maxAwake`, that includes
-   * steps that wait for a permit. Otherwise an unloaded entity could get a permit and wait for a
-   * slot, while the entities that hold all slots wait for that permit.
+   * Whether the entity must stay in memory for its running code. With `maxAwake`, a step that waits
+   * for a permit counts as running. Otherwise there could be a deadlock: an unloaded entity gets
+   * the permit and waits for a `maxAwake` slot, while the entities in all slots wait for that
+   * permit.
    */
   get #isBusy(): boolean {
     const execution = this.#execution;
@@ -314,8 +315,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
-    // A write also fails as outdated if the store has lost one of its inbox rows. The record is
-    // then unchanged, so read the inbox again explicitly.
+    // A write fails as outdated if the record has changed, or if an inbox row that it consumes is
+    // gone. In the second case the next read finds the same record and would keep the queued rows,
+    // so request a new read of the inbox here.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -346,9 +348,9 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
-    // Note the time at which this read begins: delays that were due by then may fire after it. A
-    // delay becomes due by the monotonic clock, so its deadline may be ahead of the wall clock. Use
-    // the later of the two.
+    // Note when this read begins. Once the inbox has been read, delays with a deadline up to that
+    // time may fire. Timers follow the monotonic clock, so a delay can be due before the wall clock
+    // reaches its deadline. In that case, use that deadline as the time.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -377,8 +379,8 @@ export class Entity {
   }
 
   /**
-   * The ids to look up in the store, because it may have a receipt (the stored reply to an earlier
-   * run of the request) under them.
+   * The ids under which the store may have a receipt for this entry, and which must be looked up. A
+   * receipt is the stored reply to an earlier run of the request.
    */
   #receiptIds({ request, isRepeated, delivered }: Entry): readonly string[] {
     const id = requestIdOf(request);
@@ -448,7 +450,7 @@ export class Entity {
   }
 
   /**
-   * Quarantines work that keeps killing its process. If the record has work that is due, the entity
+   * Gives up on work that keeps killing its process. If the record has work that is due, the entity
    * halts. Otherwise the first inbox message must be the cause, and is refused.
    */
   #quarantine(cause: PoisonError): Result<'isolating'> {
@@ -620,7 +622,7 @@ export class Entity {
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.isUnsettled;
     // Nothing is left to store, so discard the machine. The record lists the code as running, so
-    // the restored machine starts it again after its first write.
+    // the restored machine will write a record and then start that code again.
     if (!mustStore) return this.#discardBatch();
     execution.touch();
     return this.#compute(0);
@@ -708,9 +710,8 @@ export class Entity {
   }
 
   /**
-   * Halts the entity after its own work (not an event) has failed, since that work would fail
-   * again. A `keepAwake` entity without a record has no row to mark, so its failure is kept in
-   * memory.
+   * Halts the entity after work that no event caused has failed, since that work would fail again.
+   * A `keepAwake` entity may fail before it has a row to mark. Its failure is then kept in memory.
    */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
     if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
@@ -727,7 +728,8 @@ export class Entity {
   }
 
   /**
-   * Completes a `retry` when the entity is not halted, or its work has run again without throwing.
+   * Completes a `retry`. At this point the entity either was not halted, or has run its work again
+   * without throwing.
    */
   #endRetry(entry: Entry): 'again' {
     const failure = this.#startFailure;
@@ -796,8 +798,8 @@ export class Entity {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // The write succeeded, but the entity has moved since. The next owner never sees the refused
-      // messages, so report them here.
+      // The write succeeded, but the entity has since moved to another node. That node never sees
+      // the refused messages, so report their dead letters here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write may have succeeded, and no node will find out, so report its dead letters now.
       else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
@@ -831,8 +833,9 @@ export class Entity {
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
-    // There is nothing to write, but another node may have taken over. Unless the last read started
-    // after these requests arrived, confirm that their replies come from the current state.
+    // There is nothing to write, but another node may have taken over and changed the entity. So
+    // confirm with the store that the replies come from the current state. That is unnecessary if
+    // the last read started after these requests arrived.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#readUpTo ? record.confirm() : null;
   }
@@ -845,8 +848,9 @@ export class Entity {
     const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      // Only stop the machine's input for now. Its steps are aborted as `cancelled` after the
-      // removal is stored, when it is certain that they do not run again.
+      // Do not discard the machine yet, and only stop its input. Its steps are aborted as
+      // `cancelled` once the removal is stored, because only then is it certain that they will not
+      // run again.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.place, record, this.#host, isRequested);
@@ -885,7 +889,8 @@ export class Entity {
     const halted = text.replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
-    // A halted entity stays `halted`, even if a new machine cannot read its record.
+    // Never change the status from `halted` to `unreadable`, even if a new machine cannot read the
+    // record.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
       // Clear the due time only for `halted`. An unreadable record stays due, because the next
       // release may be able to read it.
@@ -930,8 +935,8 @@ export class Entity {
   // ---- sleep ------------------------------------------------------------------------------------
 
   /**
-   * Unloads the idle entity now, or sets a timer for that. While code is running it does neither,
-   * and is called again when that code ends.
+   * Unloads the idle entity now, or sets a timer for that. An entity with running code stays
+   * loaded, and this method is called again when that code ends.
    */
   #scheduleSleep(): void {
     const isWanted = this.#owner.rested(this);

@@ -41,12 +41,13 @@ export function passSchema(schema: StandardSchema, event: EventObject): EventObj
 }
 
 /**
- * Checks a first event whose type the machine lacks. Applications create entities with such events
- * on purpose, so it returns an error only if the type looks like a typo of a `known` one.
+ * Checks the first event of an entity, when the machine has no transition for its type.
+ * Applications create entities with such events on purpose. So this returns an error only if the
+ * type looks like a typo of one in `known`.
  */
 export function misspeltFirst(type: string, known: readonly string[]): NotDurableError | null {
-  // Compare only with known types that are at least half as long. The type is untrusted input, and
-  // the time for a comparison grows with its length.
+  // Compare only with known types that are at least half as long as `type`. It is untrusted input,
+  // and the time for a comparison grows with its length.
   const alike = known.filter((each) => type.length <= 2 * each.length);
   const letters = (word: string) => [...word].sort().join('');
   const meant = nearest(type, alike) ?? alike.find((each) => letters(each) === letters(type));

@@ -11,7 +11,10 @@ import type { RecordCodec } from '../record/record-codec.ts';
 
 /** Every field that is present must match the entity's current state. */
 export interface Expected {
-  /** The entity's generation. Null expects that the entity does not exist. */
+  /**
+   * The generation id, which differs from that of a deleted entity with the same key. Null expects
+   * that the entity does not exist.
+   */
   readonly life?: string | null;
   /** The kind's version on the node that runs the event. */
   readonly version?: number;
@@ -39,8 +42,9 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.life ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // Compare both sides encoded as messages, which is how the caller saw the state. Key order
-  // matters in a context, where it may carry meaning, such as the order of players.
+  // Encode the expected and the current value as messages, the form in which the caller saw the
+  // state, and compare the bytes. Key order matters in a context, where it may carry meaning, such
+  // as the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;

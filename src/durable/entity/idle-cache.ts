@@ -7,8 +7,8 @@ import { DURABLE } from '../../limits.ts';
 
 interface Idle {
   /**
-   * Unloads the entity, unless it has work again. In that case it is added to the cache again when
-   * it is next idle.
+   * Unloads the entity, unless it has work again. Such an entity returns to the cache when it next
+   * becomes idle.
    */
   trySleep(): boolean;
 }
@@ -38,7 +38,7 @@ export class IdleCache {
   add(entity: Idle, recordBytes: number): void {
     const bytes = DURABLE.entityHeapBytes + DURABLE.heapBytesPerRecordByte * recordBytes;
     // Delete the entry first, because `LRUCache` updates a size only for a new entry. Cap the size,
-    // because it ignores an entry that is larger than its budget.
+    // because `LRUCache` ignores an entry that is larger than the whole cache.
     this.#entities.delete(entity);
     this.#entities.set(entity, true, { size: Math.min(bytes, this.#maxBytes) });
   }

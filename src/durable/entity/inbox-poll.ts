@@ -1,6 +1,6 @@
 /**
  * Polls the inbox for messages whose notification never arrived: the sender died, a link was lost,
- * or the receiver had no node. Events that may lose a notification trigger a poll at once. The
+ * or the receiver had no node. Whenever a notification may have been lost, a poll runs at once. The
  * periodic poll is only a slow safety net.
  */
 import { DURABLE } from '../../limits.ts';
@@ -42,7 +42,8 @@ export interface PollHost {
   shardsOf(kind: string): readonly number[];
   /**
    * Called after each poll with all kinds that have messages, including those that this node does
-   * not serve or that live in another store. `packed` lists the kinds with a relay batch in flight.
+   * not serve or that live in another store. `packed` lists the kinds with a batch of messages that
+   * is being forwarded to another store.
    */
   found(kinds: readonly string[], packed: readonly string[]): void;
 }
@@ -78,7 +79,8 @@ export class InboxPoll {
   }
 
   /**
-   * Polls soon, including the messages of halted entities, because this node has acquired a shard.
+   * Called when this node has acquired a shard. It polls soon, and that poll includes the parked
+   * messages of halted entities.
    */
   gained(): void {
     this.#isFresh = true;
@@ -166,7 +168,8 @@ export class InboxPoll {
     const result = await statement;
     const now = clock.now();
     const until = Math.max(now, this.#cooldownUntil) + (now - sentAt) / POLLING_SHARE;
-    // Cap the cooldown: the statement may only have seemed slow to a paused or overloaded process.
+    // Cap the wait until the next poll. The statement may have seemed slow only because this
+    // process was paused or overloaded.
     this.#cooldownUntil = Math.min(until, now + MAX_INTERVAL_MS);
     return result;
   }

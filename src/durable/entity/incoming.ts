@@ -23,7 +23,10 @@ import type { Entry, EventRequest, Request } from './queue.ts';
 
 export interface Incoming {
   readonly entry: Entry;
-  /** The event as it arrived, for dead letters. A creation uses only `input` and `ifExists`. */
+  /**
+   * The event as it arrived, for dead letters. For a `create`, only its fields `input` and
+   * `ifExists` are used.
+   */
   readonly event: EventObject;
   readonly isCreation: boolean;
   /** The id under which the event may have run before; null if it cannot arrive twice. */
@@ -91,8 +94,8 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
       execution.asks.begin({ id, print, until, back: null });
-      // Add no `replyTo` for a `send`, or if the event has one. An actor that forwards a request
-      // has already put its own caller there.
+      // Add no `replyTo` for a `send`, or if the event already has a `replyTo`. An actor that
+      // forwards a request has already put its own caller there.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
       const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
       // Use `Object.assign`. With a spread and a further field, V8 would create a new hidden class
@@ -169,7 +172,8 @@ function fromMessage(
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
         : undefined,
     open: (execution) => {
-      // Decode the event again for the machine, so that its `replyTo` is bound to this execution.
+      // Decode the event again for the machine, so that a reply through its `replyTo` reaches this
+      // execution.
       const own = message ? (execution.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
       if (back && execution.asks.get(idOf(back))?.answer !== null) {

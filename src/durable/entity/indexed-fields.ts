@@ -105,7 +105,8 @@ export function fieldsFrom(
 }
 
 /**
- * The index entries to remove and add; undefined if none. Fields that the kind lacks are removed.
+ * The index entries to remove and add; undefined if there are none. The entries of an index that
+ * the kind no longer has are removed.
  */
 export function indexChanges(
   old: RecordColumns | undefined,
@@ -128,8 +129,8 @@ function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
 const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<LeaseId>>>();
 
 /**
- * Called after the store has lost commits, so that the next writes store the schema signature
- * again.
+ * Called after the store has lost commits, so that the next write of each kind stores the kind's
+ * schema signature again. The lost commits may have included it.
  */
 export function forgetNotes(store: StoreSession): void {
   signedLeases.delete(store);

@@ -1,6 +1,6 @@
 /**
- * Remembers that an entity's key has been in `keepAwake`, in the column `fields`. Removing a key
- * from that option does not stop the entity, so nodes and `check` report it.
+ * Marks an entity, in the column `fields`, if its key has ever been in `keepAwake`. Removing a key
+ * from that option does not stop the entity. The mark lets nodes and `check` report such entities.
  */
 import type { Envelope } from '../record/envelope.ts';
 import type { Fields } from '../store/search.ts';
@@ -29,7 +29,10 @@ export function withKeptAwake(
   return kind.keepAwake.has(key) || wasKeptAwake(old) ? { ...next, [MARK]: NO_ROW } : next;
 }
 
-/** Whether the key has left `keepAwake` while the entity has work of its own. */
+/**
+ * Whether the key was removed from `keepAwake` although the entity still has delays or running
+ * work.
+ */
 export function isLeftRunning(
   kind: Kind,
   key: string,

@@ -21,7 +21,7 @@ export interface EntityKind {
   readonly feeds: readonly string[];
   /** The index functions, sorted by name. */
   readonly index: ReadonlyMap<string, (state: { readonly context: unknown }) => unknown>;
-  /** The orders of sorted lists, sorted by name. */
+  /** The sort orders that `list` can return, sorted by name. */
   readonly sorts: ReadonlyMap<string, Sort>;
   /** An idle entity is unloaded from memory after this time. */
   readonly idleMs: number;
@@ -29,7 +29,7 @@ export interface EntityKind {
   readonly forgetAfterMs: number | null;
   /** The deduplication window: how long the reply to an event with an idempotency key is kept. */
   readonly onceForMs: number;
-  /** How long a stop may take to hand the entities over. */
+  /** How long a stopping node may take to hand the kind's entities over to other nodes. */
   readonly handOverMs: number;
   /**
    * The maximum number of entities that are loaded at once on this node. Others wait for a slot.

@@ -33,8 +33,8 @@ export function launch(
   const { clock, random, form, node, counters, inventory } = host;
   const { wasHalted, wake, lent, answered } = given;
   const id = `${kind.name}/${key}`;
-  // Apply the repair only to the record that it was planned for, which its stamp (a hash)
-  // identifies. It therefore applies only once: storing it changes the record.
+  // Apply the repair only to the record that it was planned for. The repair's `stamp` is the hash
+  // of that record. Storing the repair changes the record, so it cannot be applied twice.
   const repair =
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {

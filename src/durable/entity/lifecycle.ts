@@ -16,7 +16,7 @@ export const LIFECYCLE = {
   asleep: { woken: 'waiting' },
   /** Waits for a slot, if the kind sets `maxAwake`. */
   waiting: { admitted: 'reading' },
-  /** Reads the record, the inbox rows and the receipts. */
+  /** Reads the record, the inbox rows and the receipts (stored replies). */
   reading: {
     read: 'running',
     recovered: 'isolating',
@@ -25,8 +25,8 @@ export const LIFECYCLE = {
     failed: 'backingOff',
   },
   /**
-   * Waits for crash-loop isolation, and stores an attempt count, before running work that another
-   * process left unfinished.
+   * The entity has work that another process left unfinished, and that may have crashed it. It
+   * waits until crash-loop isolation lets it run, and stores its count of attempts first.
    */
   isolating: { admitted: 'running', mustHalt: 'halting', failed: 'backingOff' },
   /** Runs the machine's due work and the first requests of the queue, in memory. */

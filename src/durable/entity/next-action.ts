@@ -13,7 +13,10 @@ export interface RunFacts {
   readonly record: 'missing' | 'present' | 'expired';
   /** The key is in `keepAwake`, and its machine has not failed to start. */
   readonly startsByItself: boolean;
-  /** True once this pass has fired the delays that were due before the first queued entry. */
+  /**
+   * True once the action `runDelays` has fired the delays that were due before the first queued
+   * entry.
+   */
   readonly hasRunDelays: boolean;
   /** True if the entity runs alone in crash-loop isolation, where each event gets its own write. */
   readonly isIsolated: boolean;
@@ -81,8 +84,8 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // The record is still halted, so the caller of a `retry` has given up. Drop the machine, which
-  // must not continue without that caller's repair.
+  // The record is marked as halted and no `retry` is under way, so the caller of the last `retry`
+  // has given up. Drop the machine, which must not continue without that caller's repair.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -105,7 +108,8 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // Wait again if that write failed. Otherwise a `retry` would finish without having started any
-  // work, and a `forget` would drop stored actions that have not run.
+  // The entry has waited for one write already. Wait for another if that write failed. Otherwise a
+  // `retry` would finish without having started any work, and a `forget` would drop stored actions
+  // that have not run.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

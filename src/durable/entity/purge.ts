@@ -11,9 +11,15 @@ import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 export interface Purge {
   /** What the write that deletes the entity must store. */
   readonly removal: Parts;
-  /** The receipt of the call. The last write stores it, so that a retry finishes the work. */
+  /**
+   * The stored reply to the `forget` call. Only the last write stores it, so that a retry of an
+   * interrupted call continues to purge.
+   */
   readonly receipts: readonly Receipt[];
-  /** False once the caller has given up. Senders could otherwise keep the loop going. */
+  /**
+   * False once the caller has given up. The purge then stops, since new messages could otherwise
+   * keep it running forever.
+   */
   isWanted(): boolean;
 }
 
@@ -59,7 +65,7 @@ function askersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[
       form.readEvent(message.event, { placeOf: () => null, replyTo });
     }
   } catch {
-    // An unreadable row is dropped, too.
+    // Ignore an unreadable row. The purge deletes it with the others.
   }
   return [...askers.values()];
 }

@@ -22,8 +22,8 @@ export interface EventRequest {
   /** The request id, which stays the same on retries. */
   readonly id: string;
   /**
-   * The id under which a refusal is remembered. It equals `id` unless that is an idempotency key,
-   * because a refusal applies only to this call, and not to a later one with the same key.
+   * The id under which a refusal is remembered. It equals `id`, unless the call has an idempotency
+   * key. A refusal applies only to this call, and not to a later call with the same key.
    */
   readonly callId: string;
   /**
@@ -38,8 +38,9 @@ export interface EventRequest {
   /** Who caused the event, as recorded in the entity's history. */
   readonly by?: string | undefined;
   /**
-   * The state that a web request expects the entity to have. If this is set, the machine also gets
-   * `by` in the event, and a finished entity refuses the request.
+   * The state that a web request expects the entity to have. Only web requests set this. For them,
+   * the event gets the field `by`, and a finished entity refuses the request and never replies with
+   * its output.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
@@ -109,8 +110,8 @@ export class Entry {
    */
   refusal: Refusal | null = null;
   /**
-   * True if a write failed that held both this entry and other changes of the machine. Each then
-   * gets a write of its own, to find the cause.
+   * True if a write failed that held both this entry and other changes of the machine. The entry
+   * and those changes are then written separately, to find the cause.
    */
   isSuspect = false;
   /**
@@ -120,7 +121,7 @@ export class Entry {
   /** True once the entity has started to carry out this `retry`. */
   hasBegun = false;
   /**
-   * The running machine in which this `retry` has given the steps their attempts back; null if it
+   * The running machine in which this `retry` has reset the retry counts of the steps; null if it
    * has not done so.
    */
   resetIn: Execution | null = null;
@@ -144,7 +145,10 @@ export class Entry {
 
 const INBOX: Request = { type: 'inbox' };
 
-/** When a read of the inbox began: the wall-clock time, and the `order` of the newest entry. */
+/**
+ * When a read of the inbox began: the wall-clock time, and the sequence number (`order`) of the
+ * newest entry in the queue.
+ */
 interface InboxRead {
   readonly at: number;
   readonly order: number;
@@ -232,8 +236,8 @@ export class Queue {
   }
 
   /**
-   * Called before a read of the store. Returns true if that read must include the inbox, and then
-   * notes that rows which arrive later need another read.
+   * Called before a read of the store. Returns true if that read must include the inbox. Rows that
+   * arrive from then on need another read.
    */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
@@ -263,8 +267,8 @@ export class Queue {
   /**
    * Delays with a deadline up to this wall-clock time may fire now. An inbox row runs before the
    * delays that became due after it was stored, so that a payment that arrived in time beats its
-   * deadline. A delay therefore waits until the next row is newer than its deadline, or until a
-   * read of the inbox has begun after it.
+   * deadline. So if a row is next in the queue, only deadlines up to that row's time may fire.
+   * Without rows, only deadlines up to the start of the last inbox read may.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;

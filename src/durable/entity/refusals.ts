@@ -67,8 +67,8 @@ export class Refusals {
 }
 
 /**
- * The refusals to remember for these entries. Retried calls are included only with `isChecked`,
- * which says that their receipts were looked up, so they are known not to have run before.
+ * The refusals to remember for these entries. A retried call may have run before, so it is left out
+ * unless `isChecked` is true. That flag means that the store has no reply to an earlier run.
  */
 export function refusedCalls(
   entries: readonly Entry[],
@@ -76,8 +76,8 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // Leave out the messages of a node of storage format 1. It resends a refused message on
-    // purpose, so the message must be decided again.
+    // Leave out messages from a node of an earlier release (storage format 1). Such a node resends
+    // a refused message on purpose, so the message must be decided again.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

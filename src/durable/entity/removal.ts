@@ -65,7 +65,7 @@ export function removalOf(
   );
   const born = record ? generationOf(record.life) : (stored.row?.columns.born ?? 0);
   if (isErased) return { receipts, messages, erases: born };
-  // Only an entity that has counted its transitions can have a history.
+  // Erase the history only if the record has a last transition. Otherwise the entity has none.
   return { receipts, messages, erasesHistory: lastStepIn(stored) !== undefined };
 }
 

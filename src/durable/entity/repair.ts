@@ -56,7 +56,10 @@ export interface PlannedWork
 
 /** What a repair would change. Its values are shortened and redacted for display. */
 export interface RepairPlan {
-  /** A hash of the stored record and the kind's version that the plan was made for. */
+  /**
+   * Identifies what the plan was made for: it is a hash of the stored record and the kind's
+   * version.
+   */
   readonly stamp: string;
   readonly differences: readonly Difference[];
   /** The further changes that the migration of an unreadable entity makes after the repair. */
@@ -65,7 +68,7 @@ export interface RepairPlan {
   readonly invocations: readonly PlannedWork[];
   /**
    * The number of waiting events that `invocations` leaves out. Events with a `doubt` are listed
-   * first, so none of these has one unless all listed events do.
+   * first. So an omitted event can have a `doubt` only if all listed events have one.
    */
   readonly moreEvents: number;
   /** The names in `inputs` and `newKeys` that match no unfinished invocation. */
@@ -73,9 +76,9 @@ export interface RepairPlan {
 }
 
 /**
- * A hash that identifies the stored record. Unlike the row's tag, it stays the same when a write
- * changes only the columns. It includes the kind's version, because the same changes would mean
- * something else after a different migration.
+ * A hash that identifies the stored record. Unlike the row's compare-and-swap tag, it stays the
+ * same when a write changes only other columns. It includes the kind's version, because the same
+ * changes would mean something else after a different migration.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,

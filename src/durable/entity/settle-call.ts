@@ -26,8 +26,8 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // A repeated ask to a finished entity must get the entity's output. The stored reply lacks
-      // it, so apply the ask again: the entity still has the output.
+      // A repeated ask to a finished entity must get the entity's output. The stored reply does not
+      // include the output, so apply the ask again to get it from the entity.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -80,8 +80,8 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // Store the refusal for a node of storage format 1, which resends its message until it has
-  // recorded the outcome.
+  // A node of an earlier release (storage format 1) resends its message until it has recorded the
+  // outcome. Store the refusal, so that each repeat gets the same one.
   if (!isCreation && print === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -98,9 +98,9 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty reply was erased by a `forget`. If the caller's node retried the call by itself, the
-  // caller would mistake that for the reply `undefined`, so fail instead. For a refusal, `print`
-  // holds the reason.
+  // An empty `answer` means that a `forget` has erased the reply. After an automatic retry, the
+  // caller would mistake it for the reply `undefined`, so fail the call. If the erased reply was a
+  // refusal, `print` holds its reason.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);
@@ -115,7 +115,8 @@ function storedOutcome(
 ): Outcome {
   try {
     const { answer } = host.form.readReply(bytes);
-    // Report the dead letter again: the node that stored this reply may have died before it did so.
+    // Report the dead letter again: the node that stored this reply may have died before it
+    // reported the dead letter.
     if ('value' in answer && answer.isUnrun) {
       parts.deadLetters.push({ event, refusal: { reason: 'finished', cause: undefined } });
     }
@@ -126,8 +127,8 @@ function storedOutcome(
 }
 
 /**
- * Whether a finished entity answers this ask with its output. It never does for a web request,
- * which has `expect`, whatever the policy of its kind.
+ * Whether a finished entity answers this ask with its output. A web request, which is recognised by
+ * its `expect`, never gets the output.
  */
 function answersWithOutput({ kind }: Settlement, { expect }: EventRequest): boolean {
   return kind.policies.finishedEntity === 'answers_with_output' && expect === undefined;

@@ -26,16 +26,16 @@ export function settleRow(
   const { row, back } = received;
   if (decision.type === 'refused') {
     if (back) execution?.asks.drop(idOf(back));
-    // Store the refusal for a node of storage format 1, which resends its message until it has
-    // recorded the outcome.
+    // A node of an earlier release (storage format 1) resends its message until it has recorded the
+    // outcome. Store the refusal, so that each repeat is recognised as a duplicate.
     if (id !== null && hash === null) {
       parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
     }
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
   if (decision.type === 'taken' && id !== null) {
-    // Write no receipt (the stored reply that deduplicates it) for a deferred event. It gets one
-    // when it runs.
+    // Store a receipt, by which duplicates of the event are recognised. A deferred event gets its
+    // receipt later, when it runs.
     if (!execution?.deferred.receiptOf(id)) parts.addReceipt(id, hash, host.form.nothing);
     parts.noteRun(id);
   }
@@ -78,7 +78,7 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
 
 /**
  * The return addresses of the `askEntity` calls that the event carries in fields other than
- * `replyTo`. They must be told of the refusal too, or they could wait forever.
+ * `replyTo`. Those callers must be told when the event is refused, or they could wait forever.
  */
 function nestedInvocationsOf(
   { host }: Settlement,

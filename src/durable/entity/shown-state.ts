@@ -35,18 +35,22 @@ export interface ShownState {
   /** The generation id, which differs from that of an earlier entity with the key. Null if none. */
   readonly life: string | null;
   /**
-   * Increases with each write of the entity. It is 0 if there is no entity, or if the record or the
-   * replying node has storage format 1.
+   * Increases with each write of the entity. It is 0 if there is no entity. It is also 0 if the
+   * record or the replying node is of storage format 1, which has no revisions.
    */
   readonly revision: number;
   /**
-   * The machine version that `state` conforms to. 0 if there is no entity, or from a format 1 node.
+   * The machine version that `state` conforms to. It is 0 if there is no entity, or if the replying
+   * node is of storage format 1.
    */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
   /** The record's size, for the error message if the state is too large for a reader. */
   readonly bytes: number;
-  /** True if the state's `halted` means an incompatible record. It is not sent between nodes. */
+  /**
+   * True if `state.halted` is set because the record does not fit the machine. This flag is not
+   * sent between nodes.
+   */
   readonly isUnreadable?: boolean;
 }
 
@@ -75,8 +79,8 @@ function readState(
   if (!row?.body) return noState(tag);
   const { record, version } = envelopes.read(row.body);
   const stored = form.read(record);
-  // Migrate the record in memory. It keeps its old version until the next write, but callers expect
-  // the current one.
+  // Migrate the record in memory. The stored record keeps its old version until the next write, but
+  // callers expect the current version.
   const reconciled = version === kind.version ? null : reconcileRecord(stored, version, kind);
   const { root, delays } = reconciled?.record ?? stored;
   // Show an incompatible record anyway, so monitors keep working and operators see what to migrate.

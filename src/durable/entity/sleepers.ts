@@ -16,8 +16,8 @@ export interface SleeperHost {
   /** Wakes the entity at once, because one of its steps has got a permit. */
   wake(kind: string, key: string): void;
   /**
-   * Wakes the entity because a delay is due, queued with other due entities. Returns false if that
-   * queue is full.
+   * Adds the entity to the queue of entities to wake, because one of its delays is due. Returns
+   * false if that queue is full.
    */
   wakeDue(kind: string, key: string): boolean;
 }
@@ -38,8 +38,8 @@ export class Sleeper implements TicketHolder {
     this.#key = key;
     this.#tickets = tickets;
     for (const { ticket } of tickets) ticket.holder = this;
-    // Set a timer for the next delay. The column `due` marks the entity as queued, so no poll would
-    // find that delay.
+    // Set a timer for the next delay. No poll would find it: while the entity waits for permits,
+    // its column `due` holds a marker in place of the deadline.
     if (nextDelay !== null) this.#wakeIn(nextDelay - host.clock.wallNow());
   }
 
@@ -65,8 +65,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // Release the waiting tickets first. Otherwise one of them could get the permit that another
-    // releases.
+    // Release the waiting tickets first. Otherwise one of them could get a permit that this entity
+    // is giving back.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }

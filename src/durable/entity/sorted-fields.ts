@@ -1,7 +1,8 @@
 /**
  * The stored form of a kind's `sort`. Each sort is one more indexed field, whose values are strings
  * that order like the numbers. An earlier release removes such a field when it writes, like any
- * index that its kind lacks. Sorted lists then fail as `outdated`, instead of being wrong.
+ * index that its kind lacks. Sorted lists then fail as `outdated`, and do not silently miss that
+ * entity.
  */
 
 export interface Sort {
@@ -38,8 +39,8 @@ export function sortsOf(options: SortOptions = {}): ReadonlyMap<string, Sort> {
 }
 
 /**
- * The prefix of the stored sort values of all entities with this JSON value in the index `within`.
- * It ends in a space, or the range of the value `1` would include that of `12`.
+ * The prefix that the stored sort values share when their entities have this JSON value in the
+ * sort's `within` index. It ends in a space, so that the prefix for `1` does not match `12`.
  */
 export function prefixOf(withinValue: string | null): string {
   return withinValue === null ? '' : `${withinValue} `;
@@ -50,8 +51,9 @@ export function sortable(value: number): string {
   const bytes = Buffer.alloc(8);
   // -0 equals 0, so both need the same digits.
   bytes.writeDoubleBE(value === 0 ? 0 : value);
-  // IEEE 754 orders by magnitude. Inverting all bits reverses the negative numbers, and setting the
-  // sign bit of the others puts those last.
+  // Apart from the sign bit, the bytes of a double sort by magnitude. So invert all bits of a
+  // negative number, to put the lowest first. Set the sign bit of any other number, to put it after
+  // the negative ones.
   const mask = value < 0 ? 0xffff_ffff_ffff_ffffn : 0x8000_0000_0000_0000n;
   return (bytes.readBigUInt64BE() ^ mask).toString(16).padStart(SORTABLE_LENGTH, '0');
 }

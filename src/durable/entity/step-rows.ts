@@ -15,9 +15,10 @@ import type { EntityKind } from './kind.ts';
 const NO_FEEDS: readonly string[] = [];
 
 /**
- * The feeds that an entity writes to: the declared ones, and those in `begun`, its column `feeds`.
- * A feed that has started for an entity continues even on a node that does not declare it yet. It
- * ends when its name is removed from the column, which changes the tag.
+ * The feeds that an entity writes to: those that the kind declares, and those in `begun`, which is
+ * the entity's column `feeds`. So a feed that has started for an entity continues on a node that
+ * does not declare it yet. It ends when its name is removed from the column. That removal changes
+ * the row's compare-and-swap tag, so the owner notices it.
  */
 export function feedsOf(kind: EntityKind, begun: string | undefined): readonly string[] {
   if (begun === undefined) return kind.feeds;
@@ -43,7 +44,7 @@ export interface StepRows {
 
 /**
  * Numbers a write's transitions, starting after `before`, and builds their history and feed rows.
- * `version` is that of the machine whose state names the transitions use.
+ * The state names in the transitions belong to the machine version `version`.
  */
 export function rowsOfSteps(
   { kind, key }: Pick<EntityPlace, 'kind' | 'key'>,

@@ -98,7 +98,8 @@ export class StoredEntity {
   isClosed = false;
   /**
    * If true, a failed statement is retried with backoff instead of throwing, because the entity has
-   * results that exist only in memory. Tags make the retry of a write safe.
+   * results that exist only in memory. Retrying a write is safe, because each write is a
+   * compare-and-swap.
    */
   retriesFailures = false;
   /** True while a failed statement is being retried. */
@@ -229,8 +230,8 @@ export class StoredEntity {
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not schedule the deletion while deferred events remain. Those are refused through an inbox
-    // row, which would create the entity again if it had been deleted.
+    // Do not schedule the deletion while deferred events remain. Each goes back to the inbox to
+    // become a dead letter, and its inbox row would create a deleted entity again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;
@@ -263,8 +264,8 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
     } as const;
-    // Make `record` point into the envelope's bytes. Keeping `body` would keep alive a buffer that
-    // it shares with other records.
+    // Make `record` point into the envelope's bytes. `body` shares a larger buffer with other
+    // records, and keeping it would keep that whole buffer in memory.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -350,9 +351,9 @@ export class StoredEntity {
   }
 
   /**
-   * Whether to retry a statement after this error. With `retriesFailures`, that includes errors
-   * that an operator can fix, such as a missing permission. A value that the store refuses never
-   * is.
+   * Whether to retry a statement after this error. With `retriesFailures`, errors that an operator
+   * can fix are retried too, such as a missing permission. A statement with a value that the store
+   * refuses is never retried.
    */
   #isWorthRetrying(error: unknown): boolean {
     if (!(error instanceof StoreError)) return false;
@@ -373,8 +374,8 @@ export class StoredEntity {
       this.#storedAnswer(receipt),
     );
     const sent = parts.messages.map(({ kind, key, once: id, body }) => {
-      // Shorten only ids that are too long, because a receiver of storage format 1 deduplicates by
-      // the whole id.
+      // Shorten only ids that are too long, because a receiving node of an earlier release (storage
+      // format 1) deduplicates by the whole id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -408,7 +409,8 @@ export class StoredEntity {
 
   /**
    * Finds out whether a write that got no reply was stored. That write may still be in flight, so
-   * this fences it off by rewriting the old record under a new tag.
+   * this method rewrites the old record under a new tag. The compare-and-swap of the late write
+   * then fails.
    */
   async #resolveInDoubt(tag: Tag): Promise<boolean> {
     const fence = this.#nextTag();
@@ -499,8 +501,8 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Also store the reason in `print`, which otherwise holds the event's hash. That field
-      // survives when a `forget` erases the reply.
+      // Copy the reason into `print`, which normally holds the event's hash. A `forget` erases the
+      // reply in `answer`, but keeps `print`.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -527,7 +529,10 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
   return found.born === known?.born && (found.revision ?? 0) < (known.revision ?? 0);
 }
 
-/** Strips the sender from the id of a format 1 message, which may be too long for an index. */
+/**
+ * Strips the sender from the id of a message of storage format 1, because the whole id may be too
+ * long for a database index.
+ */
 function storedId(id: string): string {
   return sortOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
 }

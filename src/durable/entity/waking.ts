@@ -105,8 +105,8 @@ export class Waking {
   }
 
   /**
-   * Frees the slots of entities that have been busy for too long. Those that wait for the store or
-   * for `maxAwake` keep theirs, since further entities would only wait too.
+   * Stops counting entities against `MAX_ACTIVE` once they have been busy for too long. Those that
+   * wait for the store or for `maxAwake` keep counting, since further entities would only wait too.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;

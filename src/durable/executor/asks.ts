@@ -9,9 +9,9 @@ import { isPersistent } from '../record/request-id.ts';
 import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
- * Maximum number of receipts in a record. Callers acknowledge theirs with their next event, so only
- * a burst exceeds it. The oldest receipts then move to the table of answers, which costs a read
- * before each write until they expire.
+ * Maximum number of receipts in a record. A caller's next event acknowledges its receipts, which
+ * deletes them, so only a burst exceeds this limit. The oldest receipts then move to the table of
+ * answers. Until they expire, each write needs a read of that table first.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
@@ -73,8 +73,8 @@ export class Asks {
 
   /**
    * `pausedMs` is the time from the last write until this node got the shard. Receipts expire that
-   * much later, because a caller's node may have been paused as long, and will retry afterwards.
-   * `nothing` is the encoded reply `undefined`.
+   * much later, because a caller's node may have been paused for that whole time, and will retry
+   * afterwards. `nothing` is the encoded reply `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -86,7 +86,10 @@ export class Asks {
     for (const ask of stored.asks) this.#asks.set(ask.id, { ...ask, until: ask.until + pausedMs });
   }
 
-  /** Until this wall-clock time, the table of answers may have receipts that did not fit here. */
+  /**
+   * Until this wall-clock time, the table of answers may have receipts that did not fit in the
+   * record.
+   */
   get spilledUntil(): number {
     return this.#spilledUntil;
   }
@@ -140,10 +143,10 @@ export class Asks {
   }
 
   /**
-   * Returns the requests to store in the next record, and replies to those that the machine no
-   * longer can. A request gets `undefined` when nothing holds its `replyTo`, and `output` when a
-   * finished machine holds it. A request that was passed on to another actor, and that expired by
-   * `delegatedUntil`, is abandoned even if it has an idempotency key.
+   * Returns the requests to store in the next record. It first replies to those that the machine
+   * can no longer answer: with `undefined` if nothing holds the `replyTo`, and with `output` if a
+   * finished machine holds it. A request that was passed on to another actor is abandoned once its
+   * expiry is at or before `delegatedUntil`, even if it has an idempotency key.
    */
   store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
@@ -195,9 +198,9 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep a pending request. One with an idempotency key, or from another entity, does not
- * expire, because its first reply counts however late the machine sends it. It does expire once it
- * has been passed on to another actor.
+ * Whether to keep a pending request. An ordinary call is kept until it expires. A request with an
+ * idempotency key, or from another entity, is kept however late the machine replies. Such a request
+ * expires only after it has been passed on to another actor.
  */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;

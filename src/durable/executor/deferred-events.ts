@@ -2,8 +2,8 @@
  * The events that the states of one entity have deferred. They are part of its record, and run in
  * their order as soon as no active state defers them.
  *
- * A store makes dead letters only from inbox rows. So a deferred event that is refused when it
- * finally runs goes back to the inbox with its id, and the record keeps the refusal until that row
+ * A store makes dead letters only from inbox rows. So if a deferred event is refused when it
+ * finally runs, it goes back to the inbox with its id. The record keeps the refusal until that row
  * arrives. If the dead letter is resent later, no refusal is left under its id, and it runs like
  * any other message.
  */
@@ -55,8 +55,8 @@ interface Execution {
 
 export class DeferredEvents {
   /**
-   * True if a deferred event has run and left this execution invalid, as by throwing. The next
-   * execution refuses that event.
+   * True if a deferred event has made this execution invalid, for example because the machine threw
+   * on it. The next execution refuses that event.
    */
   hasFailed = false;
   readonly #execution: Execution;
@@ -187,8 +187,8 @@ export class DeferredEvents {
     execution.steps?.expect(event, message.from);
     const refusal = execution.take(event, undefined, true);
     const after: unknown = execution.root.getSnapshot().context;
-    // Check now that the new context can be stored. Otherwise the write would fail later, and blame
-    // the event that ran before this one.
+    // Check now that the new context can be stored. Otherwise the write would fail later, and the
+    // failure would be blamed on the event that ended the deferral.
     const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
     if (cause && !this.#faultOf(before)) execution.spoiled = { reason: 'not_storable', cause };
     return refusal;
@@ -211,8 +211,8 @@ export class DeferredEvents {
     this.#refused = [...this.#refused, refused];
     const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
     execution.addMessage({ kind: self.kind, key: self.key, once, body });
-    // Stop tracking the requests of other entities in this event. They get their replies when the
-    // inbox row becomes a dead letter.
+    // Stop tracking the requests from other entities whose `replyTo` this event carries. They get
+    // their replies when the inbox row becomes a dead letter.
     const replyTo = (request: StoredQuestion) => {
       execution.carried.settle(request.id);
       return request;

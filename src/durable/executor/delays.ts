@@ -17,8 +17,8 @@ interface Waiting extends Delay {
   /** The deadline by the monotonic clock, so that a change of the wall clock does not affect it. */
   readonly at: number;
   /**
-   * True once the delay is due. Only a timer or a restore sets it, never `add`, so that a loop of 0
-   * ms delays yields to other work.
+   * True once the delay is due. Only a timer or a restore sets it. `add` never does, even for 0 ms,
+   * so that a loop of such delays lets other work run.
    */
   hasRung: boolean;
 }
@@ -58,7 +58,7 @@ export class Delays {
     return this.areDue ? (this.#list[0]?.due ?? 0) : 0;
   }
 
-  /** Whether the next event is due, with a deadline at or before that wall-clock time. */
+  /** Whether the next event is due, with a deadline at or before the wall-clock time `date`. */
   areDueBy(date: number): boolean {
     return this.areDue && (this.#list[0]?.due ?? date) <= date;
   }
@@ -72,7 +72,10 @@ export class Delays {
     this.#insert({ id, from, to, event, due: this.#clock.wallNow() + ms, at, hasRung: false });
   }
 
-  /** Schedules the delays of a record. Format 1 may contain deadlines that are NaN or infinite. */
+  /**
+   * Schedules the delays of a record. A record of storage format 1 may contain deadlines that are
+   * NaN or infinite.
+   */
   restore(delays: readonly Delay[]): void {
     const [now, date] = [this.#clock.now(), this.#clock.wallNow()];
     for (const delay of delays) {

@@ -35,7 +35,7 @@ export class EffectQueue {
     else this.#held.push(effect);
   }
 
-  /** Queues the effects of a restored record after all others, in their stored order. */
+  /** Moves the effects of a restored record to the end of the queue, in their stored order. */
   repeat(effects: readonly Effect[]): void {
     this.#held = [...this.#held.filter((effect) => !effects.includes(effect)), ...effects];
   }

@@ -106,9 +106,9 @@ class MachineClock {
   }
 
   /**
-   * The wall-clock time, but never earlier than the last delay that has fired. So a clock that is
-   * set back, or a node whose clock is behind, cannot repeat a scheduled time. If the clock is
-   * behind by more than `maxSetBackMs`, its own time is used.
+   * The wall-clock time, but never earlier than the deadline of the last delay that has fired. So a
+   * schedule does not fire twice for one time when the clock is set back, or is behind on this
+   * node. If the wall clock is more than `maxSetBackMs` behind that deadline, it is used unchanged.
    */
   now(): number {
     const date = this.wallNow();

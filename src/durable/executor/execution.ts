@@ -45,8 +45,8 @@ import type { StepLog, Steps } from './step-log.ts';
 const FULL_PARTS = 1_000;
 const FULL_BYTES = 262_144;
 /**
- * A write also takes no more events once its number of effects times the record's size reaches
- * this, since each action may store a copy of the context.
+ * A further limit on a write: it takes no more events once its number of effects, multiplied by the
+ * record's size, reaches this many bytes. Each action may store a copy of the context.
  */
 const FULL_COPY_BYTES = 4_194_304;
 
@@ -156,8 +156,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   #hasActions = false;
   #hasMoved = false;
   /**
-   * Non-null during `take` if a throw should only refuse the event, and leave the execution valid.
-   * It receives that refusal.
+   * Set during `take` if the execution must stay valid when the machine throws. The refusal of the
+   * event is then put into `thrown`.
    */
   #taking: { thrown: Refusal | null } | null = null;
 
@@ -176,9 +176,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const fit = last?.fit(this.#read(last.record));
     if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
     const stored = fit?.record ?? null;
-    // Receipts (stored replies) are extended by the time for which the entity may have had no
-    // owner. Count only the time before this node got the shard: otherwise an entity that is often
-    // unloaded would never drop any.
+    // Receipts (stored replies) expire later by the time for which the entity may have had no
+    // owner. Count only the time before this node got the shard. Otherwise the receipts of an
+    // entity that is often unloaded would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.carried = new NestedRequests(stored?.carried);
@@ -198,8 +198,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (question: StoredQuestion) => {
-      // A request that was forwarded after its reply has no return address. Keep it as an object of
-      // its own, although its id is the same.
+      // A request that was forwarded after it got its reply keeps its id, but has no return
+      // address. It must not share an object with a `replyTo` that has the same id and a return
+      // address.
       const name = `${question.back === null} ${question.id}`;
       const found = known.get(name) ?? this.replyTo(question);
       known.set(name, found);
@@ -209,8 +210,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Starts the work that a migration adds, and warns of what it drops. Both mark the execution
-   * dirty, so that the result is stored immediately and they happen only once.
+   * Starts the work that a migration adds, and warns of what it drops. Either marks the execution
+   * as dirty. The migrated record is then stored at once, so the next load repeats neither the
+   * start nor the warning.
    */
   #follow({ starts, misfits }: Reconciliation): void {
     try {
@@ -256,8 +258,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the entity must stay in memory because code is running. A few steps that only wait for
-   * permits do not count.
+   * Whether the entity must stay in memory because code is running. Steps that only wait for
+   * permits do not count, unless there are many of them.
    */
   get needsMemory(): boolean {
     return this.hasRunningCode && !maySleepQueued(this.#actors.tree);
@@ -317,8 +319,8 @@ export class Execution implements ActorsOwner, AnswerHost {
    * code that it has started.
    */
   get hasInheritedWork(): boolean {
-    // Actions that have run still count until a record shows it, since a crash would run them
-    // again.
+    // Actions that have run count as unfinished until a record says that they are done, since a
+    // crash before that would run them again.
     if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays()) return true;
     const running = this.#actors.tree.running(isInvokedCode);
     return !running.every(isQueued) && this.#inheritedAs('done').length === 0;
@@ -462,8 +464,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const { stored: deferred, areDue } = this.deferred;
-    // Pending requests get the output only once no final actions are left. Those may still reply
-    // with a `replyTo` from the context, and another record is written after them.
+    // A finished entity replies to pending requests with its output, but only after its last
+    // actions have run. Those actions may reply through a `replyTo` in the context, and another
+    // record is written after them.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
@@ -607,7 +610,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     else if (ask) ask.isLent = true;
     const back = this.#addressOf(question);
     // If the request already has its reply, drop the return address, since nobody waits for a
-    // second one.
+    // second reply.
     return { ...question, id: idOf(back), back: this.carried.isAnswered(question) ? null : back };
   }
 
@@ -667,8 +670,8 @@ function isQueued(actor: AnyActorRef): boolean {
 }
 
 /**
- * The id under which other entities know a forwarded request. It is URI-encoded, so that
- * `request-id.ts` does not mistake it for an id whose reply must be kept.
+ * The id under which other entities know a forwarded request. URI-encoding escapes `=` and `#`, the
+ * characters by which `request-id.ts` recognises an id whose reply must be kept.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

@@ -1,7 +1,7 @@
 /**
- * Tracks `askEntity` requests that arrived in some other field of a message than its `replyTo`.
- * They get no automatic reply, since other entities may hold them too. Their callers may have no
- * timeout, so an entity warns when it drops one.
+ * Tracks `askEntity` requests that arrived in a field of a message other than `replyTo`. They get
+ * no automatic reply, since other entities may hold them too. An entity warns when it drops such a
+ * request, because the caller may have no timeout and wait forever.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';

@@ -39,8 +39,8 @@ export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null
 }
 
 /**
- * Whether the entity may be unloaded although it has running code. That is so if the code is only
- * steps that wait for permits, and so few that restoring the entity is cheap.
+ * Whether the entity may be unloaded although it has running code. All of that code must be steps
+ * that wait for permits. There must also be few of them, so that restoring the entity is cheap.
  */
 export function maySleepQueued(tree: ActorTree): boolean {
   const code = tree.running(isInvokedCode);
@@ -68,7 +68,8 @@ function queuedSince(actor: AnyActorRef): number | undefined {
 }
 
 /**
- * Whether all unfinished work before the wall-clock time `until` was steps that had not started.
+ * Whether the record's only unfinished work is steps that have not started. A delay counts as
+ * unfinished work if it was due before the wall-clock time `until`.
  */
 export function hasOnlyQueuedSteps(record: EntityRecord, until: number): boolean {
   const { effects, messages, delays, root } = record;

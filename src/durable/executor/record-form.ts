@@ -96,7 +96,7 @@ export class RecordForm {
   readonly #foreign: Foreign;
   /** The references of the entity whose values are being read or written. */
   #places = NO_PLACES;
-  /** The placeholders of the value that is being read. */
+  /** The placeholders for the actors in the value that is being read, one for each actor. */
   readonly #actors = new Map<string, ActorPlaceholder>();
   /** Called for each `replyTo` that is written. Returns the request to store for it. */
   #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
@@ -211,8 +211,8 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Drop completed requests that have an idempotency key (and so a `print`). Their replies are
-      // already in the table of answers.
+      // Drop completed requests that have an idempotency key; only those have an event hash
+      // (`print`). Their replies are already in the table of answers.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
@@ -275,7 +275,11 @@ export class RecordForm {
     }
   }
 
-  /** Decodes a reply. The replies of an erased entity are empty. @throws MalformedError */
+  /**
+   * Decodes a reply. Empty bytes, which `forget` leaves in place of a reply, give `undefined`.
+   *
+   * @throws MalformedError
+   */
   readReply(bytes: Uint8Array): Reply {
     if (bytes.length === 0) return this.nothing;
     return { answer: this.outside.read(bytes) as Answer, bytes };

@@ -32,8 +32,8 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
     // The actor has ended, and its result was stored only in part. Give the application a view that
-    // warns when it is read. XState persists its internal snapshot, so later records keep the
-    // marker.
+    // warns when the result is read. XState persists its internal snapshot and not this view, so
+    // later records still mark the result as incomplete.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -42,7 +42,8 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // Restore the id's original type, unless a changed machine has given the child another id.
+    // A numeric id was stored as a string key. Make it a number again, unless a changed machine has
+    // given the child another id.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -112,7 +113,7 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // A record of storage format 1 has the root's path for an invocation that has ended.
+  // In a record of storage format 1, an empty path means that the invocation has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {

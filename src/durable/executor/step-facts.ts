@@ -86,7 +86,7 @@ function copiedFacts(
     try {
       return attempt(facts);
     } catch {
-      // The part that was kept still fails, so try the next fallback.
+      // This form cannot be encoded either, so try the next fallback.
     }
   }
   const omitted = `${ofEvent}, and ${ofEmitted}: ${why}`;
@@ -148,7 +148,8 @@ class Copier {
       return value;
     if (isPlain(value)) return enter(value, this.#withoutProto(value));
     if (isCollection(value)) return enter(value);
-    // Copy an error as a plain object, so it is redacted too: it may hold a request with secrets.
+    // Copy an error as a plain object, so that its fields get redacted. It may hold a request with
+    // secrets.
     if (isError(value)) {
       return enter(
         value,

@@ -139,7 +139,8 @@ export class StepLog implements StepWatch {
     const draft = this.#draft;
     if (draft === null) return;
     this.#draft = null;
-    // Above the limit `take` will throw, so encoding more events would only waste memory.
+    // Once the log is above the size limit, `take` will throw. Encoding more events would only
+    // waste memory.
     const readers = this.#bytes > HISTORY.maxWriteBytes ? NO_READERS : this.#readers;
     const step = stepOf(draft, readers, this.#warn);
     this.#steps.push(step);

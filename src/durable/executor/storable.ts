@@ -64,8 +64,8 @@ export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEff
 const PLAIN_CODEC = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
 const ENDED_LIMITS = { maxValues: MAX_VALUES, maxBytes: MAX_VALUES * BYTES_PER_VALUE };
 /**
- * The storage rules for ended actors: no references, so that they form no cycle and hold no
- * `replyTo`.
+ * The storage rules for ended actors. They allow no references, so that the stored state of an
+ * ended actor forms no cycle and holds no `replyTo`.
  */
 const PLAIN_DATA: Storage = {
   faultOf: (value) => PLAIN_CODEC.faultOf(value, ENDED_LIMITS),
@@ -84,8 +84,8 @@ export function endedStateOf(actor: AnyActorRef): EndedState {
   const fields = Object.entries({ value, tags, context, output, error, sources })
     .filter(([, field]) => field !== undefined)
     .map(([key, field]) => [key, kept(field, PLAIN_DATA)]);
-  // An active actor is stored as stopped. XState leaves the children of a failed actor running, but
-  // no other process would restart them.
+  // Store the status `active` as `stopped`. It occurs because XState leaves the children of a
+  // failed actor running, but no process would restart those children from the record.
   const state = { status: status === 'active' ? 'stopped' : status, ...Object.fromEntries(fields) };
   endedStates.set(snapshot, state);
   return state;

@@ -1,4 +1,4 @@
-/** Adds the `key` that entities pass to each action to XState's types. */
+/** Extends XState's types with the `key` that entities pass to each action. */
 import type { EventObject, MachineContext } from 'xstate';
 
 declare module 'xstate' {

@@ -40,8 +40,8 @@ export class AttemptGate {
 
   /**
    * Whether an attempt with this timeout may start now. A draining shard has to wait for its
-   * running attempts anyway. So it admits a new one while an attempt from before the drain is still
-   * running, or if the new one times out sooner than a running one.
+   * running attempts anyway. So it admits a new attempt while one from before the drain is still
+   * running. It also admits an attempt that will time out sooner than a running one.
    */
   admits(timeoutMs: number): boolean {
     if (this.#state !== 'draining') return this.#state === 'open';

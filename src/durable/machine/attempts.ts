@@ -18,7 +18,10 @@ export interface StepArgs<TInput, TProgress = unknown> {
    * `hand_over` or `interrupted`. Only after `cancelled` is it certain that no attempt follows.
    */
   readonly signal: AbortSignal;
-  /** The last value that an earlier attempt passed to `report`, as far as it was stored. */
+  /**
+   * The last value that an earlier attempt passed to `report`. After a crash, it is the last such
+   * value that was stored.
+   */
   readonly progress: TProgress | undefined;
   /**
    * Saves a checkpoint, which replaces the previous one. Later attempts get it as `progress`, and
@@ -78,7 +81,7 @@ export function runAttempt<TTimer>(
 ): (cause: AbortCause) => void {
   const controller = new AbortController();
   const { signal } = controller;
-  // A listener of the signal may still report a last checkpoint while the attempt is `ending`.
+  // A listener of the abort signal may report a last checkpoint while the attempt is `ending`.
   let phase: 'running' | 'ending' | 'over' = 'running';
   const end = (finish: () => void) => {
     if (phase !== 'running') return;
@@ -116,8 +119,8 @@ export function isLastError({ retries }: StepRules, counted: number, error: unkn
 }
 
 /**
- * The backoff after a failed attempt, and at least the `retryAfterMs` of its error. `jitter` is a
- * random number from 0 to 1.
+ * The backoff after a failed attempt. It is at least the `retryAfterMs` of the attempt's error.
+ * `jitter` is a random number from 0 to 1.
  */
 export function retryDelayMs(
   { minDelayMs, maxDelayMs }: StepRules,

@@ -37,7 +37,8 @@ export function cron(
     if (match === null) throw wrongPattern(pattern, 'never matches');
     return match.getTime();
   };
-  // Fail early if the pattern never matches. Any start date works, since it has no year field.
+  // Fail early if the pattern never matches. Any start date works, since the pattern has no year
+  // field.
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
@@ -50,7 +51,7 @@ export function cron(
 }
 
 function scheduleOf(pattern: string, timezone: string): Cron {
-  // croner would parse a string with a colon as a single date.
+  // The library croner would parse a string with a colon as a single date, so refuse it.
   if (typeof pattern !== 'string' || pattern.includes(':')) {
     throw wrongPattern(pattern, "must have five fields, as in '0 3 * * *'");
   }

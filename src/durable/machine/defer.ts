@@ -15,8 +15,9 @@ import { activeStatesOf } from '../../xstate/snapshots.ts';
 const IS_WRAPPER = Symbol.for('chartmesh.withDeferred');
 
 /**
- * Whether an active state defers the event. As in UML, a deferral beats the transitions of
- * enclosing states, and yields to an enabled transition of any other state.
+ * Whether an active state defers the event. As in UML, a deferral takes priority over the
+ * transitions of enclosing states. If any other state has an enabled transition for the event, the
+ * event is not deferred.
  */
 export function defers(snapshot: AnyMachineSnapshot, event: EventObject): boolean {
   if (snapshot.status !== 'active') return false;
@@ -68,8 +69,8 @@ function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): 
 /**
  * Makes plain XState obey `meta: { defer: [...] }`, for unit tests and browsers. The waiting events
  * are in the field `deferred` of the snapshot, and are persisted with it. An event that an entity
- * would refuse is dropped, like any event without a transition. Give `defineKind` the machine
- * itself.
+ * would refuse is dropped, like any event without a transition. Pass the original machine to
+ * `defineKind`, and not this wrapper.
  *
  * @throws UnstorableMachineError if a `meta.defer` is invalid
  */

@@ -29,7 +29,7 @@ const NAME = /^[\w.:/-]{1,100}$/;
 
 /**
  * Defines a limit for the whole cluster. All steps that have a limit of this name share it, on all
- * nodes of one store. In plain XState it counts within the process.
+ * nodes that use the same store. In plain XState, the limit applies only within the process.
  *
  * @throws InvalidArgumentError
  */

@@ -24,8 +24,8 @@ export class LocalPermits extends Permits {
   #isAdmitting = false;
 
   /**
-   * With `isWatched`, attempts that hold a permit past their timeout are reported. Only an entity
-   * can report them.
+   * With `isWatched`, attempts that hold a permit past their timeout are reported. It is false in
+   * plain XState, which has nowhere to report them.
    */
   constructor(rules: LimitOptions, clock: PermitClock, isWatched: boolean) {
     super(isWatched ? clock : null);

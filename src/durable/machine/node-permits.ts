@@ -5,8 +5,8 @@ import type { Permits, Ticket } from './permits.ts';
 
 export interface PermitSource {
   /**
-   * Returns the permits of a step. `name` is the step's name, which labels the metrics of its
-   * `concurrency`.
+   * Returns the permits of a step. `name` is the step's name, which labels the metrics of the queue
+   * for its option `concurrency`.
    */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
   /**
@@ -18,7 +18,7 @@ export interface PermitSource {
   waited?(step: string, waitedMs: number): void;
 }
 
-/** The permits of each step's `concurrency` on one node. */
+/** Holds one node's permits for each step. A step's option `concurrency` limits their number. */
 export class NodePermits implements PermitSource {
   readonly #permits = new WeakMap<object, Permits>();
   /**

@@ -35,7 +35,10 @@ type Payload<TEvent, TType> = TEvent extends { readonly type: infer TOwn }
     : never
   : never;
 
-/** A target for `sendTo`, which contexts and events may hold. In plain XState it drops events. */
+/**
+ * An entity as a target for `sendTo`. It may be kept in contexts and events. In plain XState,
+ * events sent to it are dropped.
+ */
 export interface EntityAddress<TEvent extends AnyEventObject>
   extends ActorRef<Snapshot<undefined>, TEvent> {
   readonly kind: string;

@@ -13,8 +13,8 @@ export interface TicketHolder {
 }
 
 /**
- * An attempt's place in the queue for a permit, and later the permit itself. Its `holder` changes
- * when the entity is unloaded or restored.
+ * An attempt's place in the queue for a permit, and later the permit itself. The ticket outlives an
+ * unloaded entity, so its `holder` changes when the entity is unloaded or restored.
  */
 export class Ticket implements Queued {
   readonly permits: Permits;

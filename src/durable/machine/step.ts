@@ -88,8 +88,9 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 }
 
 /**
- * The permits of steps that run in plain XState, by step or limit. A limit with a rate has separate
- * permits for each clock, so that tests with their own clocks do not affect each other.
+ * The permits of steps that run in plain XState, by step or limit. A limit with a `rate` has
+ * separate permits for each XState clock, so that tests with their own clocks do not affect each
+ * other.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 

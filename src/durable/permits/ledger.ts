@@ -24,7 +24,8 @@ export interface Report {
   /** The permits that count against `concurrency` and `perGroup`. */
   readonly held: GroupCounts;
   /**
-   * The number of permits that count against the rate, but whose attempts are not in `starts` yet.
+   * The number of permits whose attempts are about to start or have only just started. They count
+   * against the rate, but are not in `starts` yet.
    */
   readonly reserved: number;
   /** The number of attempts that have started on the node so far. */
@@ -81,16 +82,16 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const reserved = sum(all.map((member) => member.reserved));
   const turns = allocate(all, groups, Math.min(rate.room - reserved, PERMITS.maxUnstarted));
 
-  // Grant only the permits of the reporting node. The other nodes keep their turns, and take their
-  // permits with their own writes.
+  // Grant only the permits of the reporting node. The permits that were allocated to other nodes
+  // stay free, and those nodes take them with their own writes.
   const granted = turns.filter(({ member }) => member.id === report.id).map(({ group }) => group);
   for (const group of granted) rotate(groups, group);
   const others = all.filter(({ id }) => id !== report.id);
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = turns.filter(({ member }) => member.id !== report.id);
-  // The ledger's time never goes back, unless the store's clock was set back. That shows as an
-  // `old.at` later than `latest`.
+  // The ledger's time never goes back, unless the store's clock was set back. In that case `old.at`
+  // is later than `time.latest`.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -124,7 +125,8 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
 
 /**
  * Replaces the node's entry, and removes the members that have been silent for too long. `unlogged`
- * counts the node's new starts, and those that a removed member may have made.
+ * counts the starts to add to the ledger: the node's new ones, and those that a removed member may
+ * have made.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
   // Cap the time since the last write. A longer gap means that the store was unavailable, which
@@ -175,7 +177,10 @@ function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number
   return { room, waitMs };
 }
 
-/** Deals out at most `most` free permits: to the groups in turn, and within each to the nodes. */
+/**
+ * Allocates at most `most` free permits. The groups take turns, and so do the nodes that want
+ * permits for a group.
+ */
 function allocate(members: readonly Member[], rotation: ReadonlySet<string>, most: number) {
   const rules = members.flatMap((member) => member.rules);
   const held = heldByGroup(members);
@@ -187,7 +192,7 @@ function allocate(members: readonly Member[], rotation: ReadonlySet<string>, mos
   const takers = new Set(responsive.map((member) => ({ member, wants: new Map(member.wants) })));
   const groups = new Set(rotation);
   const turns: { readonly member: Member; readonly group: string }[] = [];
-  // `rotate` adds a served group to the set again, so this loop visits it again.
+  // `rotate` moves a served group to the end of the set, so this loop visits it again.
   for (const group of groups) {
     if (turns.length >= free) break;
     const count = held.get(group) ?? 0;

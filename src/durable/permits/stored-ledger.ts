@@ -35,7 +35,10 @@ export class StoredLedger {
     this.#host = host;
   }
 
-  /** The ledger and the store's time. It reads them if `mustRead`, or if its copy is old. */
+  /**
+   * Returns the ledger and the store's time. It reads them from the store if `mustRead` is set or
+   * this node's copy is old.
+   */
   async get(mustRead: boolean): Promise<{ readonly ledger: Ledger; readonly time: StoreTime }> {
     const { store, clock } = this.#host;
     const known = this.#copy;

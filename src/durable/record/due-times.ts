@@ -7,8 +7,8 @@
 export const AT_ONCE = 1;
 
 /**
- * Negative `due` values encode a time, shifted down by a multiple of this number. Each such band
- * holds the times until the year 5000.
+ * Negative `due` values encode a time, shifted down by a multiple of this number. The multiple says
+ * what the time means. The number is large enough for times until the year 5000.
  */
 export const DUE_BAND = 100_000_000_000_000;
 

@@ -43,8 +43,8 @@ export interface StepProgress {
 }
 
 /**
- * The stored retry state of a step. Earlier releases drop the two fields below, and then count
- * every attempt against `retries`.
+ * The stored retry state of a step. Earlier releases drop `uncounted` and `hasAdvanced`, and then
+ * count every attempt against `retries`.
  */
 export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
@@ -54,7 +54,10 @@ export interface StoredStep extends StepProgress {
    * not count against `retries`.
    */
   readonly hasAdvanced?: boolean;
-  /** When a step with a limit or `concurrency` began to wait for its latest attempt. */
+  /**
+   * When the step began to wait for the permit of its latest attempt. Only a step with the option
+   * `limit` or `concurrency` has this.
+   */
   readonly queuedAt?: number;
 }
 
@@ -129,8 +132,8 @@ export interface ActionSignature {
   /** A hash of the other words in the action's code. Null if the code is minified. */
   readonly variables: string | null;
   /**
-   * `similar` is the number of the state's actions with the same `literals`, and `rank` is this
-   * action's index among them.
+   * `similar` is the number of the state's actions with the same `literals` hash as this one, and
+   * `rank` is this action's index among them.
    */
   readonly similar: number;
   readonly rank: number;
@@ -150,7 +153,10 @@ export interface OldMessage {
   readonly question: string | null;
 }
 
-/** Where a reply goes: the entity that sent the request, its generation, and its request id. */
+/**
+ * Where a reply goes: the entity that sent the request, its generation id (`life`), and the id of
+ * the request.
+ */
 export interface ReturnAddress {
   readonly kind: string;
   readonly key: string;
@@ -184,7 +190,10 @@ export type Answer =
       readonly by?: string;
     };
 
-/** A request that is pending, or the receipt of one that its caller may still retry. */
+/**
+ * A request that is pending, or a completed one whose reply is kept because its caller may still
+ * retry.
+ */
 export interface StoredAsk {
   readonly id: string;
   /**

@@ -5,13 +5,22 @@ import { NOTHING_FOREIGN } from './envelope.ts';
 import { RecordCodec } from './record-codec.ts';
 
 export interface EventMessage {
-  /** A `create` event never reaches the machine. It only carries the `input` of a new entity. */
+  /**
+   * The event of a `create` message never reaches the machine. It only carries the `input` of a new
+   * entity.
+   */
   readonly type: 'event' | 'create';
-  /** The sender as `kind/key`, or the `by` of a post. Null is stored as an empty string. */
+  /**
+   * The sender: an entity as `kind/key`, or the option `by` of a `post()`. Null is stored as an
+   * empty string.
+   */
   readonly from: string | null;
   /** The event, as `RecordForm` encodes it. */
   readonly event: Uint8Array;
-  /** The return address for the reply, if the event delegates a request in its `replyTo`. */
+  /**
+   * The return address for the reply, if the event has a `replyTo` of a pending request; otherwise
+   * null.
+   */
   readonly back: ReturnAddress | null;
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
@@ -26,7 +35,10 @@ export type Message =
   | EventMessage
   | {
       readonly type: 'answer';
-      /** The generation of the entity that sent the request. Another generation drops the reply. */
+      /**
+       * The generation id of the entity that sent the request. If that entity was deleted and
+       * created again, the new one drops the reply.
+       */
       readonly life: string;
       readonly id: string;
       readonly answer: Uint8Array;

@@ -33,7 +33,8 @@ export class RecordCodec {
 
   constructor(foreign: Foreign) {
     this.#foreign = foreign;
-    // A constant clock disables the reader's timeout for decoding sets and maps.
+    // Give the reader a clock that never advances. That disables its timeout for decoding sets and
+    // maps, so that stored data can always be read.
     this.#reader = new Reader(foreign, () => 0);
   }
 

@@ -35,7 +35,10 @@ export interface HistoryEntry<
   readonly event:
     | (Question<EventFromLogic<TKind['machine']>> & { readonly type: string })
     | { type: `xstate.${string}` | `chartmesh.${string}` };
-  /** The machine's version. `from` and `to` use its state names, so they are not typed. */
+  /**
+   * The machine's version at the time. `from` and `to` use that version's state names, so
+   * TypeScript cannot check them against the current machine.
+   */
   readonly version: number;
   readonly from: StateValue | null;
   readonly to: StateValue;
@@ -65,8 +68,8 @@ export interface UnwrittenEntry
 }
 
 /**
- * Whether the value is an actor reference. Entries store those as `{ id }`, and entities as `{ id,
- * kind, key }`.
+ * Whether the value is an actor reference. An entry stores a reference to an entity as
+ * `{ id, kind, key }`, and any other reference as `{ id }`.
  */
 export function isReference(value: object): value is { readonly id: string } {
   return value instanceof ActorRefBase || ('sessionId' in value && 'send' in value);
@@ -128,7 +131,10 @@ function listIn(bytes: Uint8Array) {
   return parts;
 }
 
-/** The `kind` under which a feed's rows are stored in the inbox. Entity kinds have no slash. */
+/**
+ * The `kind` under which a feed's rows are stored in the inbox. It cannot collide with a kind of
+ * entities, whose name has no slash.
+ */
 export function feedKindOf(kind: string, feed: string): string {
   return `${kind}/${feed}`;
 }

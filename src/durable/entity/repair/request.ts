@@ -5,7 +5,8 @@ export interface Repair {
   /** Changes to the context. Objects are merged, and any other value replaces the current one. */
   readonly changes: Readonly<Record<string, unknown>>;
   /**
-   * Changes to the inputs of unfinished invocations, merged likewise, by their names in the plan.
+   * Changes to the inputs of unfinished invocations, keyed by their names in the plan. They are
+   * merged like `changes`.
    */
   readonly inputs: Readonly<Record<string, unknown>>;
   /** The names of the invocations that get a new idempotency key. */

@@ -61,8 +61,8 @@ export function withWaiting(
   const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
     const { type, ...fields } = event;
     const from = Object.keys(fields).length > 0 ? fields : undefined;
-    // An event without fields is in doubt too if it has a receiver, which may have been computed
-    // from the old context.
+    // An event without fields needs the operator's decision (a `doubt`) if it has a receiver,
+    // because the receiver may have been computed from the old context.
     const doubt = doubtOf(from ?? receiver);
     const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
     const changed = isPlain(each.to) ? { type, ...each.to } : null;
@@ -131,8 +131,9 @@ function contextAt(root: StoredActor, path: ActorPath | null): unknown {
 }
 
 /**
- * Whether a repair can be applied to an action's `copy` of the context without doubt. That is so
- * if, wherever the context changes from `was` to `is`, the copy has one of those two values.
+ * Whether a repair can be applied to an action's `copy` of the context without doubt. The repair
+ * changes the context from `was` to `is`. In each field that changes, the copy must have either the
+ * old or the new value.
  */
 function canFollow(copy: unknown, was: unknown, is: unknown): boolean {
   const isSame = isDeepStrictEqual;

@@ -1,8 +1,8 @@
 /**
  * Names the actions of a machine, so that another process can find the function of a stored effect.
- * A name starts with the path from the root machine to the action's machine. An action from `setup`
- * continues with its own name; an inline action with its state, its index there and a hash of its
- * source code (see `inline-actions.ts`).
+ * A name starts with the path from the root machine to the action's machine. For an action from
+ * `setup`, the action's own name follows. For an inline action, the rest is its state, its index in
+ * that state and a hash of its source code (see `inline-actions.ts`).
  */
 import { types } from 'node:util';
 import type {
@@ -46,7 +46,8 @@ export interface ActionMatch {
   readonly name: string;
   readonly signature: ActionSignature | undefined;
   /**
-   * True if only its position identifies the action, so that another one may have taken its place.
+   * True if only its position identifies the action, so the match may be a different action that
+   * has taken that position.
    */
   readonly isByPosition: boolean;
 }
@@ -106,7 +107,10 @@ export class ActionNames {
     return this.effect(exec, { host, self, step, info, params, key });
   }
 
-  /** Finds a stored action. Undefined if it is gone; `ambiguous` if it may be another one. */
+  /**
+   * Finds a stored action. Returns undefined if it is gone, and `ambiguous` if the closest match
+   * may be a different action.
+   */
   match(name: string, stored: ActionSignature | undefined): ActionMatch | 'ambiguous' | undefined {
     return this.#find(name, (machine, way) => {
       const match = matchIn(machine, name.slice(way.length), stored);
@@ -263,8 +267,8 @@ function matchIn(
   const all = actionsIn(machine);
   const name = all.has(storedName) ? storedName : withCurrentReplyHash(storedName);
   const exact = all.get(name);
-  // Match by name alone if the record has no signature, as from an earlier release. Do so too if an
-  // action in `setup` has exactly this name.
+  // Match by name alone in two cases: the record has no signature, because an earlier release wrote
+  // it, or an action in `setup` has exactly this name.
   if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
     return exact && { name, signature: exact.signature, isByPosition: false };
   }

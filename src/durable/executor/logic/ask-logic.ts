@@ -20,7 +20,8 @@ import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from '.
 
 /**
  * The event that delivers a reply. A timeout is a delayed event of this type that carries a
- * refusal. It is therefore stored like any delay, and releases without `timeoutMs` keep it too.
+ * refusal. The timeout is therefore stored like any delay, and survives on earlier releases that
+ * lack the option `timeoutMs`.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
@@ -58,8 +59,8 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // A restored invocation has not sent its request if the record had a promise under this id,
-      // or if a migration has added it. Send it once the restore is over.
+      // A restored invocation may not have sent its request yet: it was a promise in the stored
+      // record, or a migration has added it. Send the request once the restore is over.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -86,8 +87,8 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // The event was not delivered only if the receiver itself refused it. A refusal by anyone else
-  // means that the receiver accepted the event, and then forwarded it or failed to reply.
+  // If the receiver itself refused the event, it was not delivered. Any other refusal means that
+  // the receiver accepted the event, and then forwarded it or failed to reply.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);

@@ -41,8 +41,8 @@ export class HoldingScope {
   readonly #name: string;
   readonly #names: ActionNames;
   /**
-   * The machine whose chart shows which events the actor handles. Null for other logic, and for a
-   * machine whose transition function the application has wrapped.
+   * The machine, used to check which events the actor handles. Null if that cannot be read from a
+   * chart: for logic that is not a machine, and if the application has wrapped `transition`.
    */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
@@ -156,11 +156,12 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
-    // Skip the stub that stands in for an ended child. It has no parent, so XState would throw.
+    // Skip the stub that stands in for an ended child. The stub has no parent, so XState would
+    // throw when stopping it.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
-      // Stop this child now, and not in order: the rest of the transition may look up its
+      // Stop this child now, without buffering the call: the rest of the transition may look up its
       // `systemId` or reuse it.
       this.hosted.noteEffect();
       this.#scope.actionExecutor(held);
@@ -212,8 +213,8 @@ export class HoldingScope {
     if (this.#machine === null || !ignoresEverywhere(this.#machine, type)) return;
     const what = `sendTo in '${this.#name}' sends ${preview(type)} to the machine itself, as it does when its target is undefined, and no state takes that event`;
     this.#defer(() => {
-      // Do not warn if the state has an `always` transition. Any event can trigger that, so this
-      // one may be intended.
+      // Do not warn if the state has an `always` transition. Any event can trigger such a
+      // transition, so the `sendTo` may be intended.
       const next = getNextTransitions(this.#scope.self.getSnapshot());
       if (next.some(({ eventType }) => eventType === '')) return;
       this.hosted.host.warn(new NotDurableError(what, 'Give it a target, or add a transition.'));

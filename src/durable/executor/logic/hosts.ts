@@ -46,8 +46,8 @@ export class HostedSystem {
       this.#hear(told);
       tell?.(told);
     });
-    // Cancel an actor's delays when it ends. XState calls `cancelAll` then, after the actor's last
-    // transition and its deferred work.
+    // Cancel an actor's delays when it ends. XState calls `cancelAll` at that point, after the
+    // actor's last transition and the callbacks that it deferred.
     system.scheduler.cancelAll = (actor) => {
       if (!host.isRestoring) host.cancelAll(actor);
     };

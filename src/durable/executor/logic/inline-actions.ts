@@ -15,7 +15,7 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
 
 /**
  * The hash in the names of all `reply` actions, as release 1e0283a1 stored it. It is a constant,
- * because their source code is chartmesh's own, and changes between releases.
+ * because a hash of their source code would change between releases of chartmesh.
  */
 const REPLY_HASH = '5lk8k7';
 
@@ -64,7 +64,10 @@ export class InlineAction {
     return this.#signature;
   }
 
-  /** Whether the code has a property name or a string, by which minified code is recognised. */
+  /**
+   * Whether the code has a property name or a string. Minifiers keep those, so they can identify
+   * the action in a minified build.
+   */
   get hasLiterals(): boolean {
     return this.#hashes.literals !== hashOf(this.#trigger);
   }
@@ -80,7 +83,10 @@ export class InlineAction {
   }
 }
 
-/** The actions of a state with what triggers them, in the order that numbers them in names. */
+/**
+ * The actions of a state, each with what triggers it. An action's index in this list is part of its
+ * stored name.
+ */
 export function actionsOf(state: StateNode): readonly (readonly [unknown, string])[] {
   const transitions = [...state.transitions.values(), state.always ?? [], state.initial ?? []];
   return [
@@ -88,7 +94,7 @@ export function actionsOf(state: StateNode): readonly (readonly [unknown, string
     ...state.exit.map((action) => [action, 'exit'] as const),
     ...transitions.flat().flatMap((transition) => {
       const { eventType, guard } = fieldsOf(transition);
-      // Remove the state's id, which the events of delays and invocations contain, because a
+      // The event types of delays and invocations contain the state's id. Remove that id, because a
       // migration may change it.
       const event = String(eventType).replace(`.${state.id}`, '');
       const guardName = typeof guard === 'string' ? guard : (fieldsOf(guard).type ?? typeof guard);
@@ -114,14 +120,15 @@ export function isExec(action: unknown): action is Exec {
 export interface InlineMatch {
   readonly action: InlineAction;
   /**
-   * True if only its position identifies the action, so that another one may have taken its place.
+   * True if only its position identifies the action, so the match may be a different action that
+   * has taken that position.
    */
   readonly isByPosition: boolean;
 }
 
 /**
- * Finds a stored action among the inline actions of its state. Returns `ambiguous` if code like it
- * exists but may be another action, and undefined if it is gone.
+ * Finds a stored action among the inline actions of its state. Returns `ambiguous` if a similar
+ * action exists but may be a different one, and undefined if there is none.
  */
 export function matchInline(
   actions: readonly InlineAction[],
@@ -141,8 +148,9 @@ export function matchInline(
   );
   if (action === undefined) return 'ambiguous';
   if (candidates.some(({ exec }) => exec !== action.exec)) {
-    // Different functions have this signature, as the results of one factory function do. Only
-    // their order tells them apart, so accept the match only if the source code is unchanged.
+    // Different functions have this signature, for example because one factory function has created
+    // them. Only their order tells them apart, so accept the match only if the source code is
+    // unchanged.
     return name.endsWith(`:${action.hash}`) ? { action, isByPosition: true } : 'ambiguous';
   }
   const isMinified = stored.variables === null || action.signature.variables === null;

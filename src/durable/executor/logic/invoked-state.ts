@@ -6,8 +6,8 @@ import { hostOf, nameActor } from './hosts.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
 /**
- * The event that starts a step or an `askEntity`, or resumes it after a backoff. External events
- * cannot have the prefix `xstate.`.
+ * The event that starts a step or an `askEntity`, or resumes it after a backoff. No outside sender
+ * can fake it, because entities refuse events with the prefix `xstate.`.
  */
 export const GO_ON = 'xstate.step.next';
 

@@ -117,8 +117,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       host.moved();
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
-    // Request a write unless the event changed nothing, in which case a machine returns the same
-    // snapshot object.
+    // Request a write if the event may have changed something. A machine returns the same snapshot
+    // object if nothing has changed.
     if (snapshot !== before || machine === null || isStep) host.touch();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -165,9 +165,9 @@ function isForMachine(event: EventObject): boolean {
 
 /**
  * Returns the snapshot without its `askEntity` children, so that they do not start yet. XState
- * starts the children of the initial state twice: before the `sendTo` actions of its entry, and
- * again in the proper order. A request must wait for the second start, or it would overtake those
- * messages.
+ * starts the children of the initial state twice: once before that state's entry actions send their
+ * messages, and once in the proper order. A request must wait for the second start, or it would
+ * overtake those messages.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});

@@ -63,7 +63,8 @@ export function endedPlaceholder([id, state, number]: readonly unknown[]):
   | undefined {
   if (!isActorId(id)) return undefined;
   const isState = typeof state === 'object' && state !== null && 'status' in state;
-  // A record of storage format 1 has only the id of an ended actor, so that is its identity.
+  // A record of storage format 1 stores only the id of an ended actor, so use the id as the
+  // placeholder's identity.
   if (!isState) return new ActorPlaceholder(null, id, STOPPED, `id ${id}`);
   const identity = typeof number === 'number' ? `number ${number}` : null;
   return new ActorPlaceholder(null, id, state as EndedState, identity);

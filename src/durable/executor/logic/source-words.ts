@@ -1,13 +1,16 @@
 /**
  * Reduces the source code of a function to the words that compilers and minifiers keep, so that two
- * builds of one function can be recognised. This is a scanner and no parser: where a build changes
- * more, as by inlining a function, the words differ and the caller reports a changed function.
+ * builds of one function can be recognised. It only scans the code, and does not parse it. If a
+ * build changes more, for example by inlining a function, the words differ and the function is
+ * reported as changed.
  */
 
 export interface SourceWords {
   /** Property names and the words in strings, sorted. Minifiers keep them. */
   readonly literals: readonly string[];
-  /** Variables, keys and numbers, sorted. Null in minified code, where they mean nothing. */
+  /**
+   * Variables, keys and numbers, sorted. Null for minified code, whose variables have been renamed.
+   */
   readonly variables: readonly string[] | null;
 }
 
@@ -68,7 +71,10 @@ export function sourceWords(source: string): SourceWords {
   return { literals: sorted(literals), variables: sorted([...keys, ...unnumbered]) };
 }
 
-/** Splits code into tokens without comments. Each text of a template begins with a backtick. */
+/**
+ * Splits code into tokens without comments. Each piece of text in a template literal becomes one
+ * token, prefixed with a backtick.
+ */
 function tokensOf(source: string): readonly string[] {
   const tokens: string[] = [];
   /** For each open brace, whether it has begun an expression in a template. */

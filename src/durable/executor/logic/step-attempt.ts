@@ -1,6 +1,7 @@
 /**
- * One attempt of a step in an entity, from its wait for admission until its outcome is stored. It
- * needs a permit of the step's limit or `concurrency`, and has to pass the gate of its shard.
+ * One attempt of a step in an entity, from its wait for admission until its outcome is stored. To
+ * start, it needs a permit under the step's option `limit` or `concurrency`. Its shard's
+ * `AttemptGate` must also admit it, which it may not while the shard is moving.
  */
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
@@ -12,7 +13,8 @@ import type { EffectHost } from './effects.ts';
 import { sendToSelf } from './invoked-state.ts';
 
 /**
- * The events of a step's actor. Like `GO_ON`, they have a prefix that external events cannot use.
+ * The events of a step's actor. No outside sender can fake them, because entities refuse events
+ * with the prefix `xstate.`.
  */
 export const STEP_EVENT = {
   admitted: 'xstate.step.admitted',
@@ -34,8 +36,8 @@ export function stepName({ src, id }: AnyActorRef): string {
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * A wait for a permit sets `advancedAt` only from this length on. A shorter one cannot make an
- * entity look stuck.
+ * Getting a permit counts as progress (`advancedAt`) only after a wait longer than this. A shorter
+ * wait cannot make an entity look stuck.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
@@ -128,14 +130,15 @@ export class StepAttempt implements TicketHolder {
     if (now - this.#place.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
-      // Check again before starting. During the write, the machine may have left the state, or the
-      // shard may have started to move.
+      // Check again that the attempt may start. During the write, the machine may have left the
+      // state, or the shard may have started to move.
       if (!this.#isActive || this.#leaveGate === null) return;
       const ticket = this.#ticket;
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Clean up if the record is never stored: only `stop` effects run in that case.
+    // Close the attempt if it has not started. This is a `stop` effect, because only those run if
+    // the record is never stored.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 

@@ -26,7 +26,8 @@ const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, r
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
   /**
-   * Creates the step's next attempt, in the group of its input.
+   * Creates the step's next attempt. It queues in the group that the option `group` computes from
+   * the input.
    *
    * @throws what the option `group` throws
    */
@@ -57,8 +58,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Puts a restored step back into its queue, which needs no write. False if the step has to go on
-   * at once: it has its permit, or was not queued.
+   * Puts a restored step back into its queue, which needs no write. Returns false if the step must
+   * resume at once, because it has got its permit or was not queued.
    */
   const keepsWaiting = (state: CodeState, scope: AnyActorScope): boolean => {
     const { status, queuedAt } = state.step ?? {};
@@ -66,7 +67,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
-      // Let the step resume. `queue` then gets the same error, and ends the step with it.
+      // The option `group` has thrown. Let the step resume: `queue` then gets the same error, and
+      // ends the step with it.
       return false;
     }
   };
@@ -123,7 +125,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
 
   /**
    * Queues the step again for the next owner of the shard. An aborted attempt does not count
-   * against `retries`, and one that never started gives its number back.
+   * against `retries`, and an attempt that never started is not counted at all.
    */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);
@@ -149,8 +151,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       const { status, step } = state;
       const host = hostOf(scope);
       if (status !== 'active' || (host.isRestoring && keepsWaiting(state, scope))) return;
-      // During a restore, resume the step only afterwards, because its parent ignores events until
-      // then.
+      // Resume a restored step only once the restore is over, because its parent ignores events
+      // until then.
       if (host.isRestoring) host.goOnAt(scope.self, step?.retryAt ?? host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },

@@ -26,7 +26,10 @@ export function isMarked(value: unknown): value is Marked {
 
 const originals = new WeakMap<object, object>();
 
-/** Returns the original snapshot behind a result of `unmarked`. Reading it causes no warning. */
+/**
+ * Returns the snapshot for which `unmarked` has made this view, or else the argument itself.
+ * Reading its fields causes no warning.
+ */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
 }

@@ -24,17 +24,17 @@ export function markedAsWhole(event: EventObject): EventObject {
 }
 
 /**
- * Returns the value with the marker and the `replyTo` removed from each whole event in it, or the
- * same object if it has none. `before` is an earlier value that has none, so parts shared with it
- * are not searched.
+ * Returns the value with the marker and the `replyTo` removed from each event that `markedAsWhole`
+ * has marked. A value without such events is returned as it is. `before` is an earlier, already
+ * cleaned value, so parts shared with it are not searched.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;
 }
 
 /**
- * Prepares an event for forwarding. It keeps its own `replyTo`, but whole events nested in it lose
- * theirs.
+ * Prepares an event for forwarding. It keeps its own `replyTo`, but any received event that was
+ * copied into it as a whole loses its `replyTo`.
  */
 export function withoutInnerReplyTo(event: EventObject): EventObject {
   if (!isPlain(event)) return event;

@@ -9,8 +9,9 @@ import { ActorPlaceholder } from '../logic/places.ts';
 
 /**
  * Records the references in a value before a migration can mutate it. The returned function checks
- * whether a result contains a copy of one. An object with an entity's `kind` and `key` may be
- * ordinary data, so it counts as a copy only if the reference itself is missing from the result.
+ * whether a result contains a copy of such a reference. An object with an entity's `kind` and `key`
+ * may be ordinary data, so it counts as a copy only if the reference itself is missing from the
+ * result.
  */
 export function watchReferences(old: unknown): (result: unknown) => boolean {
   const before = objectsIn(old);

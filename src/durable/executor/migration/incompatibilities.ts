@@ -13,7 +13,7 @@ export type HaltingReason =
   | 'unknown_delay'
   | 'unknown_action';
 
-/** The incompatibilities with which an entity continues. */
+/** The incompatibilities that cause only a warning. The entity continues. */
 export type WarningReason =
   | 'missing_field'
   | 'dropped'
@@ -41,7 +41,10 @@ export interface Incompatibility {
   /** The path of the affected state. */
   readonly state?: string | null;
   readonly cause?: unknown;
-  /** If true, loading the entity warns about this, although its `reason` is not `dropped`. */
+  /**
+   * If true, loading the entity warns about this incompatibility. Otherwise it does so only for
+   * some reasons, such as `dropped`.
+   */
   readonly isTold?: boolean;
 }
 
@@ -157,8 +160,8 @@ export function unreadableBytes(cause: unknown): Incompatibility {
 }
 
 /**
- * The record has a state that the machine lacks. `before` is its path as the last migration
- * received it, which that migration would have to list in `states`.
+ * The record has a state that the machine lacks. `before` is the state's path before the last
+ * migration. To fix the record, that migration must list this path in `states`.
  */
 export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
@@ -272,8 +275,8 @@ export function rivalInvocation(
 const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
 
 /**
- * The state has several invokes of one actor, and their number differs from that of the stored
- * children, so they cannot be matched.
+ * The state invokes one actor several times, and the record has a different number of such
+ * children. So the children cannot be matched to the invokes.
  */
 export function unknownTwin(src: string, id: string, state: string): Incompatibility {
   return {

@@ -75,8 +75,8 @@ export interface Migration<TMachine = AnyStateMachine> {
       : never]?: Migration<Actors<TMachine>[TName]>;
   };
   /**
-   * Names the new `after` delays and `invoke` actors to start for entities that are already in
-   * their state. Otherwise they start only when an entity enters it.
+   * Names `after` delays and `invoke` actors that were added to a state. They are started for the
+   * entities that are already in that state. By default, they start only when an entity enters it.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
@@ -84,7 +84,10 @@ export interface Migration<TMachine = AnyStateMachine> {
   };
 }
 
-/** A `Migration` whose target machine no longer exists, so only `check` can verify its names. */
+/**
+ * A `Migration` to a version whose machine is no longer in the code. TypeScript cannot check its
+ * names, so only `check` can.
+ */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;
   readonly actors?: Readonly<Record<string, string | null>>;

@@ -171,7 +171,10 @@ function pathsIn(value: unknown): readonly Path[] {
   return entries.flatMap(([key, inner]) => pathsIn(inner).map((path) => [key, ...path]));
 }
 
-/** Rebuilds an XState state value, which a later migration function expects. */
+/**
+ * Builds an XState state value from state paths, because a later migration function expects that
+ * form.
+ */
 function stateValueOf(paths: readonly Path[]): unknown {
   const keys = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];
   if (keys.length === 1 && paths.every(({ length }) => length <= 1)) return keys[0];

@@ -87,7 +87,7 @@ export class Chart {
 
   /**
    * The states that may have running work although the stored state value omits them. That happens
-   * when XState enters two child states at once (see `#mayOverlap`).
+   * when XState enters two children of a non-parallel state at once (see `#mayOverlap`).
    */
   hiddenBeside(present: readonly StateNode[]): readonly StateNode[] {
     if (this.#loops.length === 0) return [];
@@ -100,9 +100,10 @@ export class Chart {
 
   /**
    * Returns a function that looks up the stored state ids of one machine. A generated id is the
-   * machine id plus the state's path, but a record does not say where the machine id ends, and an
-   * earlier one may have contained dots. If the default split finds no state, the machine id is
-   * taken to be the shortest prefix with which all ids lead to states that `suit` accepts.
+   * machine id plus the state's path, joined by dots. An earlier machine id may itself have
+   * contained dots, and a record does not say where it ends. So if the usual split finds no state,
+   * each prefix is tried as the machine id, shortest first, until all ids lead to states that
+   * `suit` accepts.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -182,8 +183,9 @@ export class Chart {
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // Allow two sibling states only if XState itself may have stored them, and no migration has
-      // moved them. XState never lists a second sibling after an atomic state.
+      // Two children of a non-parallel state are normally incompatible. Allow them if XState itself
+      // may have entered both (see `#mayOverlap`) and no migration has moved them. XState never
+      // lists a second sibling after an atomic state.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
         return twoStates(pathString(other), pathString(child), old);
@@ -295,7 +297,10 @@ function isBelow({ parent }: StateNode, outer: StateNode | undefined): boolean {
   return parent !== undefined && (parent === outer || isBelow(parent, outer));
 }
 
-/** The initial child. If that is a history state, which is empty here, the first child is used. */
+/**
+ * The state's initial child. If that is a history state, the first child is used, because there is
+ * no history to go by.
+ */
 function initialOf(node: StateNode, inner: readonly StateNode[]): StateNode | undefined {
   const [initial] = node.initial.target;
   return initial && inner.includes(initial) ? initial : inner[0];

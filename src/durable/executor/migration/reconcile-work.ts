@@ -139,8 +139,9 @@ export function reconcileDelays(
     ({ name, state }, place) => name === place.name && state.node === place.node,
   );
   for (const place of hidden) pairs.free.delete(place);
-  // A delay that is still unmatched continues in another state that has a delay of the same name.
-  // The most similar paths are paired first, so that parallel states keep their own delays.
+  // If a delay has no match in its own state, it continues in another state that has a delay of the
+  // same name. The most similar paths are paired first, so that parallel states keep their own
+  // delays.
   for (const delays of [running, fired]) {
     const ways = delays.flatMap((delay) =>
       [...pairs.free]
@@ -163,8 +164,8 @@ export function reconcileDelays(
     const place = pairs.placeOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
     if (place) afters.set(delay.type, place);
-    // Halt if the policy says so, or if the chart has an unmatched `after`, which may be this delay
-    // under a new name. Otherwise drop the delay.
+    // The delay has no match. Halt if the policy `removedWork` says so. Also halt if the chart has
+    // an unmatched `after`, which may be this delay under a new name. Otherwise drop the delay.
     else if (scene.removedWork === 'halts' || idle.length > 0) {
       tell(incompatibilities.unknownDelay(delay.name, delay.type, state));
     } else tell(incompatibilities.droppedDelay(delay.name, state));
@@ -266,7 +267,7 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
   // Storage format 1 has no `isInvoked`, so infer it from the id that XState generates for an
-  // `invoke`. Children with custom ids then count as spawned.
+  // `invoke`. In such a record, children with custom ids count as spawned.
   const machineIds = [scene.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -276,9 +277,10 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
 }
 
 /**
- * Assigns a child whose id names an unknown state to the root state, unless another state could own
- * it. Several invokes of one actor are matched by their state. The id of an invoke at the root
- * contains only the machine id, which a new version may have changed.
+ * Assigns a child to the root state if the child's generated id names an unknown state, and no
+ * other state could own it. The id of an invoke at the root contains only the machine id, which a
+ * new version may have changed. This matters when the root invokes one actor several times, because
+ * such invokes are matched by their state.
  */
 function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -329,8 +331,8 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
   // Finally match by id alone, since the state may invoke another actor now. A running child then
-  // continues with the old logic, which `setup` must still have. An ended child whose logic is gone
-  // may just have been renamed.
+  // continues with the old logic, which `setup` must still have. An ended child is matched only if
+  // its logic is gone, since that logic may have been renamed.
   const keepsPlace = (child: Child) =>
     isRunning(child)
       ? child.byId === null || scene.removedWork === 'continues'
@@ -341,7 +343,7 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
 
 /**
  * Whether an `invoke` of an inactive state suits the child equally well, as when its state was
- * split into several that use the same actor. The result must not go to the wrong one.
+ * split into several that use the same actor. The child's result must not go to the wrong `invoke`.
  */
 function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): boolean {
   const has = (around: StateNode | null | undefined, isRival: (id: string) => boolean) =>
@@ -363,9 +365,9 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
  * new version may have split work among states anywhere in the machine, so every other `invoke` of
  * the same actor is a candidate.
  *
- * If the application has confirmed the pairing, by an id or in a migration, it is trusted unless
- * the stored input points to another candidate. Otherwise the stored input has to confirm it. In an
- * unchanged machine the ids match, so ordinary loads report nothing.
+ * A pairing that an id or a migration confirms is trusted, unless the stored input points to
+ * another candidate. Any other pairing needs a stored input that matches. In an unchanged machine
+ * the ids match, so ordinary loads report nothing.
  */
 function reportAmbiguities(
   scene: Scene,
@@ -383,8 +385,8 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // Accept a child that is still in its place if its input matches, or if it has no stored input.
-  // In that case its `invoke` may simply have gained one.
+  // Accept a child that has not moved if its input matches. Also accept it if it has no stored
+  // input, since its `invoke` may simply have gained an input.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.placeOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
@@ -398,9 +400,9 @@ function reportAmbiguities(
   const fitsHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const rival = likely[0] ?? rivals[0];
   if (fitsHere || rival === undefined) return;
-  // Halt only if the child has certainly moved, and otherwise just warn. For a child that is still
-  // in its place, only constant inputs prove that: an input function may return something else by
-  // now. An explicit id that matches always wins.
+  // Halt only if the child certainly belongs to another `invoke`, and otherwise just warn. If the
+  // child's id or state is unchanged, only constant inputs can prove that, since an input function
+  // may return something else by now. A matching explicit id never halts.
   const isSure = hasStayed
     ? scene.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -444,8 +446,8 @@ function pairDuplicates(
     if (matching) pairInOrder(twins, matching, pairs);
     const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
     if (!scene.isActive || !matters || matching?.length === 1) continue;
-    // Halt over different counts only if the version has changed. Otherwise they may differ merely
-    // because the machine has used `stopChild`.
+    // If the numbers of children and invokes differ, halt only if the version has changed. Within
+    // one version they may differ merely because the machine has used `stopChild`.
     const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
     const incompatibility = isChanged
       ? incompatibilities.unknownTwin
@@ -468,8 +470,8 @@ function pairInOrder(
     const place = places[at];
     if (place && suits(twin, place)) pairs.pair(twin, place);
   }
-  // Move a child only if its old place has a different constant input. If that input is a function,
-  // an equal input elsewhere may be a coincidence.
+  // Move a child to another invoke only if the invoke at its position has a different constant
+  // input. If that invoke has an input function, an equal input elsewhere may be a coincidence.
   const moved = twins.filter((twin, at) => places[at] && suits(twin, places[at]) === false);
   pairs.pairSingle(moved, (twin, place) => places.includes(place) && suits(twin, place) === true);
   const free = places.filter((place) => pairs.free.has(place));
@@ -525,7 +527,7 @@ function reconcileChild(
       syncSnapshot: definition.onSnapshot !== undefined,
     };
     // Drop the `systemId` of an ended child. XState would register it, although another actor may
-    // have it by now.
+    // be using that id by now.
     const ended = !isRunning(child) && { systemId: undefined };
     const fitted = { ...stored, ...listening, ...ended, src, snapshot };
     return { storedId: id, id: place ? idAt(place) : id, child: fitted, logic, stages };

@@ -72,8 +72,8 @@ export interface Start {
 
 export interface Reconciliation {
   /**
-   * The record with current names. If an incompatibility halts the entity, it may only be
-   * displayed.
+   * The record with current names. If an incompatibility halts the entity, this record can be
+   * displayed but must not be run.
    */
   readonly record: EntityRecord;
   readonly misfits: readonly Placed[];
@@ -216,9 +216,9 @@ class Reconciler {
     const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // Work in a state that the stored value omits is normally tolerated (see `hiddenBeside`). After
-    // a migration by function it is not: the function may have left that state, and its work must
-    // be reported as incompatible.
+    // XState can run work in states that the stored value omits, and `hiddenBeside` finds those.
+    // Allow no such states after a migration function. The function may have moved the machine out
+    // of them, and their work must then be reported as incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -253,8 +253,8 @@ class Reconciler {
     const delays = reconcileDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
     const { children, starts } = reconcileChildren(scene, stored.children ?? {});
     const { machine, nodes, isActive } = scene;
-    // Check for unhandled delayed events only where the chart shows what is handled. It does not if
-    // `transition` is wrapped, or with an `always` transition, which any event can trigger.
+    // Check for unhandled delayed events only if the chart shows which events are handled. A
+    // wrapped `transition` function may handle any event, and so may an `always` transition.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
     const chart = isActive && isPlain ? chartOf(machine) : null;
     this.#actors.set(key, { ...spot, afters: delays.afters, chart });
@@ -283,8 +283,8 @@ class Reconciler {
   }
 
   /**
-   * Returns a delayed event under its current names. It is dropped if its sender or its receiver
-   * was.
+   * Returns a delayed event under its current names. The event is dropped if a migration has
+   * dropped its sender or its receiver.
    */
   #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
     const sender = this.#actors.get(keyOf(delay.from));
@@ -304,8 +304,8 @@ class Reconciler {
 
   /** Restarts the delay if a migration says so, and otherwise reports a changed `cron` pattern. */
   #reschedule({ path, inside, stages }: FittedActor, after: After, due: number): boolean {
-    // Never go back before the times in the record: this clock may be behind that of the node which
-    // wrote it.
+    // Use no time earlier than those in the record, because this node's clock may be behind that of
+    // the node that wrote it.
     const now = Math.max(this.#now ?? 0, this.#record.at, this.#record.firedAt ?? 0);
     // A delay that is due keeps its deadline, so that no run is lost.
     if (due > now && rescheduled(stages).includes(after.name)) {

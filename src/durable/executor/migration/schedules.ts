@@ -7,8 +7,9 @@ import { pathString } from './reconcile-states.ts';
 import type { After } from './reconcile-work.ts';
 
 /**
- * How far a stored deadline may differ from a match of its `cron` pattern. It is off by the time
- * between two clock reads, whereas matches are at least a minute apart.
+ * How far a stored deadline may differ from a match of its `cron` pattern. A deadline is computed
+ * from two reads of the clock, and is off by the time between them. Matches are at least a minute
+ * apart, so this tolerance cannot confuse two of them.
  */
 const TOLERANCE_MS = 30_000;
 

@@ -1,13 +1,14 @@
--- The table of limit() in chartmesh. A node runs this file on first use when its role may. Otherwise
--- run it as the owner of the tables, after postgres.sql and with the same `search_path`. The table
--- gets the schema, the owner and the rights of chartmesh_entity. A second run does nothing.
+-- The table behind limit() in chartmesh. A node runs this file on first use, if its role has the
+-- rights. Otherwise run it as the owner of the tables, after postgres.sql and with the same
+-- `search_path`. The table gets the schema, owner and privileges of chartmesh_entity. A second
+-- run does nothing.
 do $chartmesh$
 declare
   entity  record;
   added   text;
   granted record;
 begin
-  -- The same lock as in postgres.sql.
+  -- This lock makes concurrent runs take turns. postgres.sql takes the same lock.
   perform pg_advisory_xact_lock(7163371535211130213);
   select c.* into strict entity from pg_class c where c.oid = 'chartmesh_entity'::regclass;
   if exists (
@@ -17,7 +18,8 @@ begin
   end if;
   added := format('%s.chartmesh_limit', entity.relnamespace::regnamespace);
 
-  -- One row for each limit. `body` is JSON: the permits of each node, and the recent starts.
+  -- One row for each limit. `body` is JSON: the permits that each node holds, and the recent
+  -- starts of steps.
   execute format('create table %s (
     cluster text collate "C" not null,
     name    text collate "C" not null,

@@ -1,7 +1,7 @@
--- The additions for links through the store (the option `links`). A node with that option runs this
--- file by itself when its role may. Otherwise run it after postgres.sql, as the owner of the tables.
--- It is one statement, does nothing the second time, and has to be repeated when it ends with a lock
--- timeout. The new table gets the schema, the owner and the rights of chartmesh_entity.
+-- The table for links through the store (the option `links`). A node with that option runs this
+-- file itself, if its role has the rights. Otherwise run it after postgres.sql, as the owner of the
+-- tables. It is one statement, and a second run does nothing. If it fails with a lock timeout, run
+-- it again. The new table gets the schema, owner and privileges of chartmesh_entity.
 do $chartmesh$
 declare
   old_path    constant text := current_setting('search_path');
@@ -9,7 +9,8 @@ declare
   entity      record;
   granted     record;
 begin
-  -- Nodes that start at the same moment take turns. The number is that of postgres.sql.
+  -- This lock makes nodes that start at the same moment take turns. postgres.sql takes the same
+  -- lock.
   set local lock_timeout = '3s';
   perform pg_advisory_xact_lock(7163371535211130213);
   select * into entity from pg_class where oid = 'chartmesh_entity'::regclass;
@@ -18,13 +19,14 @@ begin
   if not exists (
     select from pg_class where relnamespace = entity.relnamespace and relname = 'chartmesh_packet'
   ) then
-    -- Encrypted packets that wait for the process whose uid is `box`. A crash empties the table.
+    -- Encrypted packets that wait for the process whose uid is `box`. The table is unlogged, so a
+    -- server crash empties it.
     create unlogged table chartmesh_packet (
       box  text collate "C" not null,
       at   bigint not null,
       body bytea not null
     ) with (
-      -- A queue is mostly dead rows. Shortening its file would lock it.
+      -- Most rows of a queue are dead, so vacuum it often. Truncating its file would lock it.
       autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000,
       vacuum_index_cleanup = on, vacuum_truncate = off
     );

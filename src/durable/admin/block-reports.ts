@@ -1,17 +1,20 @@
-/** Reports a blocked event loop that endangers the lease of this node, and names the step. */
+/**
+ * Reports when the event loop is blocked for so long that this node may lose its lease. The report
+ * names the `step()` that probably blocked it.
+ */
 import { EventLoopBlockedError } from '../../errors/blocked.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { AttemptName, RunningAttempts } from '../machine/running-attempts.ts';
 import type { Stall } from '../ownership/stall-watch.ts';
 
 /**
- * A block is reported once it lasts this fraction of the lease. A block of three quarters can
- * already make the node lose its lease.
+ * A block is reported once it lasts this fraction of the lease duration. A block of three quarters
+ * of that duration can already make the node lose its lease.
  */
 const REPORTED_SHARE = 0.5;
 /**
- * A report also lists the other steps that were running during the block. It names at most this
- * many, so that it fits on one log line.
+ * Besides the suspected step, a report lists the other steps that were running during the block. It
+ * names at most this many, so that it fits on one log line.
  */
 const MAX_OTHER_STEPS = 4;
 
@@ -52,8 +55,8 @@ export class BlockReports {
       return;
     }
     const { entity, step } = attempt;
-    // The step that blocked longest is the likeliest cause. It is named as certain only if its own
-    // block was long enough to be reported.
+    // The step that blocked longest is the likeliest cause. The report calls it the certain cause
+    // only if that step alone blocked for long enough to be reported.
     const isCertain = longest !== null && longest.blockedMs >= leaseMs * REPORTED_SHARE;
     const others = new Set(running.map((each) => each.step).filter((name) => name !== step));
     const otherSteps = [...others].slice(0, MAX_OTHER_STEPS);

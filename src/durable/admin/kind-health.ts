@@ -39,7 +39,7 @@ const VERSION_PAUSE = 4;
  */
 const VERSION_WAIT_MS = 500;
 /**
- * If a kind of several pages has no entities of old versions, it is not counted again for this
+ * If a count took several pages and found no entity of an old version, it is not repeated for this
  * long. Only a rollback of the application could create such entities.
  */
 const NONE_OLD_MS = 3_600_000;

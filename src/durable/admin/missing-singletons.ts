@@ -1,6 +1,7 @@
 /**
- * Finds the `keepAwake` entities that have no record. An entity that fails on its first start is
- * halted, but has no row in the store, so a count of halted rows would miss it.
+ * Finds the entities that the kind lists in `keepAwake`, but that have no record. An entity that
+ * fails on its first start is halted without a row in the store, so a count of halted rows would
+ * miss it.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
@@ -15,7 +16,8 @@ export class MissingSingletons {
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: CachedResult<readonly string[]>;
   /**
-   * The tag (write id) of each record found, by key. With it, the store skips unchanged records.
+   * The tag (write id) of each record found, by key. A read with that tag does not load the record
+   * again if it is unchanged.
    */
   readonly #tags = new Map<string, Tag>();
 

@@ -96,8 +96,8 @@ export class StoreHealth implements CallWatch {
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || this.#isStopped) return;
-    // Neither reason means that the store is unhealthy. If the store refuses a statement, the
-    // entity that sent it reports the error itself.
+    // Neither `refused` nor `closed` means that the store is unhealthy. If the store refuses a
+    // statement, the entity that sent it reports the error itself.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();
     const since = this.#failing.get(operation)?.since ?? at;
@@ -114,8 +114,8 @@ export class StoreHealth implements CallWatch {
   }
 
   /**
-   * Tracks the failures of one entity, and reports it if they persist. `#failing` cannot detect
-   * this, because a success of any other entity clears the entry for the operation.
+   * Tracks the failures of one entity, and reports the entity if they persist. `#failing` cannot
+   * detect such failures, because any other entity's success clears its entry for the operation.
    */
   #watch(operation: string, entity: string, error: StoreError, at: number): void {
     const name = `${operation} ${entity}`;

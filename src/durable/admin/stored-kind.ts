@@ -1,4 +1,4 @@
-/** The operator's view of a kind: all entities in the store, asleep or awake. */
+/** The operator's view of a kind: all entities in the store, whether or not they are in memory. */
 import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
 import { storedStepOf } from '../../inventory/history.ts';
@@ -92,7 +92,7 @@ export class StoredKind implements StoredInstances {
     this.#counts = new CachedResult(host.clock, () => host.store.count(kind.name));
     this.#health = new KindHealth(kind, host.store, host.clock);
     this.#missingSingletons = new MissingSingletons(kind, host.store, host.clock);
-    // Register the machine now, so that its chart is known even while all entities sleep.
+    // Register the machine now, so that its chart is known even while no entity is in memory.
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
   }
 
@@ -142,9 +142,7 @@ export class StoredKind implements StoredInstances {
     return shards;
   }
 
-  /**
-   * The wall-clock time before which an entity must have entered the state `id` to count as stuck.
-   */
+  /** An entity counts as stuck if it entered the state `id` before this wall-clock time. */
   #stuckBefore(id: string): number {
     const { usualMs = null, stuckRule } = this.#machine?.states.get(id) ?? {};
     const { declaredMs = null, isTimed = false } = stuckRule ?? {};
@@ -278,7 +276,8 @@ export class StoredKind implements StoredInstances {
 
   /**
    * Decodes as much of a stored entity as possible, and checks whether it is compatible with the
-   * current machine. The store marks an incompatible entity only once a node has tried to wake it.
+   * current machine. The row's status cannot show that, because an incompatible entity is marked
+   * only once a node has tried to load it.
    */
   #read(key: string, body: Uint8Array, isAwake: boolean) {
     const { form } = this.#host;
@@ -309,12 +308,15 @@ export class StoredKind implements StoredInstances {
     if (this.#machine === null) return [text];
     const ids = this.#machine.positionAt(value).states.map(({ id }) => id);
     const [root] = this.#machine.chart.states;
-    // A sleeping entity may be in a state that only an earlier version of the machine has.
+    // An entity that is not in memory may be in a state that only an earlier machine version has.
     return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
   }
 }
 
-/** The index values that typed input can mean: `42` may be a string or a number. */
+/**
+ * The index values that an operator may mean by the entered string: `42` may be a string or a
+ * number.
+ */
 function meaningsOf(typed: string): readonly unknown[] {
   const isLiteral =
     ['true', 'false', 'null'].includes(typed) || JSON.stringify(Number(typed)) === typed;
@@ -327,8 +329,8 @@ function instanceOf(actor: AnyActorRef): Instance | null {
 }
 
 /**
- * Converts a stored due time for display. Running or queued work is stored with a special value
- * that is no real timer, so it gives null.
+ * Converts a stored due time for display. Returns null for the special values that mark running or
+ * queued work, since they are not the time of a timer.
  */
 export function delayIn(due: number | null): number | null {
   return due !== null && due > AT_ONCE ? due : null;

@@ -1,4 +1,7 @@
-/** Finds the kinds in a store that no node serves, so that the nodes of other kinds report them. */
+/**
+ * Finds the kinds in a store that no node serves. Nodes that serve other kinds report them, since
+ * no other node would.
+ */
 import type { Unserved } from '../../inventory/stored.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { feedOfQueue } from '../store/feed-session.ts';

@@ -1,10 +1,10 @@
 /**
  * Consumes one feed on one node. The consumer scans all entities that have waiting transitions, and
- * delivers a few of each. It keeps only one page of ids in memory, so neither a backlog nor a crash
- * affects it.
+ * delivers a few transitions of each. It keeps only one page of ids in memory, so a backlog costs
+ * no memory and a crash loses nothing.
  *
- * A second scan retries the transitions that have failed. Their handlers may hang again, and the
- * first scan continues meanwhile. A scan that keeps finding nothing sleeps until it is woken.
+ * Failed transitions are retried by a second scan, so that a handler that hangs again does not
+ * block the first. A scan that keeps finding nothing sleeps until it is woken.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -20,7 +20,10 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 const MIN_BACKOFF_MS = 10;
 /** The longest delay between two scans for retries, while any transition has failed. */
 const RETRY_POLL_MS = 5_000;
-/** A retryable store failure is reported after this time. A shorter one only delays the feed. */
+/**
+ * A retryable store failure is reported once it has lasted this long. A shorter failure only delays
+ * the feed.
+ */
 const REPORT_AFTER_MS = 3_000;
 
 export interface ConsumerHost
@@ -37,8 +40,8 @@ export class Consumer {
   readonly #retries: ScanLoop;
   #backoffMs = MIN_BACKOFF_MS;
   /**
-   * When each of the two scans began to fail: `true` is the scan for retries, `false` the other
-   * one. Infinity once the failure has been reported.
+   * When each scan began to fail. The key is `true` for the scan of retries, and `false` for the
+   * regular scan. The time becomes Infinity once the failure has been reported.
    */
   readonly #failingSince = new Map<boolean, number>();
   #reports = { until: 0, count: 0 };
@@ -71,8 +74,8 @@ export class Consumer {
   }
 
   /**
-   * Wakes a sleeping scan, because the shared poll has seen transitions for this feed. `isParked`
-   * is true for failed transitions, which wake the scan for retries.
+   * Wakes a sleeping scan, because the poll that all feeds share has seen transitions for this
+   * feed. `isParked` means that they are failed transitions, so the scan for retries is woken.
    */
   wake(isParked: boolean): void {
     (isParked ? this.#retries : this.#fresh).wake();
@@ -101,8 +104,8 @@ export class Consumer {
         dueMs = Math.min(dueMs, waitMs);
         const delivery = new Delivery(this.#delivery, ready);
         taken += await delivery.run();
-        // Another consumer holds the feed's lock. Stop this scan, since that consumer finds these
-        // transitions too.
+        // Another consumer holds the feed's lock. Stop this scan, since that consumer will find the
+        // same transitions.
         if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: POLL_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {

@@ -1,6 +1,6 @@
 /**
- * Passes waiting transitions to the feed's handler. Several share one transaction, and so one disk
- * flush. Once a transition of an entity is not completed here, the entity's later ones are skipped,
+ * Passes waiting transitions to the feed's handler. Several transitions share one transaction, and
+ * so one disk flush. If one is not completed, the same entity's later transitions are skipped,
  * which keeps them in order.
  */
 import { FeedError } from '../../errors/feeds.ts';
@@ -23,15 +23,16 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   readonly isLocking: boolean;
   isStopped(): boolean;
   /**
-   * True while this consumer must take the feed's lock for each transaction, because its handlers'
-   * row locks have recently conflicted with those of another transaction.
+   * True while this consumer must take the feed's lock for each transaction. That is the case for a
+   * while after a handler's row locks have conflicted with those of another transaction.
    */
   isExclusive(): boolean;
   /**
-   * Called when a transition was put back because it timed out on another transaction's row lock.
+   * Called when a transition was rolled back because its handler timed out on another transaction's
+   * row lock.
    */
   conflicted(): void;
-  /** Called after transitions were put back for a retry. */
+  /** Called after transitions were rolled back and marked for a retry. */
   parked(): void;
   tell(key: string, error: FeedError): void;
 }
@@ -56,7 +57,8 @@ export class Delivery {
   }
 
   /**
-   * Resolves to the number of transitions taken here, and not by another consumer.
+   * Resolves to the number of transitions that this consumer has taken. Those that another consumer
+   * took first do not count.
    *
    * @throws StoreError
    */
@@ -76,8 +78,8 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // Drop the remaining transitions, to be read again. The store may have lost earlier commits
-      // too, and this list would then be out of order.
+      // Drop the remaining transitions; the next scan reads them again. The store may have lost
+      // earlier commits, which would bring back transitions that must be delivered before these.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -91,7 +93,8 @@ export class Delivery {
     const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
       const [step] = this.#remaining;
-      // A transition that has failed before may abort the whole transaction, so it gets its own.
+      // A transition that has failed before (it has a `note`) may abort the whole transaction, so
+      // it gets a transaction of its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
       const body = await transaction.take(step);
       // Remove the transition from the list only after `take` has succeeded. If `take` threw, the
@@ -110,8 +113,9 @@ export class Delivery {
   }
 
   /**
-   * Takes the feed's lock if consumers currently have to take turns, and returns false if another
-   * one holds it. A retry needs no lock: it runs alone, and must not hold up others if it hangs.
+   * Takes the feed's lock if this consumer currently needs it, and returns false if another
+   * consumer holds it. The retry of a failed transition takes no lock, so that it cannot block
+   * other consumers if it hangs. It has a transaction to itself anyway.
    */
   async #takeTurn(transaction: FeedTransaction): Promise<boolean> {
     if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
@@ -121,8 +125,8 @@ export class Delivery {
   }
 
   /**
-   * Rolls back a transition that timed out on a row lock, even if its handler caught the error. It
-   * had only a short lock timeout, so this does not count as a failure.
+   * Rolls back a transition whose handler timed out on a row lock, even if the handler caught the
+   * error. This does not count as a failure, because the lock timeout was deliberately short.
    */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
@@ -150,9 +154,9 @@ export class Delivery {
   }
 
   /**
-   * Handles a transaction that failed as a whole, which any of its transitions may have caused.
-   * Each gets a retry note, and therefore its own transaction next time. If the commit succeeded
-   * after all, `take` no longer finds them.
+   * Handles a transaction that failed as a whole. Any of its transitions may be the cause, so each
+   * is marked for a retry in a transaction of its own. If the commit did succeed and only its reply
+   * was lost, `take` no longer finds the transitions.
    */
   async #isolate(taken: Taken, cause: unknown): Promise<void> {
     const { store, queue, limitMs, clock, parked } = this.#host;

@@ -1,7 +1,7 @@
 /**
- * Drops a feed in short statements. The feed's name is first removed from the entities' rows,
- * because an entity keeps writing to every feed that its row names, whatever the application
- * declares. Then the waiting transitions are deleted.
+ * Removes a feed, using many short statements. First the feed's name is removed from the entities'
+ * rows. An entity keeps writing to every feed that its row names, even one that the application no
+ * longer declares. Then the feed's waiting transitions are deleted.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';

@@ -1,6 +1,6 @@
 /**
  * Finds the feeds with transitions that other nodes have written. All consumers of a store share
- * one statement, so that the traffic of an idle node does not grow with their number.
+ * one statement, so that an idle node's traffic does not grow with the number of feeds.
  */
 import type { Clock } from '../../ports.ts';
 import type { StoreSession } from '../store/entity-store.ts';

@@ -133,8 +133,8 @@ export class StoreFeeds {
   constructor(feeds: Feeds, host: FeedsHost) {
     this.#feeds = feeds;
     this.#host = host;
-    // Delay the first check: a backlog is normal at startup, and the application may not have
-    // called `feed()` yet.
+    // Delay the first check for feeds without a consumer. A backlog is normal at startup, and the
+    // application may not have called `feed()` yet.
     this.#nextCheckAt = host.clock.now() + FEEDS.untakenMs;
     feeds.stores.add(this);
   }
@@ -150,7 +150,10 @@ export class StoreFeeds {
     this.#kinds.delete(name);
   }
 
-  /** Starts a consumer for each registered handler of a served kind that has none yet. */
+  /**
+   * Starts a consumer for each registered handler that has none yet, if this node serves the
+   * handler's kind.
+   */
   adjust(): void {
     const { troubled, ...host } = this.#host;
     for (const { name, feeds } of this.#kinds.values()) {
@@ -198,7 +201,8 @@ export class StoreFeeds {
     this.#reported = new Set(unconsumed.filter((queue) => this.#reported.has(queue)));
     if (unconsumed.length === this.#reported.size || clock.now() < this.#nextCheckAt) return;
     this.#nextCheckAt = clock.now() + FEEDS.untakenMs / 2;
-    // The store's health monitor reports a store failure, and the next poll repeats this check.
+    // Ignore a store failure: `StoreHealth` reports failures of the store, and the next poll
+    // repeats this check.
     this.#reportUnconsumed(unconsumed).catch(() => {});
   }
 

@@ -50,7 +50,8 @@ export class HandlerCall {
     const { clock, limitMs } = this.#host;
     let timer: unknown;
     const late = new Promise<Failure>((resolve) => {
-      // If this process was paused, the reply may have arrived unread, so let I/O run first.
+      // If this process was paused, the store's reply may be waiting in the socket. So let I/O run
+      // before timing out.
       const giveUp = () => clock.afterPoll(() => resolve({ reason: 'timeout' }));
       timer = clock.setTimeout(giveUp, limitMs);
     });
@@ -80,8 +81,8 @@ export class HandlerCall {
 
   #query(query: unknown, values?: unknown[]): ReturnType<Transaction['query']> {
     const result = this.#statements.then(() => this.#send(query, values));
-    // The catch also prevents an unhandled rejection if the handler ignores the result. `run` still
-    // returns the failure.
+    // The catch keeps the chain going, and prevents an unhandled rejection if the handler ignores
+    // the result. The failure is not lost, because `run` returns it.
     this.#statements = result.catch(() => {});
     return result;
   }

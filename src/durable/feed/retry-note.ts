@@ -1,6 +1,6 @@
 /**
- * The retry state in the row of a failed transition, shared by all nodes. Its format is `<failures>
- * <time of the next attempt>`.
+ * The retry note: the retry state in the row of a failed transition, shared by all nodes. Its
+ * format is `<failures> <time of the next attempt>`.
  */
 import { FEEDS } from '../../limits.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
@@ -23,8 +23,8 @@ export function nextNote(step: WaitingStep, wallNow: number): string {
 }
 
 /**
- * The time until the next attempt. A time far beyond the maximum backoff comes from a wrong clock,
- * and is ignored.
+ * The time in ms until the next attempt. A wait far beyond the maximum backoff can only come from a
+ * wrong clock, so it counts as 0.
  */
 export function waitMsOf({ note }: WaitingStep, wallNow: number): number {
   const waitMs = numbersIn(note)[1] - wallNow;

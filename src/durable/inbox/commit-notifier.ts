@@ -1,7 +1,8 @@
 /**
- * Speeds up posts made in an application's transaction. Nodes get no signal of its commit, since
- * `NOTIFY` would serialize all commits. So the posting node asks the owners to poll the inbox a few
- * times, with backoff. Their regular polls find the posts of longer transactions.
+ * Speeds up the delivery of posts that are made in an application's transaction. Nodes get no
+ * signal when that transaction commits, since `NOTIFY` would serialize all commits. So the posting
+ * node asks the receivers' owners to poll the inbox a few times, with backoff. If the transaction
+ * takes longer, the owners' regular polls find the posts.
  */
 import type { Clock } from '../../ports.ts';
 import { shardOf } from '../entity/shard-of.ts';

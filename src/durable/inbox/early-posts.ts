@@ -1,4 +1,4 @@
-/** Holds the posts that are called while the node does not run, until it starts. */
+/** Holds the `post()` calls that are made while the node is not running, until the node starts. */
 import { timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityPostOptions } from '../../actors/refs/entity-ref.ts';
@@ -15,8 +15,8 @@ export class EarlyPosts {
   }
 
   /**
-   * Calls `post` at the next `release`, with the time that remains. Rejects with `EntityError` if
-   * the timeout or the signal comes first.
+   * Calls `post` at the next `release`, with what remains of the timeout. Rejects with
+   * `EntityError` if the timeout expires or the signal aborts first.
    */
   hold(
     entity: string,

@@ -84,11 +84,14 @@ export class Poster {
   readonly #waiting = new WaitingPosts();
   /** The store sessions that were opened only for posting. */
   readonly #sessions = new Map<EntityStore, Promise<StoreSession>>();
-  /** The kinds that have shards in the node's store, which shows that they are stored there. */
+  /**
+   * The kinds that have shards in the node's store, which shows that their entities are stored
+   * there.
+   */
   readonly #found = new Set<string>();
   /**
-   * By kind: the id of the store that received posts while no node had announced the kind's store.
-   * `announced` checks these guesses later.
+   * By kind: the id of the store to which this node has posted without knowing whether the kind is
+   * served from it. `announced` checks these guesses later.
    */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
@@ -167,8 +170,9 @@ export class Poster {
   }
 
   /**
-   * Whether the chosen store may be the wrong one for the kind. On a guest it always may: a guest
-   * serves nothing, so it can be configured with another store than the nodes that serve the kind.
+   * Whether the chosen store may be the wrong one for the kind. On a guest that is always possible:
+   * a guest serves no entities, so nothing ensures that its store is the one that the serving nodes
+   * use.
    */
   #isGuess(isSure: boolean): boolean {
     return !isSure || this.#life.isGuest === true;
@@ -242,8 +246,8 @@ export class Poster {
     const home = storeOf(kind);
     if (home === null || !this.#isGuess(home.isSure)) return home;
     const id = this.#addressOf(home)?.id;
-    // Check where the kind was last served. Its shards prove nothing, because a store keeps them
-    // after the kind has moved to another store.
+    // Check from which store the kind was last served. That a store has shards of the kind proves
+    // nothing, because it keeps them after the kind has moved to another store.
     if (home.isSure || !mesh.routes.isServed(kind)) {
       return id && mesh.routes.isElsewhere(kind, id) ? null : home;
     }
@@ -271,8 +275,9 @@ export class Poster {
   async #insert(call: Call, tx: Transaction, turn: Turn): Promise<void> {
     const { kind, key } = call;
     const own = this.#ownAddress(kind);
-    // Without an address, this node must first ask another node for it. During that wait a pooled
-    // client may move on to another caller's transaction. The mark lets the insert detect that.
+    // If this node does not know the store's address, it must first ask another node. During that
+    // wait, a pooled client may move on to another caller's transaction. So set a marker in the
+    // current transaction, which the insert checks.
     const isMarked = own === null && isOfPostgres(tx);
     if (isMarked) await markTransaction(turn.tx);
     const address =
@@ -300,9 +305,10 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
-    // Write directly if this node has the kind's store, with two exceptions that use a query. A
-    // node that serves the kind asks itself, which reuses its open session. A guest asks another
-    // node, because its database role may be read-only.
+    // If this node has the kind's store, it writes the post directly. Two cases use a query
+    // instead. A node that serves the kind sends the query to itself, which reuses its open
+    // session. A guest sends the query to another node, because the guest's database role may be
+    // read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#life.isGuest);
     const home = asks ? null : this.#homeOf(kind);
@@ -330,8 +336,9 @@ export class Poster {
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
-    // A guest learns its store's id only when the session opens, so check the store again. Do not
-    // switch stores if an earlier attempt lost its reply, since it may have inserted the post.
+    // A guest learns its store's id only when the session opens, so check again whether the kind is
+    // served from another store. Do not switch stores after an attempt whose reply was lost, since
+    // that attempt may have inserted the post here.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -366,8 +373,8 @@ export class Poster {
   // ---- waiting ----------------------------------------------------------------------------------
 
   /**
-   * Runs a query on a node that serves the kind. A failure is rethrown as an error of the post,
-   * which says that a retry is safe only if the post has an idempotency key (`once`).
+   * Runs a query on a node that serves the kind. A failure is rethrown as an error of the post.
+   * That error calls a retry safe only if the post has an idempotency key (`once`).
    */
   async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);
@@ -422,8 +429,8 @@ function refuse(reason: TransactionError['reason']): never {
 }
 
 /**
- * Whether `tx` can be a transaction. A `pg` pool is rejected here, by its `totalCount`. Other pools
- * are rejected later, when the insert finds that no transaction is open.
+ * Whether `tx` can be a transaction. A `pg` pool is recognized by its `totalCount`, and rejected.
+ * Other pools are rejected later, when the insert finds that no transaction is open.
  */
 function isTransaction(tx: unknown): tx is Transaction {
   const { query, totalCount } = fieldsOf(tx);
@@ -431,8 +438,8 @@ function isTransaction(tx: unknown): tx is Transaction {
 }
 
 /**
- * True for a `pg` client or a PostgreSQL adapter. SQL meant for another kind of store must not be
- * sent to it, because the error would abort the application's transaction.
+ * True for a `pg` client or a PostgreSQL adapter. SQL for another type of store must not be sent to
+ * such a `tx`, because the resulting error would abort the application's transaction.
  */
 function isOfPostgres(tx: Transaction): boolean {
   const { escapeIdentifier, dialect } = fieldsOf(tx);

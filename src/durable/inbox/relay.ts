@@ -1,6 +1,7 @@
 /**
- * Delivers stored messages to their receivers. Within a store, it only notifies the receiver's
- * node. To another store, it forwards messages in numbered batches, which any node may retry.
+ * Delivers stored messages to their receivers. If the receiver is in the same store, the relay only
+ * notifies the receiver's node. Messages for another store are forwarded in numbered batches, which
+ * any node may retry.
  */
 import { LRUCache } from 'lru-cache';
 import { MessagesWaitError } from '../../errors/durable.ts';
@@ -55,8 +56,8 @@ export class Relay {
   /** The chunks received so far, by sending node, source and kind. */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
   /**
-   * By kind: when `packed` first found a batch that can no longer be forwarded. Infinity once that
-   * has been reported.
+   * By kind: when `packed` first found a batch that can no longer be forwarded, because the kind is
+   * served from this store again. Infinity once that has been reported.
    */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
@@ -102,9 +103,9 @@ export class Relay {
   }
 
   /**
-   * Called with all kinds that have a batch on its way to another store. Reports the kinds that are
-   * now served from this store again. Their batch is not delivered here: it may already have
-   * arrived in the other store, and later messages have overtaken it in this one.
+   * Called with all kinds that have a batch on its way to another store. Reports those that are now
+   * served from this store again. Such a batch is not delivered in this store, for two reasons. It
+   * may already have arrived in the other store, and later messages have overtaken it here.
    */
   packed(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -180,8 +181,9 @@ export class Relay {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // Never forward to a store with this store's id. That usually means that the other node has
-    // just started to serve the kind from this same store, and this node has not noticed yet.
+    // An empty request returns the id of the other node's store. Never forward if it equals this
+    // store's id. That usually means that the other node has just started to serve the kind from
+    // this store, and this node has not noticed yet.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

@@ -3,9 +3,10 @@
  * connection. That could happen when a `Promise.all` rejects, and the application rolls back and
  * releases its client.
  *
- * Queued posts send their statements back to back, so one of them finds that the transaction has
- * ended, and fails. All posts that were called before its last statement fail with it. Posts of the
- * next transaction are not affected, because they are called later, after a `begin`.
+ * Queued posts send their statements back to back, so one of the posts finds that the transaction
+ * has ended, and fails. Every post that was called before the failed statement then fails with the
+ * same error. Posts of the next transaction are not affected, because they are called later, after
+ * a `begin`.
  */
 import type { Transaction } from '../store/transaction.ts';
 
@@ -13,8 +14,8 @@ export interface Turn {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
   /**
-   * The post must call this after it has awaited anything other than a statement. If it then fails,
-   * the posts that were called during the wait fail with it.
+   * A post must call this after it has awaited anything other than a statement. If the post then
+   * fails, the posts that were called during that wait fail with the same error.
    */
   waited(): void;
 }

@@ -18,8 +18,8 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly handOver: HandOver;
   /**
-   * Called for a kind that may have records of storage format 2, because a node of that format has
-   * owned one of its shards. The store marks such shards.
+   * Called for each kind that may have records of storage format 2. That is the case once a format
+   * 2 node has owned one of the kind's shards, which the store records with a mark.
    */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
@@ -169,19 +169,19 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // This node owns shards of the kind, so the store has marked them as format 2. Report that now,
-    // since the next read of the shard map may be a long time away.
+    // This node owns shards of the kind, so the store has marked them as storage format 2. Report
+    // the mark now, since the next read of the shard map may be a long time away.
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
-    // Count a shard that is being handed over as its successor's already. Otherwise the successor
-    // would be given more than its share.
+    // Count a shard that is being handed over as already belonging to its successor. Otherwise the
+    // successor would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
-    // A leaving node hands shards only to other processes. The other leases of its own process are
-    // about to end, too.
+    // A leaving node hands shards only to other processes, because any other lease that this
+    // process holds is about to end.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

@@ -14,7 +14,7 @@ const MIN_BATCH_SIZE = 4;
 /** The longest interval between batches. A batch starts sooner if the previous one has finished. */
 export const BATCH_INTERVAL_MS = 50;
 
-/** The last batch of shards starts within this multiple of the hand-over's grace period. */
+/** The last batch of shards must start within the hand-over's grace period times this factor. */
 const LAST_BATCH_FACTOR = 1.1;
 
 export interface Departure {
@@ -77,7 +77,7 @@ export class Departures {
 
   /**
    * Sets the grace period for running promises, and restarts it for pending departures. A null
-   * `kind` means that this node is leaving, and applies it to all kinds.
+   * `kind` means that this node is leaving, so the period applies to all kinds.
    */
   setGracePeriod(gracePeriodMs: number, kind: string | null): void {
     if (kind === null) this.#leavingGracePeriodMs = gracePeriodMs;
@@ -91,9 +91,9 @@ export class Departures {
   }
 
   /**
-   * Whether the departure is still valid. It is not if this node has lost the shard or its lease in
-   * the meantime. The store does not check who hands a shard over, so this node must never hand
-   * over a shard of another owner.
+   * Whether the departure is still valid. It becomes invalid when this node loses the shard or the
+   * lease. The store does not check who hands a shard over, so this check keeps the node from
+   * giving away a shard of another owner.
    */
   isUnderWay(departure: Departure): boolean {
     if (this.get(departure) !== departure) return false;
@@ -109,8 +109,8 @@ export class Departures {
   }
 
   /**
-   * The next batch; empty while promises are running in all waiting shards. The shards of a batch
-   * have the same successor, because one statement transfers them.
+   * The next batch of shards to hand over. It is empty while every waiting shard has running work.
+   * The shards of a batch have the same successor, because one statement transfers them.
    */
   nextBatch(): readonly Departure[] {
     const { waiting } = this;
@@ -129,8 +129,8 @@ export class Departures {
   }
 
   /**
-   * Whether the shards without a successor may be released now. Nobody will serve them afterwards,
-   * so they stay until all other shards have moved.
+   * Whether the shards without a successor may be released now. No node will serve them afterwards,
+   * so this node keeps serving them until all other shards have moved.
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
@@ -138,8 +138,8 @@ export class Departures {
   }
 
   /**
-   * Picks the first shard of a batch, preferring one that is in use. A new node gets a single shard
-   * until it has warmed up, and only a shard that receives requests warms it up.
+   * Picks the first shard of a batch, preferring one that is in use. A new node gets just one shard
+   * until V8 has compiled its code, and only a shard that receives requests makes that code run.
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;

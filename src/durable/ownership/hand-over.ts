@@ -10,8 +10,8 @@ import type { Shard, ShardTable } from './shard-table.ts';
 import type { OwnershipTiming } from './timing.ts';
 
 /**
- * How often `store.give` is tried when it gets no reply. Retrying is safe, because the store
- * transfers a shard only from the expected epoch.
+ * Maximum number of attempts of a `store.give` that gets no reply. Retrying is safe, because the
+ * store transfers a shard only if the shard still has the expected epoch.
  */
 const ATTEMPTS = 3;
 
@@ -36,9 +36,12 @@ export interface HandOverNeeds {
 }
 
 /**
- * Hands shards to their successors in small batches. A shard moves when no attempt of a step runs
- * in it, and its promises have ended or used up their grace period. For each batch, this class
- * holds requests back, waits for running writes, and then writes the new owner to the store.
+ * Hands shards to their successors in small batches. A shard stays while one of its entities runs
+ * an attempt of a `step()`. It also stays while its entities have running promises, but only until
+ * the grace period ends.
+ *
+ * For each batch, this class holds new requests back, waits for running writes, and then writes the
+ * new owner to the store.
  */
 export class HandOver {
   readonly #needs: HandOverNeeds;
@@ -82,7 +85,8 @@ export class HandOver {
   }
 
   /**
-   * The successor of a shard whose batch has started, which can no longer change; otherwise null.
+   * The lease to which the shard is moving. Null until the shard's batch has started, because the
+   * successor may change before then.
    */
   successorOf(shard: Shard): LeaseId | null {
     return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;
@@ -159,14 +163,16 @@ export class HandOver {
     }
     if (given.length === claims.length) return true;
     events.failed();
-    // An earlier attempt may have transferred shards although its reply was lost, and then the
-    // successor has not been notified. A `hello` makes it read the shard map.
+    // An earlier attempt may have transferred shards although its reply was lost. The successor
+    // would not know of those shards, so send it a `hello`, which makes it read the shard map.
     const { leases } = this.#needs;
     peers.send({ type: 'hello', life: leases.own, isReply: false }, peers.nodeOf(to));
     return false;
   }
 
-  /** Returns the transferred shards, or `undone` if the store certainly transferred none. */
+  /**
+   * Returns the transferred shards, or `undone` if it is certain that the store transferred none.
+   */
   async #giveInStore(
     to: LeaseId,
     claims: readonly ShardClaim[],
@@ -175,8 +181,8 @@ export class HandOver {
       try {
         return await this.#needs.store.give(to, claims);
       } catch (error) {
-        // Only a definite failure of the first attempt proves that nothing moved. Without a reply,
-        // the transfer may have succeeded, and the retry then finds newer epochs.
+        // Only a definite failure of the first attempt proves that nothing moved. A later attempt
+        // follows one that got no reply, and that earlier one may have transferred the shards.
         if (attempt === 0 && StoreError.is(error) && error.outcome === 'undone') return 'undone';
       }
     }

@@ -59,7 +59,8 @@ export class LeaseTable {
         const known = before.get(row.life);
         const isAfterGap = gapMs > this.#maxGapMs(row);
         const isUnrenewed = known !== undefined && known.row.beat === row.beat && !isAfterGap;
-        // The leases in the first reply predate this node, so they never count as new.
+        // The leases in the first renewal's reply existed before this node joined, so they never
+        // count as new.
         const newAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
         const sinceMs = isUnrenewed ? known.sinceMs : nowMs;
         return [row.life, { row, sinceMs, newAtMs: known?.newAtMs ?? newAtMs }];
@@ -70,7 +71,10 @@ export class LeaseTable {
     return rows.length !== before.size || rows.some((row) => !isSame(before.get(row.life), row));
   }
 
-  /** True if the lease appeared less than `warmMs` ago, and after this node's first renewal. */
+  /**
+   * Whether the lease appeared less than `warmMs` ago. The leases that already existed when this
+   * node joined are never new.
+   */
   isNew(leaseId: LeaseId, nowMs: number): boolean {
     const { newAtMs = nowMs } = this.#leases.get(leaseId) ?? {};
     return nowMs - newAtMs < this.#timing.warmMs;
@@ -116,9 +120,9 @@ export class LeaseTable {
   }
 
   /**
-   * The longest gap between this node's own renewals after which it still trusts what it has
-   * observed of another lease. The limit grows with that lease's duration. Otherwise a node that is
-   * often slow would keep restarting its count, and never see a long lease expire.
+   * If this node's own renewals are further apart than this, it restarts its expiry timer for the
+   * lease `row`. A longer lease allows a longer gap. Otherwise a node that is often slow would keep
+   * restarting the timer, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

@@ -8,7 +8,10 @@ import type { LeaseRow } from '../store/entity-store.ts';
  */
 export const FIXED_LEASE_MS = 4_000;
 
-/** The holder gives up this part of its lease early, to allow for late timers and clock drift. */
+/**
+ * A node treats its lease as lost this fraction of the duration before it expires, to allow for
+ * late timers and clock drift.
+ */
 const MARGIN_SHARE = 1 / 8;
 
 /** The lease duration in ms that the holder has stored. */

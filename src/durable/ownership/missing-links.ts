@@ -5,7 +5,8 @@ import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 interface Watched {
   readonly beat: number;
   /**
-   * Since when this node has seen the lease without a link to its holder; null once it had a link.
+   * When this node first saw the lease without having a link to its holder. Null once there has
+   * been a link.
    */
   readonly unmetSinceMs: number | null;
   readonly isReported: boolean;

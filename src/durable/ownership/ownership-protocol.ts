@@ -72,11 +72,11 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // No rapid renewal is needed if the peer cannot end this node's lease. A guest never does, and
-    // neither does a node without a lease of its own, as after a graceful shutdown.
+    // A guest (a client without entities) never ends this node's lease. Nor does a peer that has no
+    // lease of its own, as after a graceful shutdown. So there is nothing to prove or probe.
     if (isGuest || known.length === 0) return;
-    // The peer may still be running, and suspect that this node has died. Rapid renewals in the
-    // store prove otherwise.
+    // The peer may still be running and suspect that this node has died. Renew the lease rapidly,
+    // so that the peer sees in the store that this node is alive.
     renewals.renewRapidly();
     void this.#probe(node, known);
   }
@@ -119,11 +119,13 @@ export class OwnershipProtocol {
   #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.add(node, leaseId);
-    // Renew now to read the peer's kinds, rather than waiting for the next regular renewal.
+    // A renewal returns all leases with the kinds that they serve. Renew now, to learn the peer's
+    // kinds without waiting for the next regular renewal.
     if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
     if (isReply) return balancer.scheduleRebalance();
     this.greet(node, true);
-    // Read the shard map, because messages sent before this session may have been lost.
+    // Read the shard map, because ownership messages may have been lost while this peer was not
+    // connected.
     balancer.refreshMap();
   }
 
@@ -136,8 +138,8 @@ export class OwnershipProtocol {
   }
 
   /**
-   * Handles a peer's suspicion that a lease holder is dead. The suspected node renews rapidly to
-   * disprove it; every other node forwards the suspicion to the holder.
+   * Handles a peer's suspicion that the holder of a lease is dead. If this node is the holder, it
+   * renews rapidly to disprove the suspicion. Otherwise it forwards the message to the holder.
    */
   #handleSuspicion(leaseId: LeaseId, from: string): void {
     const { leases, peers, renewals } = this.#needs;

@@ -1,9 +1,9 @@
 /**
  * Decides which node owns each shard of each entity kind.
  *
- * The store is the authority. Clocks, sessions and messages decide which node should serve a shard,
- * but never whether a record is the newest. A node that is wrong about a shard finds out from its
- * next read or write, and reports that through `refused`.
+ * The store is the authority. Clocks, sessions and messages only decide which node should serve a
+ * shard. They never decide whether an entity's record is the newest. If a node wrongly believes
+ * that it owns a shard, the store refuses its next read or write, and `refused` is called.
  */
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
@@ -200,8 +200,8 @@ export class Ownership {
   }
 
   /**
-   * Hands all shards over and ends this node's lease. Resolves after `limitMs` at the latest; in
-   * that case the other nodes notice that the renewals have stopped.
+   * Hands all shards over and ends this node's lease. Resolves after `limitMs` at the latest. If
+   * the lease has not ended by then, it expires once the other nodes see no more renewals.
    */
   leave(limitMs: number): Promise<void> {
     this.#leaseChart.start();
@@ -247,7 +247,10 @@ export class Ownership {
     return this.isMine(kind, shard);
   }
 
-  /** Reports that a read or write in this epoch found that this node does not own the shard. */
+  /**
+   * Called when the store has refused a read or write because this node does not own the shard.
+   * `epoch` is the shard's epoch as this node knew it for that request.
+   */
   refused(kind: string, shard: number, epoch: number): void {
     if (this.#shards.get(kind, shard)?.epoch !== epoch) return;
     this.#shards.doubt(kind, shard);
@@ -328,9 +331,9 @@ export class Ownership {
     this.missingLinks.read(leases, clock.now());
     this.clonedStores.read(leases, clock.now());
     this.#protocol.renewed();
-    // No other process can have this node's address, so another lease under its name belongs to a
-    // dead predecessor. Check this only for the first lease: two nodes that share a name by mistake
-    // would otherwise end each other's leases forever.
+    // A node's name includes its address, which no other running process can have. So another lease
+    // under this name belongs to a dead predecessor. Check only for the first lease: two nodes that
+    // share a name by mistake would otherwise end each other's leases forever.
     if (this.#isFirstLease) {
       this.#isFirstLease = false;
       for (const { life, name } of leases) {
@@ -355,9 +358,10 @@ export class Ownership {
   }
 
   /**
-   * Updates the kinds in this node's lease row. Nodes learn of such changes only when they renew,
-   * which may be a second away. So this node renews at once, and its greeting makes the others do
-   * the same. Otherwise they would hand back shards of a kind that it no longer serves.
+   * Updates the list of served kinds in this node's lease row. Nodes see the change only when they
+   * renew, which may be a second away. Until then, they would hand this node shards of a kind that
+   * it no longer serves. So this node renews at once, and sends a `hello` that makes the others
+   * renew.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;

@@ -60,9 +60,9 @@ function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId |
 }
 
 /**
- * The number of shards that each lease should own. The remainder of an uneven division goes to the
- * leases that already hold the most, so that it causes no moves. A hash breaks ties, so that
- * different kinds prefer different leases.
+ * The number of shards that each lease should own. If the shards do not divide evenly, the extra
+ * ones go to the leases that already hold the most, so that fewer shards move. A hash of the kind
+ * breaks ties, so that different kinds prefer different leases.
  */
 function quotasOf(
   kind: string,

@@ -1,16 +1,19 @@
 /**
- * Decides which nodes get the shards of a kind in a cluster of mixed releases. A node of storage
- * format 1 simply gives the shards to the leases with the highest `version` in the store. So a
- * format 2 node stores a rank in that field: its version divided by this factor to rank below all
- * format 1 nodes, or multiplied by it to rank above them. A power of two keeps the version exact.
+ * Decides which nodes get the shards of a kind in a cluster of mixed releases.
+ *
+ * A node of storage format 1 gives the shards to the leases with the highest `version` in the
+ * store. To steer that choice, a format 2 node stores a scaled version in that field, called its
+ * rank. Dividing by this factor ranks the node below all format 1 nodes, and multiplying ranks it
+ * above them. The factor is a power of two, so the scaling loses no precision.
  */
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 
 const FACTOR = 2 ** 60;
 
 /**
- * Encodes a version as a rank. `isUpgraded` means that the kind may have records of format 2. A
- * node with version 0 takes no shards.
+ * Scales a machine version to the rank that is stored in the lease. `isUpgraded` means that the
+ * kind may have records of format 2, so the rank must exceed that of every format 1 node. A node
+ * with version 0 takes no shards.
  */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
@@ -29,8 +32,8 @@ export function isOld(rank: number): boolean {
 
 /**
  * The leases that may own shards of a kind: those that serve its newest version in the cluster.
- * `isMarked` means that a format 2 node is known to have owned shards of the kind, even if the
- * ranks do not show that yet.
+ * `isMarked` means that a format 2 node is known to have owned shards of the kind. Format 1 nodes
+ * are then excluded, whatever versions the leases show.
  */
 export function candidatesFor(
   kind: string,
@@ -44,8 +47,8 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // The kind is upgraded, so format 1 nodes no longer qualify. A format 2 node with a low rank is
-    // about to raise it, so use the raised rank already.
+    // The kind may have records of format 2, so format 1 nodes no longer qualify. A format 2 node
+    // that still ranks below them is about to raise its rank, so use the raised rank now.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

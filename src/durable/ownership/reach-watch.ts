@@ -12,8 +12,9 @@ const MAX_WAKE_MS = 1_000;
 
 /**
  * Tracks whether this node reaches the store, and whether another node may be about to take its
- * shards. This node counts its lease from the moment at which it sent a renewal. Other nodes count
- * from the later moment at which they read that renewal, so this node gives up first.
+ * shards. This node measures its lease from the moment it sent a renewal. Other nodes measure from
+ * the moment they read that renewal, which is later. So this node stops its work before they take
+ * over.
  */
 export class ReachWatch {
   /**
@@ -30,7 +31,8 @@ export class ReachWatch {
   #confirmedAtMs: number;
   #confirmedAtWallMs: number;
   /**
-   * After a stall, the node waits until this time for a renewal to show if it still has its lease.
+   * After a stall, the node keeps its work running until this time, while it waits for a renewal to
+   * show whether it still has its lease.
    */
   #wakingUntilMs = Number.NEGATIVE_INFINITY;
   #reported: StoreReach = { state: 'reachable' };
@@ -97,10 +99,10 @@ export class ReachWatch {
   }
 
   /**
-   * Gives the node time for one more renewal after a stall, before it aborts its work. It could not
-   * renew while stalled, but no other node may have ended its lease yet. The extra time fits within
-   * the safety margin: if the stall ended before the deadline, the node still gives up before its
-   * lease expires.
+   * Gives the node time for one more renewal after a stall, before it aborts its work. The node
+   * could not renew while stalled, but its lease may still be active. The extra time is at most the
+   * lease's safety margin. So after a stall that ended before the deadline, the node still aborts
+   * before its lease expires.
    */
   #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
@@ -125,7 +127,7 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // A change of this string triggers a report. It includes whether a cause is known, so that the
-  // first store failure after a stall of this process is reported, too.
+  // A change of this string triggers a report. A stall makes the state `away` without a cause. The
+  // string includes whether there is a cause, so that a store failure after a stall is reported.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

@@ -44,8 +44,9 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row, each with its rank (see `ranks.ts`). The high rank is used
-   * only while a format 1 node serves the kind, so other clusters never rewrite the row for it.
+   * The kinds to store in the lease row. Each version is scaled to a rank, which orders this node
+   * against nodes of storage format 1 (see `ranks.ts`). The rank is raised only while such a node
+   * serves the kind, so a cluster without one never has to rewrite the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;
@@ -94,7 +95,8 @@ export class Registration {
       await this.#write(leases.own);
       return true;
     } catch {
-      // The row is still outdated after the next renewal, which triggers a retry.
+      // Ignore the failure. The next renewal finds the row still outdated, and calls `update`
+      // again.
       return false;
     } finally {
       this.#isWriting = false;

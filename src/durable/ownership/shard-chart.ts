@@ -27,7 +27,10 @@ export type ShardEvent =
   | 'surplus'
   /** The hand-over is cancelled, and the shard stays on this node. */
   | 'keep'
-  /** The shard can move now: no promise is running in it, or their grace period has expired. */
+  /**
+   * The shard can move now: its entities have no running promises, or the grace period for those
+   * promises has expired.
+   */
   | 'ready';
 
 export type ShardState = 'remote' | 'claiming' | 'owned' | 'preparing' | 'handing';

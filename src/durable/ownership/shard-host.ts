@@ -8,9 +8,9 @@ export interface ShardHost {
   /** The shard is about to move, so the host holds back new work in it. `kept` undoes this. */
   drain?(kind: string, shard: number): void;
   /**
-   * True if moving the shard now would repeat an attempt of a step. Rebalancing waits for that
-   * without a timeout of its own, since the attempts have timeouts. False while the host is
-   * stopping.
+   * True if an entity of the shard is running an attempt of a `step()`, which a move would repeat.
+   * Rebalancing waits for the attempt without a timeout, since each attempt has its own. False
+   * while the host is stopping.
    */
   isPinned?(kind: string, shard: number): boolean;
   /**
@@ -40,9 +40,9 @@ export type StoreReach =
       /** The error of the first failed statement; null when this process itself was frozen. */
       readonly cause: unknown;
       /**
-       * True if other nodes may soon take over the shards and start the entities' invoked actors,
-       * so the host must stop those that run here. Entities can stay in memory, because each write
-       * is a compare-and-swap that fails on an outdated state.
+       * True if other nodes may soon take over the shards and start the entities' invoked actors.
+       * The host must then stop the invoked actors on this node. Entities can stay in memory,
+       * because each write is a compare-and-swap that fails on an outdated state.
        */
       readonly isReplaceable: boolean;
     };

@@ -30,9 +30,10 @@ interface Entry extends Mutable<Shard> {
 /**
  * The shards of all kinds: the last known owner and epoch, and each shard's state on this node.
  *
- * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. A shard
- * map with a lower epoch is either older than this node's knowledge, or shows that the store lost
- * writes in a failover. A local sequence number (`nextSequence`) distinguishes the two cases.
+ * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. If a
+ * shard map has a lower epoch, the map may have been read before this node learned the higher one.
+ * Otherwise the store has lost writes in a failover. A local sequence number (`nextSequence`) shows
+ * which came first, the read or the higher epoch.
  */
 export class ShardTable {
   readonly #host: ShardHost;
@@ -150,8 +151,8 @@ export class ShardTable {
     const isMoved = entry.life !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
-    // A new epoch drops the shard even if the owner is the same as before, because another node may
-    // have served it in between.
+    // On a new epoch, unload the shard's entities even if the owner is the same as before. Another
+    // node may have owned the shard in between, and changed them.
     if (entry.epoch !== epoch) this.#send(entry, 'elsewhere');
     entry.life = leaseId;
     entry.epoch = epoch;

@@ -38,8 +38,8 @@ export class StallWatch {
   }
 
   /**
-   * Reports a stall that has just ended, without waiting for the overdue timer. Other callbacks may
-   * run before that timer, and call this to learn of the stall first.
+   * Reports a stall that has just ended, without waiting for the overdue timer. A callback that may
+   * run before that timer calls this method, so that it learns of the stall in time.
    */
   check(): void {
     if (this.#clock.now() - this.#dueAtMs >= TICK_MS) this.#tick();

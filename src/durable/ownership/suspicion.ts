@@ -7,12 +7,14 @@ import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
 
 /**
- * How often to try ending a suspected lease. The first try can fail because the dead process's last
- * renewal was still in flight.
+ * Maximum number of attempts to end a suspected lease. The first can fail because the dead
+ * process's last renewal was still in flight.
  */
 const ATTEMPTS = 2;
 
-/** A live node may need this many round trips to the store before its renewal is visible. */
+/**
+ * The number of round trips to the store that a live node may need before its renewal is visible.
+ */
 const ROUND_TRIPS = 3;
 
 export interface SuspicionNeeds {
@@ -57,8 +59,8 @@ export class Suspicion {
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
-    // Do nothing if this node's own renewals had a gap. It may then have noticed the lost session
-    // too late, after the holder's rapid renewals had ended.
+    // Do nothing if this node has not reached the store recently. It may have been stalled, and so
+    // have noticed the lost session only after the holder had stopped renewing rapidly.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });

@@ -12,9 +12,10 @@ export interface OwnershipTiming {
   /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
   /**
-   * A longer gap between this node's own renewals means that the store or this node was
-   * unavailable. The expiry timers of all other leases then restart, since older observations prove
-   * nothing. A lease longer than the default tolerates a proportionally longer gap.
+   * If this node's own renewals are further apart than this, the store or this node was
+   * unavailable. This node then restarts its expiry timers for all other leases, because it could
+   * not observe their renewals. A lease longer than the default tolerates a proportionally longer
+   * gap.
    */
   readonly gapMs: number;
   /**
@@ -41,9 +42,7 @@ export interface OwnershipTiming {
    * The grace period for running promises in a hand-over, unless the kind or the node sets another.
    */
   readonly gracePeriodMs: number;
-  /**
-   * For this long after it joins, a node gets only its first shards, while V8 compiles its code.
-   */
+  /** For this long after it joins, a node is handed only one shard, while V8 compiles its code. */
   readonly warmMs: number;
   /**
    * How long a hand-over waits for writes in flight. It allows for two statements: one for the last

@@ -43,8 +43,8 @@ interface Served {
 }
 
 /**
- * Lists dead letters: as much of the requested page as fits into one message. Only an empty result
- * marks the end.
+ * Lists dead letters: as much of the requested page as fits into one message between nodes. A short
+ * result therefore does not mark the end; only an empty one does.
  */
 export async function listDeadLetters(served: Served, args: unknown) {
   const { key, after, limit } = fieldsOf(args);
@@ -63,7 +63,10 @@ export async function listDeadLetters(served: Served, args: unknown) {
   return letters;
 }
 
-/** Resends or discards the oldest batch. The caller repeats with `lastId` until none is left. */
+/**
+ * Resends or discards the oldest batch of dead letters. The caller repeats the query with the
+ * returned `lastId` until no dead letter is left.
+ */
 export async function takeDeadLetters(
   { kind, store, posted }: Served,
   args: unknown,

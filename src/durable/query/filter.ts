@@ -12,7 +12,7 @@ import { keyFault } from '../store/storable.ts';
 export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
   readonly paths: readonly string[] | null;
   readonly olderThanMs: number | null;
-  /** The name of the sort; null for the order of the keys. */
+  /** The name of one of the kind's declared sorts; null to order by key. */
   readonly sort: string | null;
   readonly descending: boolean;
   readonly from: number;
@@ -101,7 +101,7 @@ function isCursor(value: unknown): boolean {
 
 /**
  * Whether the value is an ordinary object, which may be an instance of a user's class. A `Map`, a
- * promise or `URLSearchParams` is not: it would pass as a filter without conditions.
+ * promise or `URLSearchParams` is refused: it has no own fields, so it would match all entities.
  */
 function isOrdinaryObject(value: unknown): boolean {
   return Object.prototype.toString.call(value) === '[object Object]';

@@ -1,4 +1,6 @@
-/** Reads the history of an entity from its store. No entity wakes, and no machine is needed. */
+/**
+ * Reads the history of an entity from its store, without loading the entity or needing its machine.
+ */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';

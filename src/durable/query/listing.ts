@@ -1,4 +1,4 @@
-/** Runs `list` and `count` against the store, without waking any entity. */
+/** Runs `list` and `count` against the store, without activating any entity. */
 import { EntityError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
@@ -78,8 +78,8 @@ interface Shared {
   readonly shapes: Signatures;
   open: number;
   /**
-   * The last pending load of a page. Loads run one at a time, so that they do not crowd out the
-   * store reads that asks need.
+   * The last pending load of a page. Pages are loaded one at a time, so that they do not delay the
+   * store reads of entities that are handling events.
    */
   loading: Promise<unknown>;
 }
@@ -161,8 +161,8 @@ class Listing {
     const sized = keys.map((found) => ({ ...found, bytes: found.bytes + found.position.length }));
     const maxBytes = Math.min(this.#host.maxBytes / 2, LISTS.partBytes);
     const { rows: fitting, hasMore } = firstRows(sized, limit, maxBytes);
-    // Remove duplicates. A search of several statements finds an entity twice if its sort value
-    // changes between them.
+    // Remove duplicates. A search may take several statements, and finds an entity twice if its
+    // sort value changes between two of them.
     const distinct = [...new Set(fitting.map(({ key }) => key))];
     const loading = this.#shared.loading.then(() =>
       Promise.all(distinct.map((key) => this.#load(key))),
@@ -170,8 +170,8 @@ class Listing {
     this.#shared.loading = loading.then(ignore, ignore);
     const isLast = keys.length < limit && !hasMore;
     const next = isLast ? null : (fitting.at(-1)?.position ?? null);
-    // A record's sort value may have changed since the search. It then takes its new position, or
-    // is left out if that lies outside this part of the page.
+    // A record's sort value may have changed since the search. The record then takes its new
+    // position, and is left out if that position lies outside this part of the page.
     const records = (await loading).flat().flatMap((record) => {
       const position = order.positionOf(record.key, record.columns.fields);
       if (position === null || !this.#takes(record)) return [];

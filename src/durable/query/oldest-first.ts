@@ -12,7 +12,7 @@ import { type Criteria, Selection } from './selection.ts';
 import { isCut, type StateSource, valueIn } from './stored-states.ts';
 
 export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
-  /** The kind, or only its name if the reader has no machine. */
+  /** The kind, or only its name if the caller does not have the kind's machine. */
   readonly kind: ListHost['kind'] | string;
   /** The chart of the kind's machine. Null without a machine, and for logic without states. */
   readonly chart: Chart | null;
@@ -78,7 +78,10 @@ async function select(
   return takes(migrated, kind.version) ? [{ ...row, state }] : [];
 }
 
-/** The untruncated state from the record. Null if it is unreadable; the column is then used. */
+/**
+ * Reads the untruncated state from the record. Returns null if the record is unreadable; the caller
+ * then uses the truncated `state` column.
+ */
 function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | null {
   try {
     return envelopes.read(body).state;
@@ -88,8 +91,9 @@ function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | 
 }
 
 /**
- * Resolves the name that an operator has typed. A state of the current machine is matched after
- * migrations. Any other name is matched as stored, so the states of old versions stay selectable.
+ * Resolves a state name that an operator has entered. If the current machine has that state,
+ * records are matched by their state after migration. Any other name is compared with the state as
+ * stored, so that the states of old versions can be selected.
  */
 async function statesNamed(
   { kind, chart, store }: OldestFirstHost,
@@ -106,8 +110,8 @@ async function statesNamed(
   if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
-  // The name may be an id from the counts by state. There, a state that the machine does not have
-  // gets one id with all its parallel regions, so build that id for the comparison.
+  // The operator may have copied the name from the counts by state. Those counts give a state that
+  // the machine lacks a single id, which covers all its parallel regions. Build the same id here.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -116,14 +120,16 @@ async function statesNamed(
 }
 
 /**
- * Returns a test for the state `wanted`, for use without a machine. Its first segment is taken to
- * be the machine's id, which is not stored, unless a stored state has that name.
+ * Returns a test for the state `wanted`, for use without a machine. `wanted` may start with the
+ * machine's id, which stored states omit. So its first segment is dropped, unless a stored state
+ * has that name.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Check `value` too, because the list `stored` has only the beginning of a very long state.
+    // Look for the first segment in `value` as well as in `stored`. That list has only the
+    // beginning of a very long state, and may lack the segment.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

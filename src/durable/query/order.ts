@@ -1,4 +1,7 @@
-/** The order of a list: by key, or by a sort of the kind. It finds and compares the positions. */
+/**
+ * The order of a list: by key, or by one of the kind's declared sorts. An order finds the next
+ * entities, and compares their positions.
+ */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits.ts';
@@ -73,8 +76,8 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
   const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
   const startAfter = (cursor: string): SortEntry => {
-    // Start from an entry with an empty key. No real key is empty, so it lies just below all
-    // entries with its value.
+    // The first page starts from an entry with an empty key. No real key is empty, so this entry
+    // lies just below all real entries with the same sort value.
     const bound = { value: descending ? high : low, key: '' };
     if (cursor === '') return bound;
     const value = prefix + cursor.slice(0, SORTABLE_LENGTH);

@@ -10,8 +10,8 @@ import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
 /**
- * Finds the matching keys, or their totals if `limit` is null. Each key is covered by only one
- * statement, so an entity that changes during the search appears at most once.
+ * Finds the matching keys, or their totals if `limit` is null. The statements scan disjoint ranges
+ * of keys, so an entity that changes during the search appears at most once.
  *
  * @throws StoreError
  */
@@ -52,8 +52,8 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // Try the key index only without a field filter. A field's index has the same order and fewer
-  // rows, so it is always faster.
+  // Try the index of all keys only if the filter names no field. A field's index has the same order
+  // and fewer rows, so it is always faster.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

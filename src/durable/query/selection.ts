@@ -20,15 +20,17 @@ import {
 } from './stored-states.ts';
 
 export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
-  /** The sort that every record must have, with the name of its stored field. */
+  /**
+   * For a sorted list: the sort's name, and the stored field that every record must have for it.
+   */
   readonly sorted?: { readonly name: string; readonly field: string } | undefined;
   /** Tests the state of an entity, after its migrations. Null accepts every state. */
   readonly isWanted: ((position: Position) => boolean) | null;
   /**
-   * What happens when the stored name of a state does not determine its current name, as after a
-   * migration by function. `refuse` throws `outdated`, which keeps the cost of an application's
-   * query predictable. `load` migrates each such record, so that a command also works during a
-   * deploy.
+   * What happens when a stored state name cannot be mapped to its current name, as when the
+   * migration is a function. `refuse` throws `outdated`, which keeps the cost of an application's
+   * query predictable. `load` loads and migrates each such record, so that an operator's command
+   * works during a deploy.
    */
   readonly ifUntraceable: 'refuse' | 'load';
 }
@@ -61,8 +63,8 @@ export class Selection {
   }
 
   /**
-   * The filter conditions that the store can evaluate. They let through every entity that `takes`
-   * may accept.
+   * The filter conditions that the store can evaluate. They may match too many entities, but never
+   * too few; `takes` makes the final decision.
    *
    * @throws EntityError, StoreError
    */
@@ -88,9 +90,7 @@ export class Selection {
     return { kind: name, skippedStates, skippedSorts, fields, status, before };
   }
 
-  /**
-   * Whether the columns are insufficient, so that the record must be loaded to decide the match.
-   */
+  /** Whether the row's columns cannot decide the match, so that the whole record must be loaded. */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
@@ -105,8 +105,8 @@ export class Selection {
   }
 
   /**
-   * Whether the entities of this group match the parts of the filter that the store cannot test:
-   * the state, and the status of records of storage format 1.
+   * Whether the entities of this group match the parts of the filter that the store cannot test.
+   * Those parts are the state and, for records of storage format 1, the status.
    *
    * @throws EntityError
    */
@@ -118,7 +118,10 @@ export class Selection {
     return verdict;
   }
 
-  /** The versions and formats of stored records, at least those that need different conditions. */
+  /**
+   * The combinations of machine version and storage format that stored records may have. Those that
+   * make no difference to the filter may be left out.
+   */
   async #writers(shapes: Signatures): Promise<readonly Writer[]> {
     const { fields, sorted, ifUntraceable } = this.#criteria;
     if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
@@ -130,8 +133,9 @@ export class Selection {
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // Find out which versions are really stored. While any record needs a migration by function,
-    // the store cannot skip a single state, so it is worth checking that none does.
+    // Some declared migration is a function. The store can then exclude no state, which makes the
+    // search slow. So check which versions are really stored: perhaps no record needs that
+    // migration.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;

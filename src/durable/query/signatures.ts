@@ -1,11 +1,12 @@
 /**
- * Tracks the schema signatures (version and index names) of a kind's records, so that a query need
- * not scan the records for them. The first write under each lease also stores a note of its
- * signature. The notes therefore cover all signatures, and may include obsolete ones.
+ * Tracks which schema signatures (a machine version with its index names) occur among a kind's
+ * records, so that a query need not scan the records to find out. Under each lease, the first write
+ * stores a note of its signature. The notes therefore cover all signatures, and may include
+ * obsolete ones.
  *
- * Records are scanned only if a query could miss records with a noted signature, and once for the
- * records that predate the notes. If a scan finds no record with a signature, it deletes the notes
- * of that signature whose leases had ended before the scan.
+ * The records are scanned once, to find signatures that predate the notes. They are scanned again
+ * whenever a query could miss records with a noted signature. If a scan finds no record with some
+ * signature, it deletes that signature's notes, except those of leases that could still write.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -18,7 +19,7 @@ import { pause } from '../support/timers.ts';
 
 export interface Signature {
   readonly version: number;
-  /** True for a record of stored format 1. */
+  /** True for a record of storage format 1. */
   readonly isOld: boolean;
   readonly names: readonly string[];
 }
@@ -26,7 +27,7 @@ export interface Signature {
 /** Returns why a query could miss a record with this signature, or null if it cannot. */
 export type Judge = (shape: Signature) => string | null;
 
-/** Marks that a scan has covered all records that predate the notes. */
+/** A special note, which records that a scan has found the signatures that predate all notes. */
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
 export class Signatures {
@@ -38,7 +39,10 @@ export class Signatures {
    * is still outdated, the next query can fail without a scan.
    */
   readonly #witnesses = new Map<string, string>();
-  /** The last pending scan. Scans run one at a time, so most find their work already done. */
+  /**
+   * The last pending scan. Scans run one at a time, so a waiting scan is often made unnecessary by
+   * the one before it.
+   */
   #scan: Promise<unknown> = Promise.resolve();
 
   constructor(kind: string, store: StoreSession, clock: Clock) {

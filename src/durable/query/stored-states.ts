@@ -87,8 +87,9 @@ export function positionOf(kind: StateSource, state: string, version: number): P
 }
 
 /**
- * Gives a stored state its current name. Counts by state do not know the version of their records,
- * so this uses the newest version whose declared renames lead to a state of the current machine.
+ * Maps a stored state to its name in the current machine. The counts by state do not say which
+ * version wrote a state. So this tries the versions from newest to oldest, and takes the first
+ * whose declared renames lead to a current state.
  */
 export function currentValueOf(kind: StateSource, state: string): StateValue {
   const source = kind.machine?.source;

@@ -9,8 +9,9 @@ const MAX_PER_EVENT = 1_000;
 const NONE: readonly string[] = [];
 
 /**
- * Ids of completed calls that this node will not retry. They are attached to the next event for the
- * same entity, which can then delete the replies that it has stored for their retries (receipts).
+ * Ids of completed calls that this node will not retry. An entity stores each reply (as a receipt)
+ * in case the call is retried. These ids travel with the next event for the same entity, which can
+ * then delete those receipts.
  */
 export class Acknowledgements {
   /** Call ids by entity. The entity with the oldest ids comes first. */

@@ -1,6 +1,7 @@
 /**
  * The ordered requests of this node for one entity. They are in flight to at most one node at a
- * time: when the entity moves, all of them return before any is sent to the next node.
+ * time. When the entity moves, the channel waits until all requests in flight have come back, and
+ * only then sends to the new owner.
  */
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
@@ -13,13 +14,13 @@ import type { EntityAnswer, EntityRequest } from './frames.ts';
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
 /**
- * An event that was in flight during this many crashes is suspected of causing them. A node sends
- * suspect events one at a time, and fails one that meets a further crash.
+ * An event that was in flight during this many node crashes is suspected of causing them. A node
+ * sends suspect events one at a time. If yet another node crashes on one, that event's call fails.
  */
 const DEATHS_OF_SUSPECT = 2;
 /**
- * The failure reasons that the owner can give before it has checked whether the event is already
- * stored. Such a failure does not prove that an earlier attempt was not delivered.
+ * The reasons for which the owner may fail a request before it has checked whether the event is
+ * already stored. After such a failure, an earlier attempt may nevertheless have been delivered.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -252,7 +253,8 @@ export class Channel {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
           // A process that replies has not crashed, so remove it from the request's `losses`. It
-          // had only handed the entity over, or reconnected.
+          // was counted there only because it had handed the entity over, or its link had been
+          // interrupted.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -306,12 +308,13 @@ export class Channel {
   }
 
   /**
-   * Records that the process to which the request was sent is lost. An event that meets too many
-   * crashes fails, so that an event that crashes its owner cannot crash every node in turn.
+   * Records the loss of the process to which the request was sent. An event that was in flight
+   * during too many crashes fails. Otherwise an event that crashes its owner would crash every node
+   * in turn.
    */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
-    // An event that is already stored needs no count here, because the store counts its attempts.
+    // Count no crash for an event that is already stored, because the store counts its attempts.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
@@ -365,7 +368,8 @@ export class Channel {
 /**
  * Counts the lost processes that probably crashed. If this node is cut off by a partition, it loses
  * all its peers although none has crashed. So a loss after the first counts only if the cluster had
- * recovered in between: the shard had a newer owner, or the same node had a new process.
+ * recovered since the earlier ones. Signs of recovery are a newer owner of the shard, or a new
+ * process on a node that was lost before.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -396,8 +400,8 @@ function withDeliveryStatus(
 }
 
 /**
- * Converts a cause that is a string to an `Error`. Owners send causes as strings, because most are
- * never used, and creating a stack trace is slow.
+ * Converts a cause that is a string to an `Error`. An entity's owner sends causes as strings,
+ * because most causes are never shown, and creating a stack trace is slow.
  */
 function errorIn(cause: unknown): unknown {
   return typeof cause === 'string' ? new Error(cause) : cause;

@@ -139,7 +139,8 @@ class Follower {
           { type: 'next', tag },
           { signal, timeoutMs: DURABLE.watchMs },
         );
-        // An unchanged tag means that the long poll ended without a change.
+        // The tag identifies the entity's latest write. If it is unchanged, the long poll has ended
+        // without a new state.
         if (answer.type !== 'state' || answer.tag === tag) continue;
         this.#take(answer);
         this.#admit(joiners);
@@ -166,8 +167,8 @@ class Follower {
       const joiners = [...this.#joiners];
       try {
         const answer = await this.#ask({ type: 'read' }, { signal });
-        // An equal tag is not enough. After a deploy, a node with a new machine version may show
-        // the same record as a different state.
+        // An equal tag (write id) is not enough. After a deploy, a node with a new machine version
+        // may show the same record as a different state.
         const isSame =
           answer.type === 'state' &&
           answer.tag === this.#last.tag &&
@@ -190,7 +191,8 @@ class Follower {
     const last = this.#last;
     this.#last = shown;
     const isNew = last === null || isOtherGeneration(shown, last) || !isSameState(shown, last);
-    // Skip a record that differs only in marking effects as done, which watchers do not see.
+    // Skip a write that changed neither the state nor the delays, such as one that only records
+    // that effects have finished.
     if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
     if (shown.state !== undefined || last?.state !== undefined) this.#emit([...this.#sinks], isNew);
   }

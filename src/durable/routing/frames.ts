@@ -23,9 +23,9 @@ export const FRAME = {
   permits: 6,
 } as const;
 /**
- * `ask`: the event gets a `replyTo`. `once`: an ask whose id is the user's idempotency key. `send`:
- * the reply only confirms that the event is stored. `create`: the event holds the `input` of a new
- * entity.
+ * How an event is delivered. `ask`: the event gets a `replyTo`. `once`: an ask whose id is the
+ * user's idempotency key. `send`: the reply only confirms that the event is stored. `create`: the
+ * event holds the `input` of a new entity.
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
@@ -54,8 +54,8 @@ export type EntityRequest =
        */
       readonly acknowledged: readonly string[];
       /**
-       * True if the event is a message that a node of storage format 1 keeps in its sender's
-       * record. That node retries until the message is delivered.
+       * True if the event comes from an entity on a node of storage format 1. Such a node keeps the
+       * event in the sending entity's record, and retries until the event is delivered.
        */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
@@ -66,7 +66,7 @@ export type EntityRequest =
       readonly expect?: Expectation | undefined;
     }
   | { readonly type: 'read' }
-  /** Waits for a state with a tag other than `tag`. */
+  /** Waits for the entity's next state: one whose tag (write id) differs from `tag`. */
   | { readonly type: 'next'; readonly tag: number | null }
   /** Waits for the entity to end. Sent as a `next` with a flag, which earlier releases ignore. */
   | { readonly type: 'result'; readonly tag: number | null }
@@ -89,7 +89,8 @@ export interface QueryRequest {
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * The id of the store that built the batch: its `origin` if it has one, else the sending store.
+   * The id of the store that built the batch. This is the batch's `origin` if it has one, and
+   * otherwise the id of the sending store.
    */
   readonly source: string;
   /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
@@ -135,7 +136,10 @@ export type EntityAnswer =
        * This flag is not sent on the wire.
        */
       readonly isResult?: boolean;
-      /** The stored state after the event. Only an ask with an expectation gets it. */
+      /**
+       * The stored state after the event. It is included only if the ask had a precondition
+       * (`expect`).
+       */
       readonly after?: ShownState | undefined;
     }
   | ShownState
@@ -156,7 +160,7 @@ export type EntityAnswer =
 
 /**
  * Whether the sender will send this request again after this reply. Only a node of storage format 1
- * does, for a stored message whose failure can be repaired.
+ * does so. It retries a message between entities (`isStored`) if the failure can be repaired.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;

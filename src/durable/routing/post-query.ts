@@ -26,8 +26,8 @@ export interface PostArguments {
 }
 
 /**
- * Inserts the post into the inbox. The store remembers its call id until an hour after the timeout,
- * so that a late duplicate is not inserted again.
+ * Inserts the post into the inbox. The store remembers the post's call id until an hour after the
+ * timeout, so that a late duplicate is not inserted again.
  */
 export async function storePost(
   { kind, store, clock, posted }: Served,

@@ -1,6 +1,6 @@
 /**
  * Calls about a whole kind, which need its store but no entity. Any node that serves the kind can
- * run them, so guests and nodes without the kind can make them, too.
+ * answer them. Guests and nodes that do not serve the kind send their calls to such a node.
  */
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -23,7 +23,8 @@ export interface ServedKind {
   readonly kind: EntityKind;
   readonly store: StoreSession;
   /**
-   * Where the store is, for posts in a transaction. Null if the application has wrapped the store.
+   * The location of the store's tables, which a post in the application's transaction needs. Null
+   * if the application has wrapped the store in an object without `addressOf`.
    */
   readonly address: StoreAddress | null;
   readonly form: RecordForm;

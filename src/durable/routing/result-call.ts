@@ -1,6 +1,6 @@
 /**
- * The caller's side of `result()`: long-polls the owner until the entity has ended. An owner of an
- * earlier release treats each poll as a request for the next state.
+ * The caller's side of `result()`: long-polls the entity's owner until the entity has ended. An
+ * owner that runs an earlier release treats each poll as a request for the next state.
  */
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs } from '../../actors/association/deadlines.ts';
@@ -15,15 +15,18 @@ import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 /** Backoff before a retry that would otherwise get the same reply at once. */
 const RETRY_MS = 250;
 /**
- * How long a missing entity is waited for when its owner runs an earlier release. The creation may
- * still be in the inbox, and such an owner does not report that.
+ * How long to wait for a missing entity if its owner runs an earlier release. The request to create
+ * the entity may still be in the inbox, and such an owner does not report that.
  */
 const INBOX_MS = 5_000;
-/** Earlier releases report an unreadable record only by an error message that contains this. */
+/**
+ * Earlier releases have no error code for an unreadable record. They report one with an error
+ * message that contains this string.
+ */
 const UNREADABLE = 'The stored entity cannot be restored';
 
 export interface RequestOptions extends AskOptions {
-  /** Gets what the owner reports while the request waits there. */
+  /** Receives the progress notices that the entity's owner sends while the request is pending. */
   noticed?(value: unknown): void;
 }
 
@@ -106,8 +109,8 @@ export class ResultCall {
       const isTransient =
         reason === 'timeout' ||
         (reason === 'not_found' && hadEvents) ||
-        // Retry only if an owner has answered before, since its node may be restarting. A kind that
-        // was never served may be misspelled.
+        // No node serves the kind. If an owner has answered before, its node may be restarting, so
+        // retry. Otherwise the kind's name may be misspelled.
         (reason === 'not_served' && this.#hasOwnerAnswered);
       if (!isTransient) throw error;
       if (clock.now() >= until) throw this.#error('timeout', error.cause);
@@ -125,7 +128,8 @@ export class ResultCall {
 
   async #resultInState({ tag, state, life }: ShownState): Promise<Result> {
     const { clock } = this.#route;
-    // An unchanged tag means that the long poll ended without a change.
+    // The tag identifies the entity's latest write. If it is unchanged, the long poll has ended
+    // without a new state.
     if (tag === this.#tag) return null;
     if (state === undefined) {
       this.#missingSince ??= clock.now();

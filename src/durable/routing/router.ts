@@ -43,9 +43,15 @@ import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './
 import type { QueryName, QueryResult } from './queries.ts';
 import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
 
-/** Idle channels to keep, since another request for the same entity often follows soon. */
+/**
+ * The number of idle channels to keep, since another request for the same entity often follows
+ * soon.
+ */
 const MAX_IDLE = 1_000;
-/** Warnings about ignored options. A program may pass any object as options by mistake. */
+/**
+ * Maximum number of warnings about ignored options. A program may pass any object as options by
+ * mistake, and each of its fields would cause a warning.
+ */
 const MAX_IGNORED = 20;
 const TX_ADVICE = 'the event runs even if the transaction is rolled back: use post() instead';
 /** Requests that change nothing. */
@@ -165,7 +171,10 @@ export class Router implements EntityRouter {
     });
   }
 
-  /** Warns once of each unknown option of a call that has always accepted such options. */
+  /**
+   * Warns once about each unknown option of a call. Such options are not refused, because earlier
+   * releases accepted them in this call.
+   */
   reportIgnored(call: string, options: unknown, known: readonly string[]): void {
     if (typeof options !== 'object' || options === null) return;
     for (const [name, value] of Object.entries(options)) {
@@ -267,7 +276,7 @@ export class Router implements EntityRouter {
 
   /**
    * Sends an admin command, in order with this node's events for the key. Resolves to the entity's
-   * answer, which owners of stored format 1 leave out. Rejects with EntityError.
+   * answer; an owner of storage format 1 sends none. Rejects with EntityError.
    */
   manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
@@ -313,7 +322,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Fails pending calls because the node has stopped. Watchers and later calls wait for a restart.
+   * Fails pending calls because the node has stopped. Calls that watch an entity's states keep
+   * waiting until the node restarts, and so do calls that are made later.
    */
   stop(): void {
     this.mesh = null;
@@ -420,11 +430,11 @@ export class Router implements EntityRouter {
 
   /**
    * The channel for a request. All writes to an entity share one channel, which keeps their order.
-   * Reads have separate channels: they come back to be resent when the store fails, and that would
-   * hold up the writes.
+   * Reads have separate channels, because a read is resent when the store fails, and on a shared
+   * channel that would hold up the writes.
    */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
-    // The key comes last, because only the key can contain a slash.
+    // In the channel's name, the key comes last, because only the key can contain a slash.
     const lane = READS.includes(type) ? type : 'events';
     // Each query gets its own channel, so that a slow one does not block the others.
     const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;

@@ -4,8 +4,8 @@ import { readMessage } from '../ownership/messages.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 
 /**
- * Maps each kind that a node serves to the id of its store. The id is null if the node has storage
- * format 1, which announces none.
+ * Maps each kind that a node serves to the id of the kind's store. The id is null for a node of
+ * storage format 1, which announces no store ids.
  */
 export type StoreIds = ReadonlyMap<string, string | null>;
 
@@ -130,9 +130,9 @@ export class Routes {
   }
 
   /**
-   * Applies a redirect from the node `asked`, which may name the real owner. The new route replaces
-   * a route to `asked` or to a lost node even if its epoch is lower, because epochs go back when a
-   * store loses commits.
+   * Applies a redirect from the node `asked`. `named` is the real owner, if `asked` knows it. If
+   * the current route leads to `asked` or to a lost node, even a lower epoch replaces it. That is
+   * because epochs go back when a store loses commits.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

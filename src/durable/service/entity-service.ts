@@ -17,8 +17,8 @@ import { atMost } from '../support/timers.ts';
 import { EntitySession } from './entity-session.ts';
 
 /**
- * How long a stopping node waits for pending `send` calls. Events that are still undelivered then
- * become dead letters.
+ * How long a stopping node waits for pending `send` calls. Events that are undelivered after this
+ * time become dead letters.
  */
 const SENDS_MS = 1_000;
 
@@ -121,7 +121,8 @@ export class EntityService {
     }
     if (this.#session) this.#storeOf({ kind, store });
     if (ifServed === 'replace' && (present?.kind !== kind || present.store !== store)) {
-      // Loaded entities would keep the old machine. The next start of the kind awaits this stop.
+      // Stop the kind, because entities in memory would keep running the old machine. The next
+      // start of the kind awaits this stop.
       this.#session?.stop(name).catch(() => {});
     }
     this.#served.set(name, { kind, store });
@@ -160,8 +161,8 @@ export class EntityService {
 
   /**
    * True while this node has no link to the other nodes of its store. It then takes no shards,
-   * since their events could not reach it. If it had the same node id as one of them, it would even
-   * end that node's lease.
+   * because events from those nodes could not reach it. It also takes no lease: if one of those
+   * nodes had the same node id, this node would end that node's lease.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -217,8 +218,8 @@ export class EntityService {
   }
 
   /**
-   * Returns a function that stops the kind. If the kind has been stopped in the meantime, the
-   * function only waits for that stop, so that it cannot stop a kind that was served again.
+   * Returns a function that stops the kind. If another call stops the kind first, the function only
+   * waits for that stop. So it never stops a kind that has been served again since.
    */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
@@ -226,9 +227,9 @@ export class EntityService {
   }
 
   /**
-   * Posts an event through the `Poster`. Errors reject the promise, unless `tx` is a SQLite
-   * database. They are then thrown, because a synchronous transaction could commit before it saw a
-   * rejection.
+   * Posts an event through the `Poster`. An error normally rejects the promise. If `tx` is a SQLite
+   * database, the error is thrown instead, because a synchronous transaction could commit before it
+   * saw a rejection.
    */
   post(
     type: EventMessage['type'],
@@ -275,8 +276,9 @@ export class EntityService {
   }
 
   /**
-   * Hands the entities over before the node stops. No caller awaits a `send`, so this waits for
-   * pending sends: before the hand-over, and again for those of the entities' last actions.
+   * Hands the entities over before the node stops. No caller awaits a `send`, so this method waits
+   * for pending sends. It does so before the hand-over, and again afterwards for the sends that the
+   * entities' last actions have made.
    */
   async #leave(): Promise<void> {
     this.#session?.stopAttempts();

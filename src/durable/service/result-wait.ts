@@ -21,8 +21,8 @@ export interface ResultWait {
   readonly key: string;
   readonly limitMs: number;
   /**
-   * Called if the entity exists and has not ended. `life` identifies its generation, so that the
-   * caller can detect a replacement.
+   * Called if the entity exists and has not ended. `life` is its generation id, by which the caller
+   * detects that the entity was deleted and created again.
    */
   found(life: string | null): void;
 }
@@ -45,8 +45,8 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.life);
   }
   if (outcome !== null) watch.cancel();
-  // Prefer what the watch saw: the entity may have finished and been deleted during the reads
-  // above.
+  // Prefer the state that `watch` has seen: the entity may have finished and been deleted during
+  // the reads above.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }

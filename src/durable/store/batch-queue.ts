@@ -13,7 +13,7 @@ export interface BatchQueueOptions<Item, Answer> {
   readonly maxBatch: number;
   /**
    * Once this many items are queued, they are sent without waiting for the end of the tick. The
-   * store then works while this process computes the next items.
+   * store can then run the statement while this process computes the next items.
    */
   readonly earlyBatch?: number;
   /**
@@ -126,12 +126,13 @@ class Lane<Item, Answer> {
 }
 
 /**
- * Group commit: items that arrive while a statement runs are sent together in the next one. A read
- * therefore sees every write that was acknowledged before the read was requested.
+ * Group commit: items that arrive while a statement runs are sent together in the next one. An item
+ * never joins a statement that was already sent, so a read sees every write that was acknowledged
+ * before the read was requested.
  *
  * Items are isolated from each other: an item that the store refuses fails alone. Large items wait
- * in their own lane and are sent one at a time, so they use up neither the queue capacity of small
- * items nor all connections.
+ * in their own queue (lane) and are sent one at a time, so they use up neither the queue capacity
+ * of small items nor all connections.
  */
 export class BatchQueue<Item, Answer> {
   readonly #options: BatchQueueOptions<Item, Answer>;
@@ -235,8 +236,9 @@ export class BatchQueue<Item, Answer> {
   }
 
   /**
-   * Rejects the items that have waited too long behind a failed statement. While a table is locked
-   * or the server is unavailable, the next statement would take just as long.
+   * Rejects the items that have waited too long behind a failed statement. The likely cause is a
+   * locked table or an unavailable server, so the next statement would make them wait as long
+   * again.
    */
   #dropLate(lane: Lane<Item, Answer>): void {
     const oldest = this.#options.clock.now() - DURABLE.statementTimeoutMs;

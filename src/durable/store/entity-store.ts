@@ -45,8 +45,9 @@ export function randomId(random: Random): number {
 export interface Served {
   readonly kind: string;
   /**
-   * The version, encoded as a rank (see `ownership/ranks.ts`). It can be any finite number, and the
-   * store must return it without rounding.
+   * The machine version, scaled so that it also shows the node's storage format (see
+   * `ownership/ranks.ts`). It can be any finite number, and the store must return it without
+   * rounding.
    */
   readonly version: number;
   /**
@@ -68,7 +69,10 @@ export interface LeaseRow {
 export interface Renewal {
   /** False if the lease has been ended. Its node must then drop all state and take a new lease. */
   readonly isMine: boolean;
-  /** All active leases of the cluster. The renewed lease may still show its previous count. */
+  /**
+   * All active leases of the cluster. The lease that was just renewed may show its previous renewal
+   * count.
+   */
   readonly lives: readonly LeaseRow[];
 }
 
@@ -106,7 +110,7 @@ export interface ReadRequest extends EntityName {
    * Null to load the record in any case.
    */
   readonly was: Tag | null;
-  /** Idempotency keys whose stored receipts are read together with the record. */
+  /** Idempotency keys whose receipts (stored replies) are read together with the record. */
   readonly once?: readonly string[];
   /** How many of the entity's inbox rows to read, from the same snapshot as the record. */
   readonly inbox?: number;
@@ -128,9 +132,9 @@ export interface ReadResult {
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
   /**
-   * The entity's first inbox rows in id order, whether or not they are parked, and whatever their
-   * `shard` column says. The list stops before the row that would exceed `DURABLE.maxInboxBytes`,
-   * but the first row is always returned.
+   * The entity's first inbox rows in id order. This includes rows that the poll skips (parked
+   * rows), and rows with any value in the `shard` column. The list stops before the row that would
+   * exceed `DURABLE.maxInboxBytes`, but the first row is always returned.
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -140,7 +144,10 @@ export interface ReadResult {
 /** A message to an entity, which the sender's write inserts into the inbox. */
 export interface SentRow extends ShardName {
   readonly key: string;
-  /** The idempotency key, or null. The receiver skips the row if it has a receipt for this key. */
+  /**
+   * The idempotency key, or null. The receiver skips the row if it has already stored a reply
+   * (receipt) for this key.
+   */
   readonly once: string | null;
   readonly body: Uint8Array;
 }
@@ -185,7 +192,7 @@ export interface StoredReceipt {
   readonly id: string;
   /** The payload hash, which is used to refuse a different event with the same idempotency key. */
   readonly print: string;
-  /** The encoded reply. It is empty after the entity has been erased. */
+  /** The encoded reply. It is empty once the entity has been deleted and its data erased. */
   readonly answer: Uint8Array;
   /** When the receipt expires, as wall-clock time in ms. `clean` removes it an hour later. */
   readonly until: number;
@@ -214,7 +221,10 @@ export interface RecordColumns extends EntityColumns {
    * The generation: a 48-bit integer that distinguishes the entity from earlier ones with its key.
    */
   readonly born: number | null;
-  /** A counter that increases within one generation (`born`). */
+  /**
+   * A counter that increases while the entity exists. It starts anew if the key is deleted and
+   * created again.
+   */
   readonly revision: number | null;
   /**
    * For crash-loop detection: how many processes have started the entity's unfinished work without
@@ -251,8 +261,9 @@ export interface HistoryQuery {
 }
 
 /**
- * The generation of an erase job for `erasesHistory`. No entity has it, so the job removes the
- * history of all deleted generations, and spares their receipts.
+ * The generation (`born`) that is stored in a cleanup job for `erasesHistory`. No entity has this
+ * generation. So the job removes the history of all deleted entities with the key, but matches none
+ * of their receipts (stored replies).
  */
 export const NO_GENERATION = -1;
 
@@ -273,8 +284,8 @@ export interface WriteRequest extends EntityName {
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
-   * Receipts (stored replies) to write; each replaces any receipt with the same id. They are
-   * labelled with the entity's generation: `erases` if that is set, otherwise `columns.born`.
+   * Receipts (stored replies) to write; each replaces any receipt with the same id. They are stored
+   * with the entity's generation, which is `erases` if that is set, and otherwise `columns.born`.
    */
   readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
@@ -285,9 +296,9 @@ export interface WriteRequest extends EntityName {
    */
   readonly history?: readonly HistoryRow[];
   /**
-   * The inbox rows from which this write was computed. If one is missing, nothing is written. The
-   * store has then lost the commit that inserted it, so its sender may send it again, or may never
-   * send it.
+   * The inbox rows from which this write was computed. If one of them is missing, nothing is
+   * written. A missing row means that the store has lost the commit that inserted it. The message
+   * must then have no effect, because its sender may send it again, or may never send it.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of processed inbox rows, which the write deletes. */
@@ -298,20 +309,21 @@ export interface WriteRequest extends EntityName {
    */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The idempotency keys of processed events, including their `=` prefix. The write removes the
-   * entity's dead letters with one of these keys. Otherwise such a letter could be resent after its
-   * receipt has expired, and the event would run twice. Dead letters that this write adds through
-   * `refused` are kept.
+   * The idempotency keys of processed events, with the prefix `=` that marks a user's key. The
+   * write removes the entity's dead letters that have one of these keys. Otherwise such a letter
+   * could be resent after the key has expired, and the event would run twice. Dead letters that
+   * this write adds through `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
-   * The generation (`born`) of an entity to erase. The dead letters and history of its key are
-   * removed, and its receipts are emptied but keep their ids. This includes earlier generations.
+   * The generation (`born`) of an entity whose data is to be erased. The dead letters and history
+   * of its key are removed. Its receipts lose their stored replies, but keep their ids. The same
+   * applies to earlier entities with this key.
    *
-   * The write itself removes all dead letters, because they could not be told apart from later ones
-   * afterwards. It handles at most `DURABLE.maxCleaned` history rows and receipts. `clean` does the
-   * rest, and spares receipts of other generations and the history of a new entity with the same
-   * key. The receipts in `once` of this request are stored unchanged.
+   * The write itself removes all dead letters, because afterwards they could not be told apart from
+   * new ones. It erases at most `DURABLE.maxCleaned` history rows and receipts, and `clean` erases
+   * the rest. `clean` spares the receipts of other generations, and the history of a new entity
+   * with the same key. The receipts in this request's `once` are stored unchanged.
    */
   readonly erases?: number;
   /**
@@ -321,8 +333,8 @@ export interface WriteRequest extends EntityName {
   /** How `columns.fields` differs from that of the replaced record. */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write also notes the record's version and index names (a `SignatureNote`) under
-   * this lease. It removes the notes of the same signature whose leases can no longer write.
+   * If true, the write also stores a `SignatureNote`: that this lease writes records with this
+   * version and these index names. It removes equal notes of leases that can no longer write.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -352,7 +364,10 @@ export interface WaitingQuery extends WaitingKind {
   readonly shards: readonly number[];
   /** The cursor: `next` of the previous page, or null for the first page. */
   readonly after: InboxPosition | null;
-  /** Maximum number of index seeks. Each key takes one, and so does each shard of another node. */
+  /**
+   * Maximum number of index seeks. Each key costs one seek, and so does skipping a shard that is
+   * not in `shards`.
+   */
   readonly limit: number;
 }
 
@@ -371,10 +386,10 @@ export interface RelayBatch {
   /** The sequence number, which is greater than that of every earlier batch for the kind. */
   readonly number: number;
   /**
-   * Identifies the database or file that created the batch. A copy of a store has the same store id
-   * but numbers its batches independently, so the receiver compares numbers only within one origin.
-   * The origin is stored with the batch, so a batch that is moved along with its store is still
-   * delivered only once.
+   * Identifies the database or file that created the batch. A copy of a store has the same store
+   * id, but numbers its batches independently. So the receiver compares batch numbers only within
+   * one origin. The origin is stored with the batch. If the store is moved, its pending batch
+   * therefore keeps the old origin, and is delivered only once.
    */
   readonly origin?: string;
   /** The messages. Those for the same key are in the order in which they were sent. */
@@ -426,8 +441,8 @@ export interface SimulationHooks {
   readonly random: Random;
   /**
    * Reports when the entity's next delay expires, or null if it has none. The simulation must not
-   * skip past that time. It cannot use the stored `due`, which hides the delay while the entity is
-   * running code.
+   * skip past that time. It cannot read the time from the column `due`, which holds a special value
+   * while the entity is running code.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -442,23 +457,23 @@ export interface EntityStore extends ClusterStore {
    */
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<StoreSession>;
   /**
-   * The location of the tables, as found by the last `open`; null before the first. Optional, like
-   * `records`: a store that wraps only `open` has neither.
+   * The location of the tables, as found by the last `open`; null before the first `open`. The
+   * method is absent if the application has wrapped the store and forwards only `open`.
    */
   addressOf?(cluster: string): StoreAddress | null;
   /**
    * Reads all records of a kind in pages, ordered by the UTF-8 bytes of their keys. It never
    * creates, upgrades or writes anything, and accepts tables of every format. An entity that exists
    * during the whole scan is returned exactly once. A page ends at `DURABLE.scanRecords` records,
-   * or once it has `DURABLE.scanBytes` bytes. The method is absent if the application's store wraps
-   * only `open`.
+   * or once it has `DURABLE.scanBytes` bytes. The method is absent if the application has wrapped
+   * the store and forwards only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
   records?(cluster: string, kind: string, clock: Clock): AsyncIterable<readonly ScannedRecord[]>;
   /**
-   * The names of the clusters that have records of a kind. Like `records`, this method only
-   * reads, and is missing in a store that wraps only `open`.
+   * The names of the clusters that have records of a kind. The method only reads. It is absent if
+   * the application has wrapped the store and forwards only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
    */
@@ -499,7 +514,7 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
    * Sets `isMarked` on the lease's shards, so that nodes of storage format 1 can no longer own
-   * them. Shards that such a node has handed over are not marked yet.
+   * them. This is needed for shards that a format 1 node has handed over, since it sets no mark.
    */
   mark(leaseId: LeaseId): Promise<void>;
   /**
@@ -517,8 +532,8 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   write(request: WriteRequest): Promise<boolean>;
   /**
    * The entities of these shards that are due before the given wall-clock time, ordered by due
-   * time. Ties have a fixed order of the store's choice. `after` is the last entity of the previous
-   * page, and only the last page has fewer than `limit`.
+   * time. The store chooses the order of ties, but keeps it fixed. `after` is the last entity of
+   * the previous page. Only the last page has fewer than `limit` entities.
    */
   due(
     shards: readonly ShardName[],
@@ -540,14 +555,15 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   park(kind: string, places: readonly InboxPosition[]): Promise<number>;
   /**
    * Called on the sending store. Returns the batch that is being relayed to the kind, or null if
-   * there are no messages. If the current batch is empty or has the number `arrived`, the next
-   * inbox rows are first moved into a new batch: at most `DURABLE.maxBatch` rows and, unless it is
-   * a single row, `DURABLE.maxInboxBytes`. The new number is at least `now`, so that numbers keep
-   * growing after a restore. Any node may safely retry this call.
+   * there are no messages. Any node may safely retry this call.
    *
-   * Batches take their rows in key order, because no index orders a kind's rows by age. To keep
-   * keys from starving, batches go in rounds: a round takes only the rows that existed at its
-   * start.
+   * If the current batch is empty, or has the number `arrived`, the next inbox rows are first moved
+   * into a new batch. A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it
+   * also has at most `DURABLE.maxInboxBytes`. Its number is at least `now`, so that numbers keep
+   * growing after a restore.
+   *
+   * Batches take their rows in key order, because no index orders a kind's rows by age. So that no
+   * key starves, batches go in rounds: a round takes only the rows that existed at its start.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**
@@ -564,8 +580,8 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /** Inserts the row into the inbox, unless an earlier call with the same `callId` already has. */
   post(row: PostedRow): Promise<void>;
   /**
-   * Returns a page of the kind's dead letters, newest first. Unless it is a single row, a page is
-   * also limited to `DURABLE.maxInboxBytes`, so only an empty page marks the end.
+   * Returns a page of the kind's dead letters, newest first. A page of several rows is cut at
+   * `DURABLE.maxInboxBytes`, so only an empty page marks the end.
    */
   deadLetters(
     kind: string,
@@ -587,10 +603,13 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /** Counts the entities of a kind for operators. It scans a whole index, so cache the result. */
   count(kind: string): Promise<KindTotals>;
   /**
-   * Removes tombstones and expired receipts that are more than an hour older than `now`, dead
-   * letters older than `DURABLE.keepDeadMs`, expired history, and what `erases` has left: at most
-   * `DURABLE.maxCleaned` rows of each. Returns the number of changed rows. Some node should call
-   * this every minute, and again while it returns `DURABLE.maxCleaned` or more.
+   * Removes old rows, at most `DURABLE.maxCleaned` of each type, and returns the number of changed
+   * rows. It removes the tombstones of deleted entities after an hour, receipts an hour after they
+   * expire, and dead letters after `DURABLE.keepDeadMs`. It also removes expired history, and
+   * finishes the work of writes with `erases`.
+   *
+   * Some node should call this every minute, and again while it returns `DURABLE.maxCleaned` or
+   * more.
    */
   clean(now: number): Promise<number>;
 }

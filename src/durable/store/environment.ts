@@ -1,8 +1,8 @@
 /**
  * Stores the name of the environment that a cluster's data belongs to. This keeps staging nodes,
  * for example, from running on a copy of production. The name is one row of `chartmesh_history`,
- * under a name that no kind can have. So it needs no new table, every backup has it, and earlier
- * releases ignore it.
+ * whose `kind` is one that no real kind can have. So the name needs no new table, every backup has
+ * it, and earlier releases ignore it.
  */
 import { StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
@@ -46,8 +46,8 @@ export async function checkEnvironment(
   if (environment === undefined) return;
   if (adopts) return void (await stored.replace(environment));
   let found = await stored.read();
-  // A guest or a tool (`mustExist`) stores no name. If it had the wrong store, its name would lock
-  // that store's own nodes out.
+  // A guest or a command-line tool (`mustExist`) never stores its environment's name. If it were
+  // pointed at the wrong store, that name would lock out the store's own nodes.
   if (found === null && environment !== null && !mustExist) {
     await stored.add(environment);
     found = await stored.read();

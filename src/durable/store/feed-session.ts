@@ -36,9 +36,9 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Removes the feed from the column `feeds` of one page of entities, whose keys follow `after`.
-   * Those rows get the new compare-and-swap `tag`, so that no node can write the old value back.
-   * Returns the next `after`, or null on the last page.
+   * Removes the feed from the column `feeds` in one page of entities, whose keys follow `after`.
+   * The changed rows get `tag` as their compare-and-swap tag, so that no node can write the old
+   * value back. Returns the next `after`, or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
   /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
@@ -58,9 +58,10 @@ export interface FeedTransaction {
   /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
-   * True once a handler's statement has timed out on a lock. Only a transition that follows others
-   * in its transaction counts, since it gets a short lock timeout to avoid deadlocks. The caller
-   * must put it back, and run it alone. Only PostgreSQL has this.
+   * True once a handler's statement has timed out on a lock, unless it belongs to the transaction's
+   * first transition. Later transitions get a short lock timeout, to avoid deadlocks. The caller
+   * must roll the transition back with `putBack`, and run it in a transaction of its own. Only
+   * PostgreSQL sets this field.
    */
   readonly hasConflict?: boolean;
   /**
@@ -74,8 +75,8 @@ export interface FeedTransaction {
    */
   take(step: WaitingStep): Promise<Uint8Array | null>;
   /**
-   * Rolls back the latest `take` and all queries since. It stores the retry note in the
-   * transition's row, and parks the row so that only the scan for retries reads it.
+   * Rolls back the latest `take` and all queries since. It stores `note` (the retry state) in the
+   * transition's row, and marks the row as parked, so that only the scan for retries reads it.
    */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;

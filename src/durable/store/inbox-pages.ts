@@ -13,7 +13,7 @@ export function firstMessages<Row extends { readonly bytes: number }>(
 
 /**
  * Builds one page of `StoreSession.waiting`. `seekAfter` returns the next entry of the index. No
- * message has an empty key, so a position with that key lies before all messages of its shard.
+ * message has an empty key, so a position with an empty key lies before all messages of its shard.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,

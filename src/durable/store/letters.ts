@@ -5,10 +5,16 @@ export interface PostedRow {
   readonly kind: string;
   readonly key: string;
   readonly shard: number;
-  /** The idempotency key, or null. The receiver skips the row if it has a receipt for this key. */
+  /**
+   * The idempotency key, or null. The receiver skips the row if it has already stored a reply
+   * (receipt) for this key.
+   */
   readonly once: string | null;
   readonly body: Uint8Array;
-  /** Identifies the call across retries. It is stored as a receipt, so only one row is inserted. */
+  /**
+   * Identifies the call across retries. The store remembers this id, so that a retry inserts no
+   * second row.
+   */
   readonly callId: string;
   /** Wall-clock time in ms after which the call is no longer retried. */
   readonly until: number;
@@ -35,8 +41,8 @@ export interface TakeDeadRequest {
   readonly key?: string | undefined;
   readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
-   * `lastId` from the previous call, or null for the first. A resent message that is refused again
-   * gets a greater id, so it is not taken twice.
+   * The highest id to take: `lastId` from the previous call's result, or null for the first call. A
+   * resent message that is refused again gets a higher id, so it is not taken twice.
    */
   readonly lastId: number | null;
   /** If true, the dead letters are put back into the inbox, in id order. */
@@ -50,8 +56,9 @@ export interface TakeDeadResult {
 }
 
 /**
- * The dead-letter table has no column for the user's idempotency key, which must still apply when
- * the message is resent. So the key is stored under this property of the column `event`.
+ * The dead-letter table has no column for the user's idempotency key, which is needed again when
+ * the message is resent. So the key is stored under this property of the JSON in the column
+ * `event`.
  */
 export const ONCE_FIELD = 'chartmesh_once';
 

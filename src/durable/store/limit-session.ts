@@ -11,7 +11,7 @@ export interface LimitRow {
 
 export interface LimitSwap {
   readonly name: string;
-  /** The tag that the row must have, if there is a row. */
+  /** The compare-and-swap tag that the row must have, if there is a row. */
   readonly was: number | null;
   readonly tag: number;
   readonly body: Uint8Array;
@@ -28,8 +28,8 @@ export interface LimitSession {
 }
 
 /**
- * Operations that reject with advice. They stand in for those of `limit()` in a custom store that
- * was written for an earlier release.
+ * Replaces the operations behind `limit()` in a custom store that was written for an earlier
+ * release and lacks them. Each replacement rejects with an error that says what to add.
  */
 export function missingLimitSession(store: string): LimitSession {
   const problem = 'its sessions lack the operations of limit()';

@@ -42,8 +42,8 @@ interface Declaration<Args> {
 const kindFirst = ([kind]: readonly [string, ...unknown[]]) => checkKind(kind);
 const kindInQuery = ([{ kind }]: readonly [{ readonly kind: string }]) => checkKind(kind);
 /**
- * Validates the kind and key of a filter. Unlike `checkKind`, it accepts names of any length: one
- * that is too long simply matches nothing.
+ * Validates the kind and key of a filter. Unlike `checkKind`, it accepts names of any length: a
+ * name that is too long simply matches nothing.
  */
 const checkFilter = (kind: string, key = '') => checkQuery({ kind, limit: 0, text: key });
 
@@ -128,7 +128,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   shapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
   noteShapes: { access: 'write', monitoring: 'metrics', check: kindFirst },
 
-  // Limits. `limit()` has checked the name.
+  // The operations behind `limit()`, which has already checked the limit's name.
   readLimit: { access: 'read', monitoring: 'health' },
   swapLimit: { access: 'write', monitoring: 'health' },
 

@@ -78,8 +78,9 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
 }
 
 /**
- * SQL for the entries of a `ValueSearch`. It returns the entries that do not match, too, so that
- * one statement bounds the scan and shows where it has ended.
+ * SQL for the entries of a `ValueSearch`. It returns every entry that it reads, with null `bytes`
+ * if the entity does not match. So the `limit` bounds the scan, and the last row shows where it
+ * ended.
  */
 export function sorted(search: ValueSearch, to: Dialect): string {
   const { kind, field, descending, after, end, steps } = search;

@@ -4,9 +4,9 @@
  */
 
 /**
- * The indexed values of an entity by index name: JSON, or null if the index function returned no
- * value. Sorts have entries, too (`sorted-fields.ts`). The entry `NAMES` lists all names in order,
- * joined by commas.
+ * The indexed values of an entity, by index name. Each is JSON, or null if the index function
+ * returned no value. The kind's sorts are stored as entries of the same object
+ * (`sorted-fields.ts`). The entry `NAMES` lists all names in order, joined by commas.
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
@@ -34,8 +34,8 @@ export interface FieldChanges {
 }
 
 /**
- * The state of an entity as its columns show it. A state filter matches either all entities of one
- * group or none.
+ * A combination of stored state, machine version and storage format. A state filter matches either
+ * all entities of one group or none.
  */
 export interface StateGroup {
   readonly state: string;
@@ -49,8 +49,9 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 }
 
 /**
- * The filters of a search. They list the states to exclude, not those to include. So an entity is
- * still found if it enters a state that no entity was in when the node listed the states.
+ * The filters of a search. They list the states to exclude, not those to include. The node builds
+ * that list from the states in use beforehand. An entity that then enters a state not in use before
+ * is therefore not missed.
  */
 export interface Conditions {
   readonly kind: string;
@@ -153,8 +154,9 @@ export interface Found {
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (StateGroup & { readonly count: number })[];
   /**
-   * The key at which the scan used up its `steps`; null if the index ended first. It equals `after`
-   * if an index that must be read in one call has `steps` entries or more.
+   * The key at which the scan stopped because it had read `steps` entries; null if the index ended
+   * first. An index that cannot be read in pages is not scanned at all if it has `steps` entries or
+   * more, and `reached` then equals `after`.
    */
   readonly reached: string | null;
 }
@@ -195,7 +197,10 @@ export interface SignatureNotes {
 export interface SignatureScan {
   /** Each schema signature among the scanned records, with the first key that has it. */
   readonly shapes: readonly { readonly shape: string; readonly key: string }[];
-  /** The key at which the scan used up its `steps`; null if it reached the last record. */
+  /**
+   * The key at which the scan stopped because it had read `steps` records; null if it reached the
+   * last record.
+   */
   readonly reached: string | null;
 }
 

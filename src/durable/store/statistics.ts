@@ -34,7 +34,7 @@ export interface KindTrouble {
   readonly deadLetters: number;
   /**
    * The number of keys with a late delay or message. Halted and unreadable entities are excluded,
-   * as are the delays of finished ones. It also counts messages for this kind that plain SQL
+   * as are the delays of finished entities. The count includes this kind's messages that plain SQL
    * addressed to a cluster without shards in this store, because no other count would show them.
    */
   readonly late: number;
@@ -57,8 +57,8 @@ export interface StuckQuery {
 
 export interface StuckCount {
   /**
-   * The number of matching entities. It excludes halted, unreadable, finished and queued ones, and
-   * those whose step has advanced since `before`.
+   * The number of matching entities. It excludes those that are halted, unreadable, finished or
+   * waiting for a permit, and those whose running work has made progress since `before`.
    */
   readonly count: number;
   /** True if the query stopped at `maxRows`, so `count` may be too low. */

@@ -32,7 +32,10 @@ const MAX_INT32 = 2_147_483_647;
  */
 const maxIdBytes = maxKeyBytes + 1;
 
-/** The state of a tombstone: a deleted entity without a body. PostgreSQL has an index on these. */
+/**
+ * The `state` of a tombstone: the row of a deleted entity, which has no body. PostgreSQL has an
+ * index on these rows.
+ */
 const FORGOTTEN = 'forgotten';
 
 /** Explains why the value is not a valid entity key or idempotency key; null if it is valid. */
@@ -161,8 +164,9 @@ export function checkPosted(row: PostedRow, store: string): void {
 }
 
 /**
- * Validates and normalizes a write: times become whole ms, each id keeps one receipt, and error
- * messages are sanitized so that every store accepts them. `store` names the store in errors.
+ * Validates and normalizes a write. Times become whole ms, receipts with duplicate ids are dropped,
+ * and error messages are sanitized so that every store accepts them. `store` names the store in
+ * errors.
  *
  * @throws UnstorableTextError, StoreError
  */

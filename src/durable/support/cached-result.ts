@@ -6,9 +6,9 @@ import type { Clock } from '../../ports.ts';
  */
 const SHARE = 1 / 20;
 /**
- * The default limit on how long a result is cached. Work can also be slow by accident, as when it
- * waits for a lock or the process is paused, and its result must not then be served for minutes.
- * Counting a million entities is fast enough to stay below this limit.
+ * The default limit on how long a result is cached. Without it, work that was slow by accident (a
+ * lock wait or a paused process) would have its result served for minutes. The cache time for
+ * counting a million entities stays below this limit.
  */
 const MAX_CACHE_MS = 30_000;
 

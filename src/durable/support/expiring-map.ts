@@ -1,14 +1,14 @@
 /**
- * The inner `Map` is replaced by a fresh copy once the number of removals from it exceeds its size
- * by this much.
+ * The inner `Map` is replaced by a fresh copy once the number of removals exceeds the number of
+ * entries by this much.
  */
 const RENEW_AFTER = 64;
 
 /**
  * An insertion-ordered map for short-lived entries. V8 rebuilds a `Map`'s hash table as entries
- * come and go, and the discarded tables of an old-generation `Map` keep their entries alive until a
- * full garbage collection. So this class stores a single entry without a `Map`, and replaces its
- * `Map` before it gets old.
+ * come and go. Once a `Map` is in the old generation, its discarded tables keep their entries alive
+ * until a full garbage collection. So this class stores a single entry without a `Map`, and
+ * regularly replaces its `Map` with a copy.
  */
 export class ExpiringMap<Key extends string | number | object, Value> {
   #firstKey: Key | undefined;

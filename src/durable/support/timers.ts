@@ -35,8 +35,8 @@ export class Alarm {
     this.stop();
     if (!Number.isFinite(delayMs)) return;
     this.#atMs = this.#clock.now() + delayMs;
-    // Round the delay up. A timer that fired just before the deadline would be set again in an
-    // endless loop.
+    // Round the delay up. If the timer fired just before the deadline, its callback would find
+    // nothing due and set the alarm again, in a busy loop.
     this.#timer = this.#clock.setTimeout(() => {
       this.#timer = null;
       this.#atMs = Number.POSITIVE_INFINITY;

@@ -42,8 +42,8 @@ export interface DryRunResult extends Verdict {
 }
 
 /**
- * Grants no permits to run steps. A step that a migration starts therefore stays queued until a
- * node runs it, and uses none of its attempts here.
+ * Grants no permits, which a `step()` needs in order to run. A step that a migration starts
+ * therefore stays queued until a node runs it, and uses none of its attempts here.
  */
 const NO_PERMITS: PermitSource = {
   of: (_step, _name, clock) => new LocalPermits({ concurrency: 0 }, clock, false),
@@ -132,9 +132,9 @@ export class DryRun {
       );
       return fitted;
     };
-    // Always log transitions. A child that a migration starts may send to its parent, and the
-    // entity's row may name a feed that must get that transition. The history redacts every field,
-    // because only running nodes know their `secretNames`.
+    // Always log transitions, as if the kind had a feed. A child that a migration starts may send
+    // to its parent, and the entity's row may name a feed that must get the resulting transition.
+    // Redact every field in the history, because only running nodes know which fields are secret.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -146,7 +146,8 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Clear the error of a reference that an earlier record used before it failed.
+    // Clear any error left by an earlier record, whose migration used an actor reference and
+    // failed.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, fit });
     try {

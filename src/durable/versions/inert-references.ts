@@ -11,7 +11,8 @@ export const NO_NODE_ID = NodeId.create('migration', 'localhost', 1);
 
 export class InertReferences implements RefHost {
   /**
-   * The last error that a used reference has thrown. It is kept because the machine may catch it.
+   * The error that the last use of a placeholder reference has thrown. It is kept here, because the
+   * machine may catch it.
    */
   #refusal: Error | null = null;
 
@@ -40,7 +41,10 @@ export class InertReferences implements RefHost {
     return this.#refuse();
   }
 
-  /** Returns and clears the error of a reference that was used since the last call, or null. */
+  /**
+   * Returns and clears the error from the last use of a placeholder reference. Null if none was
+   * used since the previous call.
+   */
   takeRefusal(): Error | null {
     const refusal = this.#refusal;
     this.#refusal = null;

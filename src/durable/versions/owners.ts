@@ -6,7 +6,10 @@ import { isOld, versionOf } from '../ownership/ranks.ts';
 import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-store.ts';
 import { pause } from '../support/timers.ts';
 
-/** An id that no lease has. Renewing it changes nothing, and just returns the other leases. */
+/**
+ * An id that no lease has. A renewal with this id changes nothing, and just returns the active
+ * leases.
+ */
 const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
 const LOOK_MS = 250;
@@ -17,8 +20,8 @@ export class Owners {
   readonly #clock: Clock;
   #shards = new Map<number, ShardRow>();
   /**
-   * Leases that have expired, each with its last renewal count. They may still be listed as active,
-   * because only a running node ends a lease.
+   * The leases that have stopped being renewed, each with its last renewal count. The store may
+   * still list them as active, because only a running node ends an expired lease.
    */
   readonly #silent = new Map<LeaseId, number>();
 
@@ -63,11 +66,12 @@ export class Owners {
 
   #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
-    // The stored `version` is a rank (see `ranks.ts`). A node with rank 0 takes no shards of the
-    // kind.
+    // The stored `version` is a rank: the machine version, scaled so that it also shows the node's
+    // storage format (see `ranks.ts`). A node with rank 0 takes no shards of the kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A node of storage format 1 that still owns shards of this kind is an obstacle, too. The first
-    // write under its lease would mark all its shards as format 2, including those of other kinds.
+    // A node of storage format 1 also blocks the migration if it no longer serves this kind but
+    // still owns shards of it. The migration writes under the owner's lease, and the first write
+    // would mark all shards of that lease as format 2, including those of other kinds.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -19,21 +19,30 @@ interface Counted<TReason> {
   readonly remedy: string;
 }
 
-/** Entities that will halt or, with `not_started`, continue without the new work. */
+/**
+ * A group of entities that will halt. With the reason `not_started`, they do not halt, but continue
+ * without the work that the new machine version would start.
+ */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 
 /** Entities that will continue, but perhaps not as intended. */
 export type Warning = Counted<WarningReason>;
 
 export interface Report {
-  /** False if there are `otherClusters`, or any finding other than `not_started`. */
+  /**
+   * True unless the report has `otherClusters`, or a finding with a reason other than
+   * `not_started`.
+   */
   readonly ok: boolean;
   readonly total: number;
-  /** The entities that, when read, were written by another version or lacked an `index` value. */
+  /** The number of entities that were written by another version, or lacked an `index` value. */
   readonly outdated: number;
-  /** The outdated entities that `migrateAll` has rewritten. */
+  /** The number of outdated entities that `migrateAll` has rewritten. */
   readonly migrated: number;
-  /** Findings that halt entities come first. Within that, the more frequent ones come first. */
+  /**
+   * Findings that halt entities come first. Findings of equal severity are ordered by count,
+   * highest first.
+   */
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
   /**

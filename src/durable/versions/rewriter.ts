@@ -1,7 +1,7 @@
 /**
- * Writes migrated records while nodes are running. Each write uses the lease of the shard's owner
- * and the compare-and-swap tag that was read. Either this write or the node's wins, and the loser
- * reads again, as it would after a late write by a previous owner.
+ * Writes migrated records while nodes are running. Each write uses the lease of the shard's owner,
+ * and is a compare-and-swap against the record as it was read. If the owner writes the same entity
+ * concurrently, only one write succeeds. The other writer reads the record again.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -25,8 +25,8 @@ const MAX_ROUNDS = 20;
 /** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
 /**
- * A new due time within this period may be missed by the owner, which polls for due entities once a
- * minute, two minutes ahead. The entity is then woken with a message.
+ * The owner polls for due entities once a minute, and looks two minutes ahead. So it may miss a new
+ * due time within this period, and the entity is woken with a message instead.
  */
 const UNSEEN_MS = 120_000;
 

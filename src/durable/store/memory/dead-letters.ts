@@ -37,8 +37,9 @@ export class DeadLetters {
 
   /**
    * Stores a refused message as a dead letter. Its deduplication id is kept only if it is the
-   * user's idempotency key. For a message of storage format 1, the refusal is stored under that id,
-   * and would reject the message again if it were resent.
+   * user's idempotency key. A message from a node of storage format 1 has an internal id instead.
+   * The entity has stored its refusal under that id, and would repeat it if the message were
+   * resent.
    */
   add({ kind, key, once, body, event, bytes }: Message, refusal: RefusedRow): void {
     const kept = body === null || once?.startsWith('=') ? once : null;
@@ -93,8 +94,9 @@ export class DeadLetters {
   }
 
   /**
-   * Removes an entity's dead letters whose idempotency key has since been processed. `ids` have the
-   * prefix `=`, which a message inserted with plain SQL lacks.
+   * Removes an entity's dead letters whose idempotency key has since been processed. Each of `ids`
+   * is such a key with the prefix `=`. A message inserted with plain SQL has the key without a
+   * prefix.
    */
   removeProcessed(kind: string, key: string, ids: readonly string[]): void {
     const hasRun = ({ once, body }: DeadLetter) =>

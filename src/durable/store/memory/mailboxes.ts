@@ -3,7 +3,8 @@ import type { Exchange } from '../../../ports.ts';
 
 interface Box {
   /**
-   * When the mailbox was created. One whose owner has stopped reading it is removed after a while.
+   * When the mailbox was created. A mailbox whose owner has stopped reading it is removed after a
+   * while.
    */
   readonly at: number;
   readonly bodies: Uint8Array[];

@@ -1,6 +1,7 @@
 /**
- * Feeds in the memory store, which runs no SQL. A handler's statements are buffered until the
- * commit and then passed to the listeners, exactly as often as a database would apply them.
+ * Feeds in the memory store, which runs no SQL. A handler's statements are buffered, and passed to
+ * the `onCommit` listeners at the commit. So a listener sees a statement exactly as often as a
+ * database would apply it.
  */
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../../limits.ts';

@@ -27,8 +27,8 @@ import type { Row } from './row.ts';
 
 export interface SearchedTables {
   /**
-   * The rows of a kind. Tombstones are included, because a database also counts them against a
-   * search's limit of `steps`.
+   * The rows of a kind. The tombstones of deleted entities are included, because a database counts
+   * them against the number of index entries that a search may read.
    */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;

@@ -54,7 +54,7 @@ export class MemorySession extends TableSession {
   readonly #faulty = new Set<Statement>();
   /** Statements without a fault, which run together at the end of the tick. */
   readonly #ready: Statement[] = [];
-  /** These limit the pending requests in the same way as a session on a real database does. */
+  /** These limiters bound the pending requests, as a session on a real database does. */
   readonly #reads = new PendingLimiter();
   readonly #writes = new PendingLimiter();
   readonly #largeWrites = new PendingLimiter();
@@ -96,8 +96,8 @@ export class MemorySession extends TableSession {
   }
 
   /**
-   * The mailbox for links through the store. If the reply to an exchange is lost, the packets that
-   * it received are lost, and those that it sent are sent again.
+   * The mailbox for packets that nodes send through the store. If the reply to an exchange is lost,
+   * the incoming packets in that reply are lost, and the outgoing packets are sent again.
    */
   mailbox(): Mailbox {
     return {

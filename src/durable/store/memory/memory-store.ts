@@ -87,9 +87,9 @@ export class MemoryStore implements EntityStore {
   }
 
   /**
-   * Observes the SQL of feed handlers, which this store does not execute. The listener receives
-   * each statement that a handler passed to `tx` once, at the commit. Returns a function that
-   * unsubscribes.
+   * Observes the SQL of feed handlers, which this store does not execute. At each commit, the
+   * listener is called once for each statement that a handler passed to `tx`. Returns a function
+   * that unsubscribes.
    */
   onCommit(listener: (statement: CommittedStatement) => void): () => void {
     this.#listeners.add(listener);

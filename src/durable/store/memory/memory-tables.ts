@@ -240,7 +240,8 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // If the page was full and this row sorts last, all later rows of this shard would, too.
+        // If this row was dropped from the full page, the shard's later rows would be dropped as
+        // well.
         if (page.size > limit && page.pop() === row) break;
       }
     }

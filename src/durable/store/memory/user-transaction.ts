@@ -9,7 +9,7 @@ import type { Transaction } from '../transaction.ts';
 
 /**
  * A query that finds out whether a `tx` belongs to the memory store, which replies with a
- * `Receiver`. It is harmless in a real database.
+ * `Receiver`. The query is harmless in a real database.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

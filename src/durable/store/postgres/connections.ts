@@ -73,13 +73,13 @@ where state = 'active' and wait_event_type is distinct from 'Client'`;
 const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutMs;
 
 /**
- * A small connection pool. Each connection runs one statement at a time; it is opened on demand and
- * then kept.
+ * A small connection pool. Each connection is opened on demand and then kept, and runs one
+ * statement at a time.
  *
  * The `max` limit also covers backends on the server. A commit that waits for a synchronous standby
- * outlives its timeout and its connection, so an abandoned statement counts against the limit for
- * as long as the server runs it. The statement is never cancelled, because that would expose a
- * commit which the standby does not have.
+ * keeps running after its timeout, and after its connection has closed. So a statement that timed
+ * out counts against the limit for as long as the server runs it. It is never cancelled, because
+ * that would expose a commit which the standby does not have.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;

@@ -3,9 +3,9 @@
  * index orders each shard by due time alone, and millions of entities may be due, even at the same
  * time.
  *
- * So a page first reads only a few rows of each shard (its share), and then more of the shards that
- * have used their share up. Entities with the same due time are paged shard by shard, so that only
- * one shard's entities are sorted at a time.
+ * So a page first reads only a few rows of each shard, called the shard's share. It then reads more
+ * rows from the shards that have filled their share. Entities with the same due time are paged
+ * shard by shard, so that only one shard's entities are sorted at a time.
  */
 import { compareStrings } from '../comparators.ts';
 import type { DueEntity, ShardName } from '../entity-store.ts';
@@ -15,8 +15,9 @@ import type { Row, Run } from './statement.ts';
 const COLUMNS = `kind, key, shard, due, status = 'unreadable'`;
 
 /**
- * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 are
- * groups of shards: their kind, how many rows to read of each, and their numbers as an array.
+ * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 describe
+ * groups of shards: the group's kind, the number of rows to read per shard, and an array of shard
+ * numbers.
  */
 const EARLIEST = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) g (kind, share, shards)
@@ -29,8 +30,9 @@ cross join lateral (
 order by d.due, d.kind, d.shard, d.key limit $7::integer`;
 
 /**
- * Reads the first $6 entities with the due time $5, each shard's after the key in $4. The nested
- * loop keeps the order of the keys, and stops at the shard that fills the page.
+ * Reads the first $6 entities with the due time $5. In each shard, it starts after the key that $4
+ * gives for that shard. The nested loop keeps the order of the keys, and stops at the shard that
+ * fills the page.
  */
 const SIMULTANEOUS = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) with ordinality s (kind, shard, key, n)
@@ -43,14 +45,14 @@ cross join lateral (
 order by s.n limit $6::integer`;
 
 /**
- * At first, each shard is read for this multiple of its even share of the page, plus `SPARE_ROWS`,
- * so that one statement usually suffices.
+ * The first statement reads from each shard the page size divided by the number of shards, times
+ * this factor, plus `SPARE_ROWS`. That usually makes a second statement unnecessary.
  */
 const SPARE_FACTOR = 1.5;
 const SPARE_ROWS = 8;
 /**
- * If a shard has returned all the rows that it was allowed, the next statement reads this many
- * times as many.
+ * If a shard has returned as many rows as it was allowed, the next statement raises that shard's
+ * allowance by this factor.
  */
 const GROWTH = 4;
 
@@ -107,8 +109,8 @@ interface Share extends ShardName {
 }
 
 /**
- * The first `limit` entities that are due later than `after`. If there are that many, those with
- * the last due time are an arbitrary selection.
+ * The first `limit` entities that are due later than `after`. If the result is full, it may hold
+ * only an arbitrary subset of the entities with its last due time.
  */
 async function earliest(
   run: Run,
@@ -139,7 +141,10 @@ async function earliest(
   }
 }
 
-/** Groups shards by kind and share, so that the statement names a kind once and not 256 times. */
+/**
+ * Groups shards by kind and by the number of rows to read, so that the statement names a kind once
+ * and not 256 times.
+ */
 function groupsOf(shares: readonly Share[]): readonly Buffer[] {
   const byGroup = new Map<string, Omit<Share, 'shard'> & { readonly shards: number[] }>();
   for (const { kind, rows, shard } of shares) {

@@ -46,9 +46,10 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 ) i order by k.n, i.id`;
 
 /**
- * Removes a feed's name from the column `feeds` of one page of entities. $3 is the feed, $4 the
- * last key of the previous page, and $5 the new compare-and-swap tag. The update misses a row that
- * its node writes concurrently; the statement then returns $4, so that the caller retries the page.
+ * Removes a feed's name from the column `feeds` in one page of entities. $3 is the feed, $4 the
+ * last key of the previous page, and $5 the new compare-and-swap tag. The update misses any row
+ * that the entity's owner writes concurrently. The statement then returns $4, so that the caller
+ * retries the page.
  */
 export const END_FEED = `
 with page as (
@@ -94,8 +95,9 @@ export interface FeedTarget {
  * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
  * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
  *
- * Locks stay until the commit, so handlers that could not deadlock on their own can do so once
- * several share a transaction. Only the first transition may therefore wait long for a lock.
+ * Row locks are held until the commit. So when several handler calls share a transaction, they can
+ * deadlock with another transaction even if no single call could. Only the first transition may
+ * therefore wait long for a lock.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
@@ -190,9 +192,9 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Commits. The `select` makes the commit wait for the disk, and runs last, so that neither the
-   * server's settings nor the handler can undo that. It also raises an error in an aborted
-   * transaction, which `commit` alone would roll back silently.
+   * Commits. The `select` turns `synchronous_commit` on, so that the commit waits for the disk. It
+   * runs last, so that neither the server's settings nor the handler can override it. It also
+   * raises an error in an aborted transaction, which `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
     // Restore the full lock timeout, which deferred constraints may need during the commit.

@@ -38,8 +38,8 @@ export const DEAD_LETTER_EVENT = `case
   else i.event end`;
 
 /**
- * SQL for a dead letter's idempotency key, in the form of a receipt id. Messages inserted with
- * plain SQL lack the `=` prefix, so it is added here.
+ * SQL for a dead letter's idempotency key, with the prefix `=` that it has in `chartmesh_once`.
+ * Messages inserted with plain SQL lack the prefix, so it is added here.
  */
 export const DEAD_LETTER_RECEIPT_ID = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
 

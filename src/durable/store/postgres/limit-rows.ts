@@ -19,8 +19,8 @@ const READ = `
 select ${ROW} from (select) one left join chartmesh_limit on cluster = $1 and name = $2`;
 
 /**
- * The compare-and-swap of a limit's row. It updates the row even if the tag differs, with the old
- * values, because only then does it return the row's newest version.
+ * The compare-and-swap of a limit's row. If the tag differs, it rewrites the row with its old
+ * values, because `returning` gives the newest version only of a row that was updated.
  */
 const SWAP = `
 insert into chartmesh_limit as l (cluster, name, tag, body)

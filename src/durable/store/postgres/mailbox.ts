@@ -14,11 +14,12 @@ import { NOW } from './sql.ts';
 const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
 
 /**
- * Sends packets, receives packets and notifies their receivers, in one round trip. The commit does
- * not wait for the disk.
+ * Sends packets, notifies their receivers, and receives this process's packets, in one round trip.
+ * The commit does not wait for the disk.
  *
- * The lower bound on `at` skips old dead rows. A cursor on a sequence would miss rows that commit
- * late. The lock timeout limits the commit, which takes a server-wide lock in order to notify.
+ * The lower bound on `at` skips old dead rows. A cursor on a sequence cannot do that job, because
+ * it would miss rows that commit late. NOTIFY makes the commit take a server-wide lock, and the
+ * lock timeout bounds that wait.
  */
 const EXCHANGE = `
 with sent as (
@@ -53,15 +54,17 @@ export class PostgresMailbox implements Mailbox {
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #notifyFromMs = Number.NEGATIVE_INFINITY;
 
-  /** `connections` has one connection, which the list of nodes uses, too. */
+  /**
+   * `connections` is a pool of one connection, which is shared with the queries for node discovery.
+   */
   constructor(connections: Connections, clock: Clock) {
     this.#connections = connections;
     this.#clock = clock;
   }
 
   /**
-   * Whether this process can rely on NOTIFY to learn of new packets. It cannot after its own NOTIFY
-   * has failed, since that of the senders then fails, too.
+   * Whether this process can rely on NOTIFY to learn of new packets. If its own NOTIFY has failed
+   * recently, it assumes that NOTIFY fails for the senders as well.
    */
   get isNotified(): boolean {
     return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;

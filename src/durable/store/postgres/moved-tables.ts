@@ -8,15 +8,17 @@ import { DURABLE } from '../../../limits.ts';
 import { type Connections, quoted } from './connections.ts';
 import { failure, failureOf, stateOf } from './failure.ts';
 
-/** The highest id of a waiting message, and the sequence that gives the next. */
+/**
+ * Reads the highest id of a waiting message, and the name of the sequence that generates the ids.
+ */
 const HIGHEST_ID = `
 select id, pg_get_serial_sequence('chartmesh_inbox', 'id') from chartmesh_inbox
 order by id desc limit 1`;
 
 /**
- * Builds a script that draws the next inbox id, and rolls its row back. It returns a row if that id
- * is higher than `highest`. Reading the sequence directly would need a right that the nodes' role
- * lacks.
+ * Builds a script that inserts an inbox row to get the next id, and rolls the insert back. The
+ * script returns a row if that id is higher than `highest`. Reading the sequence directly would
+ * need a privilege that the nodes' role lacks.
  */
 const drawId = (table: string, highest: string) => `
 begin;
@@ -28,8 +30,8 @@ with drawn as (
 rollback`;
 
 /**
- * The SQLSTATEs for a role or connection that may not insert. It cannot put messages out of order,
- * so it needs no check of the sequence.
+ * The SQLSTATEs for a role or connection that may not insert. Such a node cannot put messages out
+ * of order, so the check of the sequence is skipped.
  */
 const CANNOT_INSERT = ['42501', '25006'];
 
@@ -78,11 +80,13 @@ async function drawsHigherId(connections: Connections, table: string, highest: s
 const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
- * Builds a query that fails its statement if a waiting message has a higher id than those in the
- * CTE `inserted`, and otherwise returns no row. This protects nodes that keep running while the
- * tables are moved. Ids that others draw later cause no failure, because the statement's snapshot
- * is older than its own ids. The error comes from an invalid cast, since plain SQL has no other way
- * to raise one.
+ * Builds a query that makes its statement fail if a waiting message has a higher id than the rows
+ * in the CTE `inserted`. Otherwise it returns no row. This protects nodes that keep running while
+ * the tables are moved.
+ *
+ * Concurrent inserts with higher ids cause no failure: the statement took its snapshot before it
+ * drew its ids, so it does not see them. The error comes from an invalid cast, since plain SQL has
+ * no other way to raise one.
  */
 export function failIfOvertaking(inserted: string): string {
   return `select ('${BEHIND} ' || id)::bigint from chartmesh_inbox
@@ -90,8 +94,8 @@ export function failIfOvertaking(inserted: string): string {
 }
 
 /**
- * Rethrows the error of a write. If the inbox's sequence being behind has caused it, the new error
- * says so. Otherwise the entity's values would be blamed.
+ * Rethrows the error of a write. If the cause is that the inbox's id sequence is behind, it throws
+ * an error that says so. The original error would suggest that the entity's values are at fault.
  */
 export function rethrowSequenceFailure(error: unknown): never {
   const { constraint, message } = fieldsOf(fieldsOf(error).cause);

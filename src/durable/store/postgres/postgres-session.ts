@@ -481,8 +481,8 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   /**
    * Checks again that the store belongs to this node's environment, since a restore may replace the
-   * tables under a running node. It is called before each `join`, because a restore also removes
-   * the node's lease, and before each feed transaction, because feeds need no lease.
+   * tables under a running node. A restore removes the node's lease, so a check before each `join`
+   * covers the entities. Feeds need no lease, so each feed transaction needs its own check.
    */
   async #checkEnvironment(connections: Connections): Promise<void> {
     if (!this.#options.environment) return;

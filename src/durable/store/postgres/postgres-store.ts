@@ -34,14 +34,14 @@ const storesByPool = new WeakMap<PostgresPool, StoresBySchema>();
 const storesByUrl = new Map<string, StoresBySchema>();
 
 /**
- * Stores entities in PostgreSQL. A node opens up to five connections with the pool's configuration,
- * and takes none from the pool: one for lease renewals, one to poll for messages and due entities,
- * and three for everything else. If the store is in the node's options, a sixth maintains the
- * node's discovery entry. Each feed that the node consumes adds one connection, and one more for
- * retries.
+ * Stores entities in PostgreSQL. A node opens its own connections with the pool's configuration,
+ * and takes none from the pool. It opens up to five: one for lease renewals, one to poll for
+ * messages and due entities, and three for everything else. If the store is in the node's options,
+ * a sixth maintains the node's discovery entry. Each feed that the node consumes adds one
+ * connection, and one more for retries.
  *
- * `database` is a pool of `pg`, or a connection string, for which the store loads `pg` when it is
- * opened. Calls with the same `database` and schema return the same store.
+ * `database` is a pool of `pg`, or a connection string. With a string, the store imports `pg` when
+ * it is opened. Calls with the same `database` and schema return the same store.
  *
  * @throws StoreSetupError
  */
@@ -136,10 +136,10 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 }
 
 /**
- * Finds entities that an earlier release stored in another schema. Releases with storage format 1
- * did not call the pool's `connect` listeners, and a listener may select a different schema. In
- * that case this returns the old schema, so that the existing entities do not start again from
- * scratch. Otherwise it returns null.
+ * Finds entities that an earlier release stored in another schema. A `connect` listener of the pool
+ * may select a schema, but releases with storage format 1 did not call those listeners. If their
+ * tables are therefore in a different schema, this returns that schema, so that the existing
+ * entities do not start again from scratch. Otherwise it returns null.
  */
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;

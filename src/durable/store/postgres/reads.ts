@@ -1,8 +1,8 @@
 /**
- * Reads records in batches, together with their receipts and inbox messages. The size of a result
- * is not known in advance. So the first statement has a small byte budget, and for anything larger
- * it returns only the size. Such a read is then retried, in a queue for reads of similar size and
- * with a timeout to match.
+ * Reads records in batches, together with their receipts (stored replies) and inbox messages. The
+ * size of a result is not known in advance. So the first statement has a small byte budget, and
+ * returns only the size of a result that exceeds it. Such a read is then retried in a queue for
+ * reads of similar size, with a timeout that suits that size.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
@@ -74,9 +74,10 @@ const RECEIPT = '1';
 const MESSAGE = '2';
 
 /**
- * The number of part-specific columns in a result row. Each row starts with its request number, its
- * part (record, receipt or message), its size in bytes, and whether it fits the budget. The
- * remaining columns are cast to text and padded with nulls, so that `union all` can combine them.
+ * A result row holds one part of a read: a record, a receipt or a message. It starts with the
+ * request's number, the type of the part, its size in bytes, and whether it fits the budget. This
+ * many columns follow. They are cast to text and padded with nulls, so that `union all` can combine
+ * the parts.
  */
 const WIDTH = 5;
 

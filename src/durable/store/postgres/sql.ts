@@ -2,10 +2,10 @@
  * The SQL statements for PostgreSQL. Each is autocommitted, and `$1` is always the cluster.
  * Multiple rows are passed as one binary array per column.
  *
- * A statement selects its index through `order by` (see `statement.ts`). It compares the last known
- * index column with `between k and k`, because with `=` the planner would drop that column from the
- * ordering. Row lookups are subqueries with a `limit`, which the planner cannot rewrite into other
- * kinds of join.
+ * A statement selects its index through `order by` (see `statement.ts`). To match a value `k` in
+ * the first column of that ordering, it uses `between k and k`. With `=`, the planner would drop
+ * the column from the ordering, and could pick another index. Row lookups are subqueries with a
+ * `limit`, which the planner cannot rewrite into other kinds of join.
  */
 import { DURABLE, LISTING } from '../../../limits.ts';
 
@@ -183,7 +183,7 @@ insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on confl
 /**
  * SQL for the origin of a relay batch: a string that distinguishes these tables from any copy of
  * them, even a copy of the whole server. The origin changes when the server restarts. That is
- * harmless: the receiving store just gets one more relay row for the kind.
+ * harmless: the receiving store just gets one more row in `chartmesh_relay` for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
@@ -191,8 +191,8 @@ const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.
 /**
  * Moves the next inbox rows into a relay batch for another store. $3 is the number of the last
  * batch that has arrived there, $4 the minimum number for the next batch, and $5 the store id. The
- * batch is stored in the `cargo` column, with the last inbox id of its round (see
- * `StoreSession.pack`).
+ * batch is stored in the `cargo` column. It includes the highest inbox id that the current round of
+ * batches may take (see `StoreSession.pack`).
  */
 export const CREATE_BATCH = `
 with relay as (
@@ -256,8 +256,8 @@ select state from found where state is not null`;
 
 /**
  * Counts entities per state; the row with a null state counts the halted ones. The state index
- * suffices, except for the state `forgotten`. Deleted entities have that state, but a machine may
- * have one of that name, too, so `body` must be checked.
+ * suffices, except for the state `forgotten`. That is the state of deleted entities, but a machine
+ * may use the same name, so `body` must be checked.
  */
 export const COUNT = `
 select state, count(*), min(since) from chartmesh_entity
@@ -338,9 +338,9 @@ export function erasing(limit: string, isOwn: string, spared = ''): string {
 }
 
 /**
- * Continues to erase the history and stored replies of deleted entities, where the deleting write
- * left some behind. The jobs in `chartmesh_erase` are complete, and are deleted, once no table
- * reaches the limit of `maxCleaned` rows.
+ * Erases the history and stored replies that the deletion of an entity has left behind. Each job is
+ * a row of `chartmesh_erase`. If neither table yields `maxCleaned` rows, nothing is left, and the
+ * jobs are deleted.
  */
 export const ERASE = `
 with job as (

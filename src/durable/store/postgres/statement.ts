@@ -53,11 +53,11 @@ export const DURABLE_COMMIT = `set_config('synchronous_commit', case current_set
  *
  * Commits wait for the disk even if the application has turned `synchronous_commit` off.
  *
- * Sequential scans, bitmap scans and sorts are disabled to force the plan. Planner statistics are
- * always wrong for a queue, a new table, or a new cluster in a large table, and the planner would
- * then read a whole kind to find one key. Without these methods, it uses the index that matches the
- * statement's `order by`. JIT is off because an unavoidable sort now gets a huge cost estimate,
- * which would trigger compilation.
+ * Sequential scans, bitmap scans and sorts are disabled, which forces the planner to use the index
+ * that matches the statement's `order by`. Its statistics are always wrong for a queue, a new
+ * table, or a new cluster in a large table. Left to itself, it would read a whole kind to find one
+ * key. JIT is off because a sort that cannot be avoided now gets a huge cost estimate, which would
+ * trigger compilation.
  */
 export const SETTINGS = `
 select current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),
@@ -67,16 +67,16 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
   set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 
 /**
- * Prepared statements also force a generic plan. Otherwise the server would replan every small
- * batch, because it overestimates the length of an unknown array. With the settings above, the plan
- * made for an empty table is also right for a full one.
+ * The settings for prepared statements, which add a forced generic plan. Otherwise the server would
+ * replan every small batch, because it overestimates the length of an unknown array. `SETTINGS`
+ * fixes the choice of index, so a plan made for an empty table is right for a full one.
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
 /**
- * Forces `read committed` for one transaction. At a stricter level, a statement keeps the snapshot
- * taken by the settings query while it waits for a lock, and a table that `alter table` has
- * rewritten in the meantime then appears empty.
+ * Forces `read committed` for one transaction. At a stricter level, the statement would use the
+ * snapshot of the settings query before it. If `alter table` rewrote a table while the statement
+ * waited for its lock, that table would appear empty in the old snapshot.
  */
 const READ_COMMITTED = `set transaction_isolation = 'read committed'`;
 
@@ -115,7 +115,8 @@ export class LimitedStatement {
     const prepared = this.#statement.prepared?.of(text) ?? null;
     const name = prepared?.name ?? '';
     if (prepared?.isParsed === false) {
-      // Close the name first: an earlier, failed attempt may already have prepared it.
+      // Close any prepared statement of this name first. An earlier attempt may have prepared it
+      // before failing.
       connection.close({ type: 'S', name });
       this.#parsed.push(prepared);
     }

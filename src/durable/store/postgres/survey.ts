@@ -28,8 +28,8 @@ select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s 
 ) d limit $4::integer`;
 
 /**
- * Lists the clusters whose inbox messages are counted: this cluster, and any cluster without
- * shards, whose messages no node would otherwise report.
+ * Lists the clusters whose inbox messages are counted. Besides this cluster, these are all clusters
+ * without shards: they have no node that could report their messages.
  */
 const CLUSTERS = `
 with recursive found (name) as (

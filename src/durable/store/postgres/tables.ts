@@ -12,7 +12,9 @@ const FILE = 'node_modules/chartmesh/sql/postgres.sql';
 export interface Tables {
   readonly id: string;
   readonly database: string;
-  /** The schema in which the tables were found, even if the `search_path` selected it. */
+  /**
+   * The schema in which the tables were found, whether an option or the `search_path` selected it.
+   */
   readonly schema: string;
   /** False if the database encoding cannot represent all Unicode characters. */
   readonly holdsUnicode: boolean;

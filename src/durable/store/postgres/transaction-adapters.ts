@@ -7,7 +7,8 @@ import { fieldsOf } from '../../../fields.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * Caches one adapter per transaction, because posts keep their order only within one `tx` object.
+ * Caches one adapter per transaction. Posts keep their order only if they are given the same `tx`
+ * object.
  */
 const adapters = new WeakMap<object, Transaction>();
 

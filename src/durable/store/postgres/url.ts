@@ -6,7 +6,7 @@ import { MissingPackageError } from '../../../errors/sharding.ts';
 import { StoreSetupError } from '../../../errors/stores.ts';
 import type { PostgresPool } from './client.ts';
 
-/** Returns null for a string that is no PostgreSQL URL. */
+/** Returns null if the string is not a PostgreSQL URL. */
 function parseUrl(text: string): URL | null {
   // A socket URL such as `postgres://ann@/shop?host=/run/postgresql` has no host, which `URL`
   // refuses. Insert one for parsing.

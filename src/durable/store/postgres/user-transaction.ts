@@ -10,8 +10,9 @@ const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
 
 /**
  * Builds a query that detects problems in advance, because a failed insert would abort the
- * application's transaction. Unless `isMarked`, it also sets a transaction-local marker, by which
- * the insert verifies that it runs in the same transaction.
+ * application's transaction. The query also sets a transaction-local marker, unless `isMarked` says
+ * that it is already set. The insert checks the marker, to verify that it runs in the same
+ * transaction.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case

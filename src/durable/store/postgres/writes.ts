@@ -1,8 +1,8 @@
 /**
  * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard's
  * owner is read without a lock and may be stale, so the final check is the compare-and-swap on the
- * record's tag. The CTE `stored` lists the tags of the writes that passed it, and every other part
- * of a write applies only if its tag is listed there.
+ * record's tag (write id). The CTE `stored` lists the tags of the writes that passed this check.
+ * Every other part of a write applies only if the write's tag is listed there.
  */
 import { DURABLE } from '../../../limits.ts';
 import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
@@ -163,8 +163,8 @@ taken as (
 };
 
 /**
- * Copies refused messages to the dead letters. It still sees the rows that `taken` deletes, because
- * all CTEs share one snapshot.
+ * Copies refused messages from the inbox to the dead letters. The CTE `taken` deletes the same
+ * inbox rows, but this CTE sees them because all CTEs share one snapshot.
  */
 const refused: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.refused ?? []).map((row) => ({ write, row })));

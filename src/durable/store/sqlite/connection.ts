@@ -20,8 +20,8 @@ export class Connection {
   /** The schema name of the database file. Only pragmas and `create` statements need it. */
   readonly schema: string;
   /**
-   * True if the application opened the database. The application then uses it too, and must close
-   * it.
+   * True if the application opened the database. The application then shares the connection with
+   * the store, and is responsible for closing it.
    */
   readonly isShared: boolean;
   readonly #database: SqliteDatabase;

@@ -30,8 +30,8 @@ export interface Driver {
 
 /**
  * Loads `node:sqlite` if it is available, and otherwise the first installed package. `libsql` comes
- * last because it bundles the oldest SQLite. The error still recommends it, because it installs
- * without a compiler.
+ * last because it bundles the oldest SQLite. If no driver is found, the error recommends `libsql`
+ * anyway, because it installs without a compiler.
  *
  * @throws MissingPackageError
  */

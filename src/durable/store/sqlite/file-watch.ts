@@ -22,7 +22,8 @@ export class FileWatch {
   constructor(connection: Connection) {
     this.#connection = connection;
     this.#file = connection.file;
-    // Only `stat` these files: closing a descriptor would release the whole process's locks on it.
+    // Only `stat` these files, and never open them. Closing any descriptor of a file would release
+    // all locks that this process holds on that file.
     const paths = this.#file === '' ? [] : ['', '-wal', '-shm'].map((end) => this.#file + end);
     const identities = paths.map((path) => [path, identityOf(path)] as const);
     this.#identities = new Map(identities.filter(([, identity]) => identity !== null));

@@ -33,7 +33,7 @@ export function hasTable(connection: Connection, name: string): boolean {
 /**
  * The tables of format 1; `postgres/schema.ts` documents the columns. Tables with bodies keep their
  * rowid, because `without rowid` is slow for large rows. In files from earlier releases the
- * due-time index lacks `key`, so paging needs a sort there.
+ * due-time index lacks `key`, so paging through due entities needs a sort in those files.
  */
 const format1 = (schema: string) => `
 create table if not exists ${schema}.chartmesh_life (
@@ -124,8 +124,8 @@ create table ${schema}.chartmesh_relay (
   cluster text not null, kind text not null, source text not null, batch integer not null,
   cargo text, primary key (cluster, kind, source)
 );
--- A node of format 2 sets marked to the epoch. A node of format 1 raises the epoch alone, so the
--- trigger never lets it have such a shard again.
+-- A node of format 2 sets marked to the new epoch when it takes a shard. A node of format 1 raises
+-- only the epoch, so the trigger skips its update of a marked shard.
 alter table chartmesh_shard add column marked integer;
 create trigger ${schema}.chartmesh_format_2 before update on chartmesh_shard
   when old.marked is not null and new.marked is not new.epoch
@@ -139,7 +139,7 @@ alter table chartmesh_entity add column attempts integer not null default 0;
 alter table chartmesh_once add column born integer;
 `;
 
-/** The table for node discovery through the store. It is also part of format 2. */
+/** The table for node discovery through the store. It belongs to storage format 2. */
 const nodes = (schema: string) => `
 create table ${schema}.chartmesh_node (
   cluster text not null, uid text not null, id text not null, since integer not null,

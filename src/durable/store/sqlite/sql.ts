@@ -155,8 +155,8 @@ select cluster, kind, key, :born, id, :at, :reason, :error, case
 from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
 /**
- * Deletes dead letters whose idempotency key has since been processed. Messages inserted with plain
- * SQL lack the `=` prefix of a receipt id, so it is added for the comparison.
+ * Deletes dead letters whose idempotency key has since been processed. The keys in `:ids` have the
+ * prefix `=`. Messages inserted with plain SQL lack it, so it is added for the comparison.
  */
 export const REMOVE_SUPERSEDED = `
 delete from chartmesh_dead where ${OF_KEY} and case when json_valid(event) then
@@ -209,9 +209,8 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state. The state index suffices, except for the state `forgotten`. Deleted
- * entities have that state, but a machine may have one of that name, too, so `body` must be
- * checked.
+ * Counts entities per state. The state index suffices, except for the state `forgotten`. That is
+ * the state of deleted entities, but a machine may use the same name, so `body` must be checked.
  */
 export const COUNT = `
 select state, count(*) as count, min(since) as since from chartmesh_entity

@@ -97,9 +97,9 @@ export interface FeedFile {
  * So each is followed by a pause as long as the transaction took, and feeds retry the lock less
  * often than other writers do. This leaves time for lease renewals, however slow the handlers are.
  *
- * The transactions use a second connection. On a shared connection, the application's own
- * statements would otherwise join a transaction that is waiting for a handler, and could be rolled
- * back with it.
+ * The transactions use a second connection, because the first may be shared with the application.
+ * The application's statements would otherwise join a transaction that is waiting for a handler,
+ * and could be rolled back with it.
  */
 export class FeedScheduler {
   readonly #file: FeedFile;

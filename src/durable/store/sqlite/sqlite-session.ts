@@ -140,9 +140,9 @@ export class SqliteSession extends TableSession {
     limitMs: number = DURABLE.statementTimeoutMs,
   ): Promise<Result> {
     const isWriting = OPERATIONS[operation].access === 'write';
-    // On a shared connection, reads also take the write lock. An unfinished statement of the
-    // application can pin an old snapshot: a plain `begin` would then read stale data, whereas
-    // `begin immediate` fails as busy and is retried.
+    // On a connection that is shared with the application, take the write lock even for a read. An
+    // unfinished statement of the application can pin an old snapshot. A plain `begin` would then
+    // read stale data, whereas `begin immediate` fails as busy and is retried.
     const begin = isWriting || this.#connection.isShared ? 'begin immediate' : 'begin';
     const result = await this.#transactions.whenFree(() => {
       this.#watch.check('undone');

@@ -78,8 +78,8 @@ export class SqliteTables implements Tables {
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
     // The relay batches of each session get a random origin, so that a receiving store does not
-    // confuse them with those of a copy of this file. Nothing in the file distinguishes it from a
-    // copy: on machines cloned from one image, even the inode is the same.
+    // confuse them with batches from a copy of this file. No fixed value could identify the file:
+    // on machines cloned from one image, even the inode is the same.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);

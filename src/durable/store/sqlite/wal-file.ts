@@ -16,8 +16,9 @@ export class WalFile {
   #version: unknown;
   #commits = 0;
   /**
-   * The latest deadline that a write has requested for its fsync, in ms on the monotonic clock.
-   * Other callers wait until then too, because they may be queued behind a large write.
+   * The latest deadline that a write has requested for its fsync, in ms on the monotonic clock. All
+   * callers get at least this deadline, because their fsync may be queued behind that of a large
+   * write.
    */
   #deadlineMs = 0;
   /** True if this session may have read commits that have not been flushed to disk yet. */
@@ -44,8 +45,9 @@ export class WalFile {
    */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
-    // With `synchronous = normal`, a checkpoint still flushes before the WAL is reused; macOS needs
-    // `checkpoint_fullfsync` for that. A shared database keeps the application's durability level.
+    // With `synchronous = normal`, SQLite does not flush on commit, but does flush at a checkpoint,
+    // before the WAL is reused. On macOS that needs `checkpoint_fullfsync`. A database that is
+    // shared with the application keeps its own `synchronous` setting.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
@@ -53,9 +55,9 @@ export class WalFile {
 
   /**
    * Detects commits by other processes. SQLite makes them visible before they are flushed, so a
-   * power loss could roll back data from which this process has already replied. Call it in each
-   * transaction, before `sync` or `synced`. `commits` is the commit counter of `FileWatch`, which
-   * also reveals commits by other sessions on the same connection.
+   * power loss could roll back data on which this process has based a reply. Call it in each
+   * transaction, before `sync` or `synced`. `commits` is the commit counter of `FileWatch`. It
+   * reveals commits by other sessions on the same connection, which `data_version` misses.
    */
   detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');

@@ -48,6 +48,7 @@ function whyIdle({ target, flags }: Call, found: Awaited<ReturnType<typeof glanc
 }
 
 const ERASED = 'be erased for good, with state, history and dead letters';
+const PURGED = 'be erased for good, with state, history, dead letters and waiting messages';
 
 export const forget: Command = {
   takes: ['ENTITY|KIND'],
@@ -55,10 +56,11 @@ export const forget: Command = {
   run: async (call) => {
     const { guest, target } = call;
     const options = { ...call.options, purge: call.flags.purge };
+    const will = options.purge ? PURGED : ERASED;
     if (target === '') throw new UsageError('name an ENTITY, or a KIND and a filter');
     if (isMany(call)) {
       return actOnMany(call, {
-        will: ERASED,
+        will,
         idle: 'did not exist',
         on: (handle, key) => handle.forget(key, options).then(() => true),
       });
@@ -67,7 +69,7 @@ export const forget: Command = {
     const isMissing = (await glance(ref)) === 'missing';
     // An entity that has expired may have left its dead letters and its answers.
     await confirm(call, [
-      isMissing ? `all that ${target} has left will be erased` : `${target} will ${ERASED}`,
+      isMissing ? `all that ${target} has left will be erased` : `${target} will ${will}`,
     ]);
     await handle.forget(ref.key, options);
     if (isMissing) call.warn(missingEntity(target));

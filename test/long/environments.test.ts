@@ -3,9 +3,11 @@ import { copyFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import {
+  check,
   defineKind,
   type EntityStore,
   entities,
+  migrateAll,
   postgresStore,
   sqliteStore,
 } from '../../src/durable/index.ts';
@@ -59,6 +61,32 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     await open(store, null);
   });
 
+  test.each(['staging', undefined])(
+    'a node of the environment %s cannot post to the store of another',
+    async (environment) => {
+      const { store } = await newDatabase();
+      await createOrder(store, 'production');
+      const { cluster } = await LocalNode.start({ nodeName: 'own', environment });
+      const orders = entities(cluster, kind, { store });
+      await expect(orders.started).rejects.toMatchObject({ reason: 'environment' });
+      await expect(orders.get('o-1').post({ type: 'pay' })).rejects.toMatchObject({
+        delivered: 'no',
+        cause: { reason: 'environment' },
+      });
+    },
+  );
+
+  test('commands, `check` and `migrateAll` need no environment', async () => {
+    const { store, address } = await newDatabase();
+    await createOrder(store, 'production');
+    const { stdout } = await callProgram(['ls', 'entities', 'orders', '--store', address], {});
+    expect(stdout).toContain('o-1');
+    const next = defineKind({ name: 'orders', machine: kind.machine, index: { all: () => 'x' } });
+    expect(await check(next, { store })).toMatchObject({ ok: true, total: 1 });
+    expect(await migrateAll(next, { store })).toMatchObject({ ok: true, migrated: 1 });
+    await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
+  });
+
   test('a guest stores no environment', async () => {
     const { store } = await newDatabase();
     for (const options of [{}, { environment: 'laptop', mustExist: true }]) {
@@ -95,6 +123,19 @@ describePostgres('environments on PostgreSQL', () => {
     };
   };
   onEachDatabase(newDatabase);
+
+  test('a role without CREATE stores the environment', async () => {
+    const [options, user] = [await lab.database(), await lab.role()];
+    await lab.open(options);
+    await lab.sql(
+      options,
+      `revoke create on schema public from public;
+      grant select, insert, update, delete on all tables in schema public to ${user}`,
+    );
+    const store = postgresStore(lab.pool({ ...options, user }));
+    await createOrder(store, 'production');
+    await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
+  });
 
   test('a node under which the store is replaced takes no lease, and runs no feed', async () => {
     const { store } = await newDatabase();

@@ -265,6 +265,28 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(codes.length).toBeLessThan(10);
   });
 
+  test('a step that meets a lock is applied once, and before the later ones of its entity', async () => {
+    const on = await open();
+    const { tills, told, written, feed } = await shop(on);
+    await on.sql('alter table sales add place serial');
+    for (const key of 'bb') await tills.get(key).ask(sell(1));
+    const rival = await lab.client(on.options);
+    await rival.query('begin; select pg_advisory_xact_lock(1)');
+    let calls = 0;
+    const wait = (_: Entry, tx: Transaction) => {
+      calls += 1;
+      return tx.query('select pg_advisory_xact_lock(1)');
+    };
+    feed(wait, { timeoutMs: 600_000 });
+    await expect.poll(() => calls).toBe(2);
+    await expect.poll(written).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
+    await rival.query('commit');
+    await expect
+      .poll(() => on.sql(`select step from sales where step like 'b%' order by place`))
+      .toEqual(['b1', 'b2', 'b3', 'b4']);
+    expect({ calls, told }).toEqual({ calls: 2, told: [] });
+  });
+
   test('one transaction at a time has the lock of a feed', async () => {
     const session = await lab.open((await open()).store);
     const queues = ['tills/sales', 'tills/sales', 'tills/other'];

@@ -364,7 +364,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    const opened = store.open(clusterName, ports.clock, { mustExist: isGuest });
+    // A guest needs no environment, but one that has a name must not post to another.
+    const environment = this.#life.environment ?? (isGuest ? undefined : null);
+    const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);
     opened.catch(() => this.#sessions.delete(store));
     return opened;

@@ -1,6 +1,7 @@
 /** `forget` with `purge`, and options that a call ignores. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
 import { askEntity } from '../../../src/machine.ts';
 import { bug, list, Site } from './site.ts';
 
@@ -58,6 +59,21 @@ test.each([2, 300])(
     expect(await site.context('lists', 'a')).toEqual({ seen: ['later'] });
   },
 );
+
+test('`purge` goes on after a write that has failed', { tags: 'slow' }, async () => {
+  const site = await haltedWith(300);
+  const { write } = MemoryTables.prototype;
+  const pages: number[] = [];
+  const spy = vi.spyOn(MemoryTables.prototype, 'write');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(function (this: MemoryTables, request) {
+    const isSecond = request.ran?.length && pages.push(request.ran.length) === 2;
+    return !isSecond && write.call(this, request);
+  });
+  expect(await site.outcome(site.of('lists').forget('a', { purge: true }))).toBeUndefined();
+  await site.sim.advance(3_000);
+  expect([pages, await site.context('lists', 'a')]).toEqual([[256, 44, 44], undefined]);
+});
 
 test('an entity whose question is purged gets an error', async () => {
   const site = await haltedWith(0);

@@ -44,7 +44,8 @@ updated as (
 
 /**
  * SQL condition on a write `w`: the inbox rows that it consumes still exist. Empty if no write of
- * the batch consumes any.
+ * the batch consumes any. Times are compared as `float8`, because plain SQL may have inserted one
+ * that a JavaScript number cannot hold exactly.
  */
 function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
   const rows = writes.flatMap((write) => (write.consumed ?? []).map((row) => ({ write, row })));
@@ -55,7 +56,7 @@ function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
       id: to.numbers(rows, ({ row }) => row.id),
       at: to.numbers(rows, ({ row }) => row.at),
     })} where (
-      select (i.cluster, i.kind, i.key, i.at) = ($1, p.kind, p.key, p.at)
+      select (i.cluster, i.kind, i.key, i.at::float8) = ($1, p.kind, p.key, p.at::float8)
       from chartmesh_inbox i where i.id = p.id) is not true
   )) is false`;
 }

@@ -53,4 +53,18 @@ describePostgres('a message whose commit is lost between the read and the write'
     await account.ask({ type: 'credit', cents: 0 }, { timeoutMs: 60_000 });
     expect((await account.snapshot())?.context).toEqual({ cents });
   });
+
+  test('is not confused with a row of plain SQL whose time is no safe integer', async () => {
+    const database = await lab.database();
+    const { cluster } = await LocalNode.start({ store: postgresStore(lab.pool(database)) });
+    const account = await entities(cluster, defineKind({ name: 'accounts', machine })).create('a');
+    await lab.sql(
+      database,
+      `insert into chartmesh_inbox (cluster, kind, key, at, event)
+      values ('default', 'accounts', 'a', 1798434000123456789, '{"type":"credit","cents":7}')`,
+    );
+    await account.post({ type: 'credit', cents: 100 });
+    await expect.poll(() => lab.sql(database, 'table chartmesh_inbox')).toEqual([]);
+    expect((await account.snapshot())?.context).toEqual({ cents: 107 });
+  });
 });

@@ -22,8 +22,8 @@ interface Claim {
 }
 
 /**
- * Detects connected nodes that use a clone of this store: they report the same store id, but their
- * leases never appear here. A copied database keeps its id, so only the leases reveal it.
+ * Detects connected nodes that use a copy of this store's database. A copy keeps the store id, so
+ * it shows only in that the leases of those nodes never appear in this store.
  */
 export class ClonedStoreDetector {
   readonly #peers: Pick<Peers, 'has' | 'leaseIdsOf'>;
@@ -33,8 +33,8 @@ export class ClonedStoreDetector {
    */
   readonly #seen = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   /**
-   * Leases whose holders cannot reach their store. Their absence here proves no clone, since they
-   * may have ended before this node started.
+   * The leases of peers that cannot reach their store. If such a lease is missing from this store,
+   * that does not prove a clone: it may have ended before this node started.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
   readonly #claims = new Map<string, Claim>();

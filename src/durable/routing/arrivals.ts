@@ -3,7 +3,8 @@ import type { Sequence } from './frames.ts';
 
 /**
  * Maximum number of idle channels to remember. A channel is one caller's stream of requests to one
- * entity. If it is evicted, its next request is returned and sent again, which costs a round trip.
+ * entity. The next request of a forgotten channel is rejected and sent again, which costs a round
+ * trip.
  */
 const MAX_CHANNELS = 10_000;
 
@@ -17,10 +18,12 @@ export interface Turn {
 }
 
 /**
- * Makes the receiving node accept a caller's requests to an entity in the order of sending. The
- * caller numbers its requests from 0, and each such series is a turn. A reconnect may lose one
- * request while later ones arrive. After such a gap, or after a request was returned to the caller
- * unprocessed, the rest of the turn is rejected. The caller then resends them in a new turn.
+ * Makes the receiving node accept a caller's requests to an entity in the order of sending.
+ *
+ * The caller numbers its requests from 0, and each such series is called a turn. A reconnect may
+ * lose one request while later ones arrive. This class then rejects the rest of the turn. It does
+ * the same after a request was returned to the caller unprocessed. The caller resends the rejected
+ * requests in a new turn.
  */
 export class Arrivals {
   /**
@@ -33,14 +36,16 @@ export class Arrivals {
     },
   });
   /**
-   * The entries that were evicted from `#turns` while their channels had pending requests. If they
-   * were dropped, the caller would hold new requests back until all pending ones had a reply.
+   * The entries that were evicted from `#turns` while their channels had pending requests. Without
+   * its entry, a channel's next request would be rejected, and the caller could resend it only
+   * after all pending ones had a reply.
    */
   readonly #busy = new Map<string, Turn>();
 
   /**
-   * Accepts a request if it is the next one in its channel, and returns the turn to pass to
-   * `ended`. Returns null if it is out of order; the caller must then send it again.
+   * Accepts a request if it is the next one in its channel, and returns the channel's entry, to be
+   * passed to `ended`. Returns null for a request that is out of order, which the caller must
+   * resend.
    */
   accept(node: string, { channel, turn, place }: Sequence): Turn | null {
     const id = `${node} ${channel}`;
@@ -56,15 +61,16 @@ export class Arrivals {
 
   /**
    * Records that an accepted request was returned to its caller unprocessed. The later requests of
-   * its turn are then rejected, so that they cannot overtake it.
+   * the same numbered series (turn) are then rejected, so that they cannot overtake this one.
    */
   returned(known: Turn, { turn }: Sequence): void {
     if (known.turn === turn) known.next = Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Whether an accepted request may still run after it has waited. False if another request of its
-   * turn was returned to the caller meanwhile, or if the caller has started a new turn.
+   * Whether an accepted request may still run after it has waited. False if another request of the
+   * same numbered series (turn) was returned unprocessed, or if the caller has started a new
+   * series.
    */
   isPresent(known: Turn, { turn }: Sequence): boolean {
     return known.turn === turn && known.next !== Number.POSITIVE_INFINITY;

@@ -31,7 +31,7 @@ export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** Called when the inbox has new rows for these entities. */
   nudged(kind: string, keys: readonly string[]): void;
-  /** Called when permits of a limit are free for this node. */
+  /** Called when this node can get free permits of the `limit()` with this name. */
   offered(limit: string): void;
   /** Called when another node asks this one to pause its writes to the ledger of a limit. */
   pauseRequested(limit: string, pauseMs: number): void;
@@ -75,7 +75,10 @@ export class Response {
     this.#request = request;
   }
 
-  /** Sends the reply, or queues it while the link is full. An unsendable one becomes a failure. */
+  /**
+   * Sends the reply, or queues it while the link is full. If the reply cannot be serialized or
+   * sent, the caller gets a failure instead.
+   */
   answer(answer: EntityAnswer): void {
     const { association } = this;
     if (association.isClosed) return;
@@ -84,8 +87,8 @@ export class Response {
       association.send(this.#endpoint, wire, false);
     } catch (error) {
       const isFinal = error instanceof NotSerializableError;
-      // The attached state may be what cannot be sent, so try again without it. The caller then
-      // reads the state separately, and gets the error from that read.
+      // The entity's state (`after`) may be the part that cannot be sent, so try again without it.
+      // The caller then reads the state separately, and gets the error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
       const instead = writeAnswer(this.#request, unsendable(answer, error));
@@ -152,7 +155,10 @@ export class EntityMesh implements EndpointHandler {
     }
   }
 
-  /** Notifies a node of new inbox rows for these keys. If this is lost, its poll finds them. */
+  /**
+   * Notifies a node of new inbox rows for these keys. If the notification is lost, that node finds
+   * the rows with its next poll of the inbox.
+   */
   nudge(node: string, kind: string, keys: readonly string[]): void {
     const endpoint = this.routes.endpointOf(node);
     for (let at = 0; endpoint && at < keys.length; at += KEYS_PER_NOTIFICATION) {
@@ -166,7 +172,7 @@ export class EntityMesh implements EndpointHandler {
     if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
   }
 
-  /** Notifies a node that permits of a limit are free for it. It may be lost. */
+  /** Notifies a node that it can get free permits of a `limit()`. The notification may be lost. */
   offerPermits(node: string, limit: string): void {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit]);
@@ -312,8 +318,9 @@ function unknownRequest(): EntityAnswer {
 }
 
 /**
- * Sends an ownership message to a guest, together with the owner's node id. A guest without a link
- * to the owner could not map the lease id in the message to a node.
+ * Sends an ownership message to a guest (a client without entities), together with the owner's node
+ * id. The message names only a lease id, which a guest without a link to the owner could not map to
+ * a node.
  */
 function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);

@@ -74,9 +74,9 @@ const SWEEP_MS = 500;
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
-  /** The lease ids of this process. Each `EntityServer` has one. */
+  /** The lease ids of this process, one for each `EntityServer`. */
   readonly lives: Set<number>;
-  /** The crash-loop isolation, which all servers of this process share. */
+  /** Isolates entities that may have crashed a process. All servers of this process share it. */
   readonly crashIsolation: CrashIsolation;
   readonly turns: NodePermits;
   readonly attempts: RunningAttempts;
@@ -85,8 +85,8 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to other nodes. If it gives shards to another server of this
-   * process, that server gets the message, too.
+   * Sends an ownership message to other nodes. If the message gives shards to another
+   * `EntityServer` of this process, that server receives it as well.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -118,7 +118,7 @@ export class EntityServer {
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
   /**
-   * `#queued` counts the unanswered requests in entity queues. `#open` counts those of them whose
+   * `#queued` counts the unanswered requests in entity queues. `#open` counts the subset whose
    * event is already stored, and which only wait for the machine's reply.
    */
   #queued = 0;
@@ -341,7 +341,8 @@ export class EntityServer {
     this.#queued += 1;
     if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
     entity.add(queued, {
-      // A node of format 1 waits for the outcome of its message without a timeout.
+      // `isStored` marks a message from a node of storage format 1, which waits for the outcome
+      // without a timeout.
       givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
       isRepeated,
       work,
@@ -449,7 +450,8 @@ export class EntityServer {
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
-    // Shards move to nodes with a newer version, so announcing version 0 gives them all away.
+    // Shards move to the nodes with the newest machine version, so announcing version 0 gives them
+    // all away.
     this.ownership.serve(kind, 0, gracePeriodMs);
     const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
     while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, POLL_MS);
@@ -476,8 +478,8 @@ export class EntityServer {
   }
 
   /**
-   * Tells a newly connected node which shards this server owns. The node may serve no entities, and
-   * then cannot read that from the store.
+   * Notifies a newly connected node of the shards that this server owns. A node that serves no
+   * entities cannot read the owners from the store.
    */
   meet(node: string): void {
     const { leaseId: life } = this.ownership;

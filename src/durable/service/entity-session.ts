@@ -93,8 +93,8 @@ export class EntitySession {
       pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
-        // Poll the inbox: outgoing messages may have been waiting for a node that serves their kind
-        // from another store.
+        // Poll the inbox. Outgoing messages may be waiting there for a kind that this node has just
+        // learned is served from another store.
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
@@ -143,8 +143,8 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // Ignore a failure of the cluster's store here, since discovery through that store reports
-      // it.
+      // This check reads the store of `Cluster.start`. Ignore a failure of that store here, because
+      // node discovery uses the same store and reports the failure.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -164,7 +164,7 @@ export class EntitySession {
   }
 
   /**
-   * Hands all shards over and closes the stores. Until the node disconnects, it redirects requests
+   * Hands all shards over and closes the stores. Until this node disconnects, it redirects requests
    * to the new owners.
    */
   async leave(): Promise<void> {
@@ -206,7 +206,7 @@ export class EntitySession {
     );
   }
 
-  /** Why entities of this node cannot answer now, or null. */
+  /** Why the entities of this node cannot answer now. Null if they can. */
   get obstacle(): Obstacle | null {
     const [leaving] = this.#leaving;
     if (leaving !== undefined) {
@@ -231,8 +231,8 @@ export class EntitySession {
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
-      // Shards are handed over only between linked nodes. A node without a link to the current
-      // owners therefore gets none, and cannot reach their entities either.
+      // Shards are handed over only between linked nodes. So a node without a link to the current
+      // owners gets no shards, and cannot reach the entities on those owners either.
       if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
         return {
           reason: 'entities',

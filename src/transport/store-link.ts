@@ -44,6 +44,10 @@ export class StoreLink implements Link {
     this.#owner = owner;
   }
 
+  get isEnding(): boolean {
+    return this.#end !== 'open';
+  }
+
   claimProblem(): null {
     return null;
   }

@@ -30,6 +30,8 @@ interface Entry {
   readonly link: StoreLink;
   /** Set until the peer has answered the dial. */
   dialled: ((result: Dialled) => void) | null;
+  /** When this side stops waiting for the peer to end the link. */
+  endsByMs?: number;
 }
 
 /** The network does no I/O. Its owner moves the packets, with `collect` and `receive`. */
@@ -83,6 +85,7 @@ export class StoreNetwork implements Network {
     let bytes = 0;
     for (const [key, entry] of [...this.#links]) {
       if (bytes >= STORE_LINKS.exchangeBytes) break;
+      if (entry.link.isEnding) this.#limitEnding(entry);
       const packet = entry.link.take();
       if (packet) parcels.push(this.#parcel(entry.peer, entry.linkId, packet));
       bytes += packet?.data.length ?? 0;
@@ -109,6 +112,13 @@ export class StoreNetwork implements Network {
       if (dialled || link.isClosed) this.#links.delete(key);
       dialled?.({ ok: false, failure: 'unreachable', error });
     }
+  }
+
+  /** The store does not report a dead peer, which would keep an ending link open for ever. */
+  #limitEnding(entry: Entry): void {
+    const nowMs = this.#ports.clock.now();
+    entry.endsByMs ??= nowMs + STORE_LINKS.keptMs;
+    if (nowMs > entry.endsByMs) entry.link.destroy();
   }
 
   #add(peer: string, linkId: string, first: number): Entry {

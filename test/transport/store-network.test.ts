@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { storeAddressOf } from '../../src/membership/address.ts';
-import type { Dialled, Link, Network, Parcel } from '../../src/ports.ts';
+import type { Clock, Dialled, Link, Network, Parcel } from '../../src/ports.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { systemRandom } from '../../src/system/random.ts';
 import { StoreNetwork } from '../../src/transport/store-network.ts';
@@ -12,7 +12,9 @@ const MIB = 1_048_576;
 
 /** Two networks. The test moves their packets, and may change them with `fault`. */
 function pair(wrap = (network: Network) => network) {
-  const ports = { clock: systemClock, random: systemRandom };
+  const time = { nowMs: 0 };
+  const clock: Clock = Object.create(systemClock, { now: { value: () => time.nowMs } });
+  const ports = { clock, random: systemRandom };
   const near = new StoreNetwork(NEAR, ports, () => {});
   const far = new StoreNetwork(FAR, ports, () => {});
   const world = { fault: (parcels: Parcel[]) => parcels, carried: [] as Uint8Array[] };
@@ -47,7 +49,7 @@ function pair(wrap = (network: Network) => network) {
     if (!dialled?.ok || !accepted[0]) throw new Error('no link');
     return [opened(dialled.link), opened(accepted[0])] as const;
   };
-  return { near, far, world, until, turns, dial, connect };
+  return { near, far, time, world, until, turns, dial, connect };
 }
 
 function opened(link: Link) {
@@ -95,6 +97,21 @@ describe.each([
       ['the store lost a packet'],
     ]);
     expect(b.size()).toBe(0);
+  });
+
+  test('is forgotten a minute after its end, if the peer has died', async () => {
+    const { time, world, turns, connect, near } = pair(wrap);
+    const [a] = await connect();
+    await turns(20);
+    world.fault = () => [];
+    a.link.end();
+    await turns(5);
+    // A channel destroys its link when the peer does not close.
+    if (wrap) a.link.destroy();
+    await turns(5);
+    time.nowMs = 60_001;
+    await turns(5);
+    expect([near.hasLinks, a.closed]).toEqual([false, [null]]);
   });
 
   test('closes at both ends when one destroys it', async () => {

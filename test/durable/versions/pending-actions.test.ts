@@ -76,7 +76,6 @@ test.each([
     `cancel: { actions: notify('cancelled') }, ${pay("notify('paid')")}`,
     ['paid'],
   ],
-  ['a renamed event', pay('() => charge()'), 'settle: { actions: () => charge() }', ['charge']],
 ])('a pending inline action is found after %s', async (_, before, after, ran) => {
   expect(await outcomeOf(before, after)).toEqual({ ran, says: [] });
 });
@@ -89,6 +88,12 @@ test.each([
     `${pay("notify('paid')")}, cancel: { actions: notify('cancelled') }`,
     "cancel: { actions: notify('cancelled') }",
     GONE,
+  ],
+  [
+    'another event has the same source code at its position',
+    pay("notify('paid')"),
+    "cancel: { actions: notify('cancelled') }",
+    AMBIGUOUS,
   ],
   [
     'a minifier has made two actions alike',

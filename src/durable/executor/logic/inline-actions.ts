@@ -136,7 +136,12 @@ export function matchInline(
   stored: ActionSignature,
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
-  if (exact?.signature.isUnique && stored.isUnique) return { action: exact, isByPosition: false };
+  if (exact?.signature.isUnique && stored.isUnique) {
+    // The same source code under another event or guard may be another result of a factory
+    // function. Replies all have one hash, so their signatures may differ for other reasons.
+    const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
+    return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
+  }
   const candidates = actions.filter(
     ({ signature: { literals, variables } }) =>
       literals === stored.literals &&

@@ -131,6 +131,17 @@ test('a node tells what it does, in seconds and without keys', async () => {
   }
 });
 
+test('a node counts its links through the store', async () => {
+  const collected = new Collected();
+  const clusterSecret = 'the secret of a shop without a network';
+  const config = { store: memoryStore(), clusterSecret, links: 'store' } as const;
+  onTestFinished(telemetry((await LocalNode.start(config)).cluster));
+  const links = async () => (await collected.metrics()).get('chartmesh.link.store')?.[0]?.value;
+  expect(await links()).toBe(0);
+  await LocalNode.start(config);
+  await expect.poll(links).toBe(1);
+});
+
 test('nothing is measured before the call, and after its end', async () => {
   const collected = new Collected();
   const { a } = await startPair();

@@ -298,6 +298,8 @@ export interface NodeList {
   delist(uid: string): Promise<void>;
   /** At most `LISTING.maxNodes`, by their age. Sees each `enlist` that has resolved anywhere. */
   nodes(): Promise<readonly ListedNode[]>;
+  /** The shards of all kinds that the cluster has served from this store. */
+  shards(): Promise<readonly unknown[]>;
   /** Creates a mailbox on the connection of this list. Missing if the store cannot carry links. */
   mailbox?(): Mailbox;
   /** Waits for the statements under way. Later calls reject. */

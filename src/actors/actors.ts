@@ -66,6 +66,8 @@ export interface StoreMembership {
   readonly problem: Error | null;
   /** True for a guest that has no link because the store lists no running node. */
   readonly isVacant: boolean;
+  /** Whether the cluster has ever served a kind from the store. False if the store fails. */
+  hasKinds(): Promise<boolean>;
 }
 
 /** One life of this node, with its actors. */

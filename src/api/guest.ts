@@ -40,8 +40,8 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  * Joins a cluster as a guest (a client). A guest reaches actors, names, groups, keys and entities
  * like a node, but no node dials, reports or awaits a guest. A guest keeps a link to one node, and
  * opens more links for messages to further nodes. Resolves once the guest knows all nodes and
- * names. With a `store` that lists no running node it resolves, too, and the guest can post. The
- * returned object has the members of `Cluster`.
+ * names. It also resolves while no node runs, if the cluster has served entities from the `store`:
+ * the guest can then post. The returned object has the members of `Cluster`.
  *
  * @throws ConnectError when no seed leads to a node that accepts the guest: `version` for an older
  * release, `busy` at `limits.maxGuests`
@@ -87,8 +87,10 @@ export async function joinAsGuest(
     if (!isMet() && refusal().reason === 'busy')
       await until(isMet, cluster, inside.clock, joinTimeoutMs);
     // A guest of a store can post without a node, and links to the first node that starts.
-    if (!isMet() && mayBeAlone && failures.size === 0 && inside.actors.listed?.isVacant)
-      return cluster;
+    // With a wrong cluster name or database, it would store posts that no node ever reads.
+    const { listed } = inside.actors;
+    const isVacant = !isMet() && mayBeAlone && failures.size === 0 && listed?.isVacant;
+    if (isVacant && (await listed.hasKinds())) return cluster;
     if (!isMet()) {
       const error = refusal();
       await cluster.stop();

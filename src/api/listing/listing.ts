@@ -125,6 +125,11 @@ export class Listing implements StoreMembership {
     return isAlone && this.#others?.every((other) => this.#seemsDead(other)) === true;
   }
 
+  async hasKinds(): Promise<boolean> {
+    const shards = (await this.#list?.shards().catch(() => [])) ?? [];
+    return shards.length > 0;
+  }
+
   #hasRenewed({ uid, seen }: Listed): boolean {
     return seen !== this.#firstSeen?.get(uid);
   }

@@ -180,6 +180,15 @@ describe('nodes with one store', () => {
     expect(await settle(counter.ask({ type: 'add' }))).toBe(3);
   });
 
+  test('refuse a guest with a wrong cluster name, whose posts would never run', async () => {
+    const { store, create, start, settle, addAll } = lab();
+    await addAll(await start(A));
+    const config = { store, clusterSecret: SECRET, clusterName: 'shpo' };
+    await expect(settle(joinAsGuest(create(D, { isGuest: true }).cluster, config))).rejects.toThrow(
+      'it lists no running node of the cluster "shpo"',
+    );
+  });
+
   test('tell a command that none of them runs, and a guest why they refuse it', async () => {
     const { store, create, start, settle } = lab();
     const join = (clusterSecret: string, mayBeAlone = true) =>

@@ -95,6 +95,27 @@ describePostgres('links through PostgreSQL', () => {
     ]);
   });
 
+  test('a guest posts while no node runs, unless its cluster name is wrong', async () => {
+    const database = await lab.database();
+    const { cluster } = await start(database);
+    await entities(cluster, counters).started;
+    await cluster.stop();
+    const join = (more = {}) => {
+      const guest = createTestCluster({ isGuest: true });
+      onTestFinished(() => guest.stop());
+      return joinAsGuest(guest, {
+        store: postgresStore(lab.pool(database)),
+        clusterSecret,
+        ...more,
+      });
+    };
+    await entities(await join(), counters)
+      .get('c')
+      .post(ADD);
+    await expect(join({ clusterName: 'shpo' })).rejects.toMatchObject({ reason: 'refused' });
+    expect(await lab.sql(database, 'select count(*)::int from chartmesh_inbox')).toEqual([[1]]);
+  });
+
   test('show in `members` and `doctor`', async () => {
     const { database } = await lab.database();
     const { server, asker, ask } = await pair({ database });

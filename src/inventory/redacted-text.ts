@@ -7,9 +7,11 @@ export const HIDDEN = '[hidden]';
 const NAME = /(?<![\w-])([\w-]{1,64})\\?["']? ?[:=] ?/g;
 const VALUE = /\\"[^"]*"|"(?:[^"\\]|\\.)*"?|'[^']*'?|(?:Bearer |Basic )?[^\s,;&"'})\]]+/y;
 
+const URL_PASSWORD = /(:\/\/[^\s:/@]*:)[^\s/]+(?=@)/g;
+
 /** Secrets that their form gives away. Only the part after the first group is hidden. */
 const FORMS = [
-  /(:\/\/[^\s:/@]*:)[^\s/]+(?=@)/g,
+  URL_PASSWORD,
   /(\bBearer )[\w.~+/=-]{8,}/g,
   // All values in a query string: signed URLs give their secrets names such as `sig` or `key`.
   /([?&][\w.%[\]-]{1,64}=)[^\s&#"'<>\\]*[^\s&#"'<>\\.,:;)]/g,
@@ -28,6 +30,11 @@ export function redactedText(text: string, isSecret: (name: string) => boolean):
   const masked = FORMS.reduce((all, form) => all.replace(form, `$1${HIDDEN}`), text);
   const withoutCards = masked.replace(CARD, (digits) => (passesLuhn(digits) ? HIDDEN : digits));
   return withoutNamedValues(withoutCards, isSecret);
+}
+
+/** Hides the password in `scheme://user:password@host`, which is a secret in any string. */
+export function withoutUrlPasswords(text: string): string {
+  return text.replace(URL_PASSWORD, `$1${HIDDEN}`);
 }
 
 function withoutNamedValues(text: string, isSecret: (name: string) => boolean): string {

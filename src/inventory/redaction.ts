@@ -5,7 +5,7 @@ import { FIXED } from '../limits.ts';
 import { isDate, isMap, isSet } from '../wire/payload/realm.ts';
 import { isCollection, Walk } from '../wire/payload/walk.ts';
 import { isRequest, isResponse, requestLine } from './http-requests.ts';
-import { HIDDEN, redactedText } from './redacted-text.ts';
+import { HIDDEN, redactedText, withoutUrlPasswords } from './redacted-text.ts';
 
 export { HIDDEN };
 
@@ -65,7 +65,7 @@ export function redacted(value: unknown, isSecret: IsSecret, format: Format): un
     };
     if (typeof part !== 'string') return convert(part, enter);
     const text = format.shortensStrings ? shortened(part) : part;
-    return convert(isInError ? redactedText(text, isSecret) : text, enter);
+    return convert(isInError ? redactedText(text, isSecret) : withoutUrlPasswords(text), enter);
   };
   return copy(value, false);
 }

@@ -8,7 +8,7 @@ import { Site } from './entities/site.ts';
 async function haltedBill(readsEvent = false) {
   const charged: unknown[] = [];
   const charge = fromPromise<void, { currency: string }>(async ({ input }) => {
-    if (input.currency !== 'EUR') throw new Error('unknown currency');
+    if (input.currency !== 'EUR') throw new Error('unknown currency at http://a:pw@bank');
     charged.push(input);
   });
   const machine = setup({ actors: { charge } }).createMachine({
@@ -60,6 +60,13 @@ test('a repair that `confirm` declines returns its plan, and changes nothing', a
   });
   expect(shown[0]?.differences[0]).toEqual({ path: 'context.currency', from: 'Euro', to: 'EUR' });
   expect(await site.context('bills', 'b')).toMatchObject({ currency: 'Euro' });
+});
+
+test('the stored cause of a halt has no password of a URL', async () => {
+  const { site } = await haltedBill();
+  expect(await site.outcome(site.get('bills', 'b').snapshot())).toMatchObject({
+    halted: 'unknown currency at http://a:[hidden]@bank',
+  });
 });
 
 test('a plan hides the secrets in the text of an error, unless they are revealed', async () => {

@@ -30,6 +30,12 @@ test('a value is shown as plain data without its secrets', () => {
   });
 });
 
+test('the password of a URL is hidden in any string, such as a copied error message', () => {
+  const event = { why: 'POST http://shop:hunter2@bank.example/pay?n=1 failed' };
+  const redacted = { why: 'POST http://shop:[hidden]@bank.example/pay?n=1 failed' };
+  expect([shown(event, isSecretName), hidden(event, isSecretName)]).toEqual([redacted, redacted]);
+});
+
 test('long, deep and circular values are cut', () => {
   const circle: Record<string, unknown> = { text: 'x'.repeat(5_000) };
   circle.self = circle;

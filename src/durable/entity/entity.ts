@@ -3,11 +3,13 @@
  * states, and this class has a handler for each. The machine may be discarded and restored at any
  * time, while the queue lives as long as this object.
  */
+
 import type { AnyActorRef } from 'xstate';
 import { PoisonError, ProbationError } from '../../errors/durable.ts';
 import { explainedText, thrownText } from '../../errors/short-text.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
+import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import { DURABLE, FIXED } from '../../limits.ts';
 import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import { hasOnlyQueuedSteps, type QueuedSteps } from '../executor/queued-work.ts';
@@ -886,7 +888,7 @@ export class Entity {
     // Append the chain of causes only for `halted`. The message of an unreadable record is complete
     // by itself.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
-    const halted = text.replaceAll('\0', '\uFFFD');
+    const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
     // Never change the status from `halted` to `unreadable`, even if a new machine cannot read the

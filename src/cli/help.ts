@@ -6,6 +6,7 @@ export const HELP = `Looks into a running cluster, and acts on it.
   chartmesh ls actors [KIND]     machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   the same for entities, asleep or awake
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter
+  chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
   chartmesh ls names             the actors with a name
   chartmesh show KEY|NODE        all about one of them: what it waits for, its last steps

@@ -112,7 +112,10 @@ export class Site {
     const database = await openDatabase(store);
     try {
       database.exec('pragma busy_timeout = 30000');
-      return database.prepare(text).all({}) as Row[];
+      // better-sqlite3 refuses `all` for a statement that returns no rows.
+      if (/^\s*(select|with)\b/i.test(text)) return database.prepare(text).all({}) as Row[];
+      database.exec(text);
+      return [];
     } finally {
       database.close();
     }

@@ -84,10 +84,11 @@ test.each([
 test('a view that fails makes its entity unavailable, and is reported once a second', {
   tags: 'slow',
 }, async () => {
-  const view = ({ key }: { key: string }) => ({ n: key === 'b' ? 1n : 1 });
+  const view = ({ key }: { key: string }) => ({ n: key === 'fine' ? 1 : 1n });
   const { shop, post, watch, errors } = await boards({ view, create: () => true });
   await shop.settle(post('ask', 'fine'));
-  expect((await watch('b', 'fine', 'b')).sort()).toEqual(['active', 'unavailable', 'unavailable']);
+  await shop.settle(post('ask', 'c'));
+  expect((await watch('b', 'fine', 'c')).sort()).toEqual(['active', 'unavailable', 'unavailable']);
   expect(errors).toEqual([expect.stringContaining('BigInt')]);
 });
 

@@ -23,7 +23,9 @@ const machine = setup({
   states: {
     open: { on: { add: { actions: 'addItem' }, pay: 'charging' } },
     charging: {
-      invoke: { src: 'charge', input: ({ context }) => context, onDone: 'paid', onError: 'open' },
+      // No `onError`: after a timeout the bank may have charged, and a second `pay` would have a new
+      // idempotency key. The order halts instead, and `retry` repeats the charge with the same key.
+      invoke: { src: 'charge', input: ({ context }) => context, onDone: 'paid' },
     },
     paid: { type: 'final' },
   },

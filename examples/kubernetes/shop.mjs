@@ -24,11 +24,13 @@ const order = setup({
 const orderKind = defineKind({ name: 'orders', machine: order, input: () => undefined });
 const orders = entities(Cluster, orderKind);
 
-async function pay({ url }, response) {
+async function pay({ url, headers }, response) {
   const { pathname, searchParams } = new URL(url, 'http://shop');
   try {
     const event = { type: 'pay', cents: Number(searchParams.get('cents')) };
-    const cents = await orders.get(pathname.slice('/orders/'.length)).ask(event);
+    // A client that retries sends the same `Idempotency-Key`, so that its payment counts once.
+    const once = headers['idempotency-key'];
+    const cents = await orders.get(pathname.slice('/orders/'.length)).ask(event, { once });
     response.end(`${cents}\n`);
   } catch (error) {
     console.error(error);

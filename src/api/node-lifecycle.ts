@@ -43,9 +43,9 @@ export class NodeLifecycle {
   readonly #rejectCalls: () => void;
   #node: ClusterNode | null = null;
   #encryption: Encryption | null = null;
-  /** Of the last start; null without a store. */
+  /** The node's entry in the store, from the last start. Null without a store. */
   #listing: Listing | null = null;
-  /** Of the last start; null without links through the store. */
+  /** The links through the store, from the last start. Null while the option `links` is off. */
   #links: StoreLinks | null = null;
   /** The store has ended the last start. */
   #storeFailure: ClusterStartError | null = null;

@@ -159,7 +159,7 @@ export function hidden(value: unknown, isSecret: IsSecret): unknown {
   const convert = (part: unknown, enter: Enter): unknown => {
     if (!isError(part)) return isData(part) ? enter(part) : part;
     const { name, message, cause } = part;
-    return enter(part, { ...{ name }, ...part, message, ...(cause !== undefined && { cause }) });
+    return enter(part, { ...part, name, message, ...(cause !== undefined && { cause }) });
   };
   return redacted(value, isSecret, { walk: decodedWalk(() => HIDDEN), convert });
 }

@@ -129,7 +129,7 @@ export class Dispatcher {
     else if (isOfInvocation(id)) this.execution?.hear(id, reply, entry.refusal);
     else return;
     this.hasOwnWork = true;
-    this.hasFailedAnswer = Boolean(this.execution?.spoiled);
+    this.hasFailedAnswer = Boolean(this.execution?.invalidation);
   }
 
   #earlierRunOf(id: string): Earlier | null {
@@ -212,7 +212,7 @@ export class Dispatcher {
       throw cause;
     }
     const refusal = wasFinished ? null : this.#takeOrDefer(execution, event, incoming, work);
-    if (execution.spoiled) entry.refusal = execution.spoiled;
+    if (execution.invalidation) entry.refusal = execution.invalidation;
     const onlyCreates = alwaysCreates && refusal?.reason === 'no_transition' && askId === null;
     if (refusal !== null && !onlyCreates) return refusal;
     if (isFirst && !isSingleton) execution.steps?.begunBy(by);

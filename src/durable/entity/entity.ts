@@ -508,8 +508,8 @@ export class Entity {
       hasRunDelays,
       isIsolated: this.#crashes.isAlone,
       machine: execution && {
-        isInvalid: execution.spoiled !== null,
-        isRestarting: execution.isDeaf,
+        isInvalid: execution.invalidation !== null,
+        isRestarting: execution.isInputStopped,
         hasUnstoredWork: execution.isDirty || execution.isUnsettled,
         hasActed: execution.hasActed,
         hasRecoveredActions: execution.hasInheritedActions,
@@ -551,7 +551,7 @@ export class Entity {
       case 'forget':
         return 'forget';
       case 'halt':
-        return this.#failOwnWork(execution?.spoiled?.cause);
+        return this.#failOwnWork(execution?.invalidation?.cause);
       case 'restart':
         return this.#runToRestart(execution ?? unreachable());
       case 'storeOwnWork':
@@ -597,7 +597,7 @@ export class Entity {
       }
       execution.endDelays(DURABLE.maxEventsInWrite, queue.delaysMayFireBy);
     }
-    if (execution.spoiled) return null;
+    if (execution.invalidation) return null;
     const command = queue.isRetrying ? queue.firstCall : first;
     if (command) resetAttempts(command, execution);
     return this.#startsNewAttempt(execution) ? 'recovered' : null;
@@ -606,8 +606,8 @@ export class Entity {
   /** Computes the final record before a hand-over, which notes that the effects have run. */
   #runLast(): Result<'running'> {
     const execution = this.#execution;
-    if (execution?.spoiled && this.#record.exists)
-      return this.#failOwnWork(execution.spoiled.cause);
+    if (execution?.invalidation && this.#record.exists)
+      return this.#failOwnWork(execution.invalidation.cause);
     execution?.stopInput();
     execution?.handOverAttempts();
     if (execution?.isUnsettled) execution.touch();
@@ -660,11 +660,13 @@ export class Entity {
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
       this.#execution?.deferred.release();
-      const spoiled = this.#execution?.spoiled;
+      const invalidation = this.#execution?.invalidation;
       // A reply to an `askEntity` cannot be refused like an event. If the machine throws on it, the
       // entity halts.
-      if (spoiled)
-        return dispatcher.hasFailedAnswer ? this.#failOwnWork(spoiled.cause) : this.#discardBatch();
+      if (invalidation)
+        return dispatcher.hasFailedAnswer
+          ? this.#failOwnWork(invalidation.cause)
+          : this.#discardBatch();
     }
     if (!dispatcher.mustGoOn && this.#execution && this.#startsNewAttempt(this.#execution)) {
       // Discard the batch, because the store must count the attempt first. The events run again
@@ -758,9 +760,9 @@ export class Entity {
     } catch (cause) {
       return { reason: 'threw', cause };
     }
-    const { spoiled } = this.#execution;
-    if (spoiled) this.#discard();
-    return spoiled ?? this.#execution;
+    const { invalidation } = this.#execution;
+    if (invalidation) this.#discard();
+    return invalidation ?? this.#execution;
   };
 
   #launch(input = () => this.place.kind.input?.(this.place.key)): Execution {

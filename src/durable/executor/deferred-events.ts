@@ -42,11 +42,11 @@ interface Execution {
   readonly asks: Asks;
   readonly carried: NestedRequests;
   readonly steps: StepLog | null;
-  readonly isDeaf: boolean;
+  readonly isInputStopped: boolean;
   readonly isDirty: boolean;
   readonly isFinished: boolean;
   readonly isFull: boolean;
-  spoiled: Refusal | null;
+  invalidation: Refusal | null;
   take(event: EventObject, work: undefined, mustGoOn: true): Refusal | null;
   shown(value: unknown): unknown;
   addMessage(message: Outgoing): void;
@@ -146,7 +146,7 @@ export class DeferredEvents {
    */
   release(): void {
     const execution = this.#execution;
-    while (execution.spoiled === null && !execution.isDeaf) {
+    while (execution.invalidation === null && !execution.isInputStopped) {
       const next = this.#next();
       if (next === undefined || (execution.isDirty && execution.isFull)) return;
       this.#waiting = this.#waiting.filter((each) => each !== next);
@@ -170,8 +170,8 @@ export class DeferredEvents {
     const { failedReleases, form } = this.#host;
     execution.touch();
     const refusal = failedReleases?.get(id) ?? this.#take(deferred);
-    if (execution.spoiled) {
-      failedReleases?.set(id, execution.spoiled);
+    if (execution.invalidation) {
+      failedReleases?.set(id, execution.invalidation);
       this.hasFailed = true;
     } else if (refusal) this.#refuse(deferred, refusal);
     else if (once !== null && asks.get(once) === undefined) {
@@ -190,7 +190,7 @@ export class DeferredEvents {
     // Check now that the new context can be stored. Otherwise the write would fail later, and the
     // failure would be blamed on the event that ended the deferral.
     const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
-    if (cause && !this.#faultOf(before)) execution.spoiled = { reason: 'not_storable', cause };
+    if (cause && !this.#faultOf(before)) execution.invalidation = { reason: 'not_storable', cause };
     return refusal;
   }
 

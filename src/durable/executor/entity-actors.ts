@@ -132,7 +132,7 @@ class MachineClock {
 
 export class EntityActors implements EffectHost {
   isRestoring = false;
-  isDeaf = false;
+  isInputStopped = false;
   openAttempts = 0;
   abortCause: AbortCause = 'cancelled';
   readonly gate: AttemptGate;

@@ -129,7 +129,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
    * cannot be stored; the execution must then be discarded.
    */
-  spoiled: Refusal | null = null;
+  invalidation: Refusal | null = null;
   /** True if the machine's state or its effects have changed since the last record was written. */
   isDirty = false;
   /**
@@ -249,8 +249,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /** True after `stopInput`: the machine ignores its delays and the events of its running code. */
-  get isDeaf(): boolean {
-    return this.#actors.isDeaf;
+  get isInputStopped(): boolean {
+    return this.#actors.isInputStopped;
   }
 
   get hasRunningCode(): boolean {
@@ -386,7 +386,11 @@ export class Execution implements ActorsOwner, AnswerHost {
    */
   endDelays(most: number, by?: number): void {
     this.deferred.release();
-    for (let left = most; left > 0 && this.spoiled === null && this.hasDueDelays(by); left -= 1) {
+    for (
+      let left = most;
+      left > 0 && this.invalidation === null && this.hasDueDelays(by);
+      left -= 1
+    ) {
       if (this.deferred.areDue || !this.#actors.endDelay()) return;
       this.deferred.release();
       if (this.isFull) return;
@@ -408,7 +412,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     root.send(event);
     this.#actors.effects.work = null;
     this.#taking = null;
-    const thrown = this.spoiled ?? taking?.thrown;
+    const thrown = this.invalidation ?? taking?.thrown;
     if (thrown) return thrown;
     const dropped = droppedEvent(root, before, event);
     return dropped && { reason: 'no_transition', cause: dropped };
@@ -451,7 +455,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    */
   hear(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [asker] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
-    if (asker && refusal) this.#spoil(refusal);
+    if (asker && refusal) this.#invalidate(refusal);
     else if (asker) giveAnswer(asker, answer);
   }
 
@@ -520,7 +524,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.hasActed = true;
     this.hasInheritedActions = false;
     this.isUnsettled = this.#hasActions;
-    const ended = this.spoiled ? [] : this.asks.effectsRan();
+    const ended = this.invalidation ? [] : this.asks.effectsRan();
     // A reply to another entity is a stored message, so it needs another write.
     if (ended.some(({ ask }) => ask.back !== null)) this.touch();
     return ended;
@@ -529,7 +533,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** Ignores delays and events from running code from now on. Called before the final record. */
   stopInput(): void {
     this.#actors.delays.stop();
-    this.#actors.isDeaf = true;
+    this.#actors.isInputStopped = true;
   }
 
   /** Discards the effects that have not run, and signals running code to stop. */
@@ -550,11 +554,11 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   threw(cause: unknown): void {
-    this.#spoil({ reason: 'threw', cause });
+    this.#invalidate({ reason: 'threw', cause });
   }
 
-  #spoil(refusal: Refusal): void {
-    this.spoiled ??= refusal;
+  #invalidate(refusal: Refusal): void {
+    this.invalidation ??= refusal;
     this.touch();
   }
 
@@ -576,7 +580,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       this.addMessage({ kind: to.kind, key: to.key, once, body });
     } catch (cause) {
       if (!(cause instanceof NotStorableError)) throw cause;
-      this.#spoil({ reason: 'not_storable', cause });
+      this.#invalidate({ reason: 'not_storable', cause });
     }
   }
 

@@ -151,7 +151,7 @@ export class DryRun {
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, fit });
     try {
-      if (execution.spoiled) throw execution.spoiled.cause;
+      if (execution.invalidation) throw execution.invalidation.cause;
       const written = execution.record();
       const refusal = this.#references.takeRefusal();
       if (refusal) throw refusal;

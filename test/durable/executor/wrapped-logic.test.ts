@@ -37,7 +37,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const host: EffectHost = {
     id: 'things/a',
     isRestoring: false,
-    isDeaf: false,
+    isInputStopped: false,
     releaseDeferred: () => {},
     steps: null,
     wasHalted: false,

@@ -92,7 +92,7 @@ export interface EffectHost {
    * True once the execution is about to write its last record. Events from running code are then
    * dropped.
    */
-  readonly isDeaf: boolean;
+  readonly isInputStopped: boolean;
   /**
    * Runs the deferred events that no state defers any more. It is called after each event from
    * invoked code.

@@ -71,7 +71,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       system: withRelay(system, (...message) => {
         if (early) early.push(() => relay(inside.system, ...message));
         // Drop events from code that is about to be stopped.
-        else if (!host.isDeaf && self.getSnapshot().status === 'active') {
+        else if (!host.isInputStopped && self.getSnapshot().status === 'active') {
           relay(system, ...message);
           host.releaseDeferred();
         }

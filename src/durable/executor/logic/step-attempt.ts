@@ -258,7 +258,7 @@ export class StepAttempt implements TicketHolder {
   }
 
   #send(type: string, data?: unknown): void {
-    if (!this.#host.isDeaf && this.#isActive) sendToSelf(this.#scope, { type, data });
+    if (!this.#host.isInputStopped && this.#isActive) sendToSelf(this.#scope, { type, data });
   }
 
   checkOverdue(): void {

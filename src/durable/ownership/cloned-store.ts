@@ -14,6 +14,8 @@ const GRACE_PERIOD_MS = 10_000;
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids, many times the leases of the largest cluster. */
 const MAX_SEEN = 10_000;
+/** Unlike `max`, `maxSize` allocates nothing in advance, so a node starts faster. */
+const SEEN_BOUND = { maxSize: MAX_SEEN, sizeCalculation: () => 1 };
 
 interface Claim {
   /** How long this node has waited for the peer's announced lease to appear in the store. */
@@ -31,12 +33,12 @@ export class ClonedStoreDetector {
    * Leases seen in this store. Ended ones are kept, because a node that cannot reach the store
    * still announces its last lease.
    */
-  readonly #seen = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
+  readonly #seen = new LRUCache<LeaseId, true>(SEEN_BOUND);
   /**
    * The leases of peers that cannot reach their store. If such a lease is missing from this store,
    * that does not prove a clone: it may have ended before this node started.
    */
-  readonly #cutOff = new LRUCache<LeaseId, true>({ max: MAX_SEEN });
+  readonly #cutOff = new LRUCache<LeaseId, true>(SEEN_BOUND);
   readonly #claims = new Map<string, Claim>();
   #readAtMs = Number.NEGATIVE_INFINITY;
 

@@ -30,7 +30,9 @@ export class Arrivals {
    * For each channel: its current series of requests (turn), and the index that is expected next.
    */
   readonly #turns = new LRUCache<string, Turn>({
-    max: MAX_CHANNELS,
+    // Unlike `max`, `maxSize` allocates nothing in advance, so a node starts faster.
+    maxSize: MAX_CHANNELS,
+    sizeCalculation: () => 1,
     dispose: (known, id) => {
       if (known.open > 0) this.#busy.set(id, known);
     },

@@ -191,6 +191,11 @@ function kindOf(options: Options): object {
   return Object.freeze(kind);
 }
 
+/** A copy of a kind with another machine and history. */
+export function kindWith(kind: AnyKind, changes: Pick<Options, 'machine' | 'history'>): AnyKind {
+  return kindOf({ ...Reflect.get(kind, OPTIONS), ...changes }) as AnyKind;
+}
+
 export function isKind(value: unknown): value is AnyKind {
   return typeof value === 'object' && value !== null && OPTIONS in value;
 }

@@ -9,6 +9,15 @@ export { type EventWatcher, TestClock, type TestClockOptions } from './clock/clo
 export { NodeClock } from './clock/node-clock.ts';
 export { type SeededRandom, seededRandom } from './clock/random.ts';
 export { SimulationError, type SimulationReason } from './clock/simulation-error.ts';
+export { explore } from './explore/explore.ts';
+export { ExploreError, type ExploreErrorReason } from './explore/explore-error.ts';
+export type {
+  ExploreOptions,
+  ExploreResult,
+  Play,
+  RunState,
+  Scenario,
+} from './explore/scenario.ts';
 export {
   createMemoryNetwork,
   type MemoryNetwork,

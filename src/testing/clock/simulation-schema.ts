@@ -8,7 +8,7 @@ import { SimulationError } from './simulation-error.ts';
 
 const MAX_NODES = 10_000;
 
-function number(rule: string, isRight: (value: number) => boolean) {
+export function number(rule: string, isRight: (value: number) => boolean) {
   return v.pipe(v.number(rule), v.check(isRight, rule));
 }
 
@@ -18,7 +18,7 @@ function count(highest: number, alternative = '') {
 }
 
 /** An object without unknown options. A misspelt option must not silently mean the default. */
-function options<E extends v.ObjectEntries>(entries: E, rule = 'must be an object') {
+export function options<E extends v.ObjectEntries>(entries: E, rule = 'must be an object') {
   const names = Object.keys(entries);
   return v.strictObject(entries, ({ expected, input }) => {
     if (expected === 'Object') return rule;
@@ -27,7 +27,7 @@ function options<E extends v.ObjectEntries>(entries: E, rule = 'must be an objec
   });
 }
 
-const flag = v.optional(v.boolean('must be true or false'));
+export const flag = v.optional(v.boolean('must be true or false'));
 
 export const CALLBACK = v.custom((value) => typeof value === 'function', 'must be a function');
 

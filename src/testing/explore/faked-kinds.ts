@@ -1,0 +1,116 @@
+/** Copies the kinds of a scenario, with a fake in place of all logic that could reach a service. */
+import { type AnyActorLogic, type AnyStateMachine, enqueueActions } from 'xstate';
+import { type AnyKind, kindWith } from '../../durable/kind.ts';
+import type { StepArgs, StepRules } from '../../durable/machine/attempts.ts';
+import { askedBy } from '../../durable/machine/other-entities.ts';
+import { rulesOf, step } from '../../durable/machine/step.ts';
+import { adviceFor } from '../../errors/unknown-name.ts';
+import { EXPLORE, STEPS } from '../../limits.ts';
+import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../xstate/machines.ts';
+import { SimulationError } from '../clock/simulation-error.ts';
+import { ExploreError } from './explore-error.ts';
+import type { Fake, UntypedScenario } from './scenario.ts';
+
+export interface FakedStep extends Pick<StepRules, 'retries' | 'timeoutMs'> {
+  readonly name: string;
+  readonly fake: Fake;
+}
+
+type Call = (step: FakedStep, args: StepArgs<unknown>) => Promise<unknown>;
+
+export class FakedKinds {
+  readonly kinds: readonly AnyKind[];
+  /** The states that have not been entered yet. */
+  readonly unreached = new Set<string>();
+  readonly #fakes: NonNullable<UntypedScenario['steps']>;
+  readonly #call: Call;
+  readonly #faked = new Set<string>();
+  readonly #copies = new Map<AnyStateMachine, AnyStateMachine>();
+
+  /** @throws ExploreError `missing_fake`, SimulationError for a fake that replaces nothing */
+  constructor({ kinds, steps = {} }: UntypedScenario, call: Call) {
+    this.#fakes = steps;
+    this.#call = call;
+    // The history rows of each write give the trace its events and states.
+    const history = { keepMs: Number.POSITIVE_INFINITY };
+    this.kinds = kinds.map((kind) => {
+      this.#copies.clear();
+      return kindWith(kind, { machine: this.#replace(kind.machine, [kind.name]), history });
+    });
+    const unused = Object.keys(steps).find((name) => !this.#faked.has(name));
+    if (unused === undefined) return;
+    const advice = this.#faked.size > 0 ? `; ${adviceFor(unused, [...this.#faked])}` : '';
+    throw new SimulationError('invalid_argument', `no kind has a step '${unused}'${advice}`);
+  }
+
+  #replace(logic: AnyActorLogic, path: readonly string[]): AnyActorLogic {
+    if (isMachine(logic)) return this.#copies.get(logic) ?? this.#copy(logic, path);
+    if (!runsCode(logic)) return logic;
+    const name = path.at(-1) ?? '';
+    const fake = Object.hasOwn(this.#fakes, name) ? this.#fakes[name] : undefined;
+    if (fake === undefined) {
+      const summary = `'${path.join('/')}' has no fake in \`steps\`, and could call a real service`;
+      throw new ExploreError('missing_fake', summary);
+    }
+    this.#faked.add(name);
+    if (typeof fake !== 'function') return fake;
+    const { run: _, ...options } = rulesOf(logic) ?? PROMISE_RULES;
+    const faked = { name, fake, retries: options.retries, timeoutMs: options.timeoutMs };
+    // `step` refuses `concurrency` beside `limit`, even with its default value.
+    const concurrency = Number.isFinite(options.concurrency) ? options.concurrency : undefined;
+    return step((args) => this.#call(faked, args), { ...options, concurrency });
+  }
+
+  #copy(machine: AnyStateMachine, path: readonly string[]): AnyStateMachine {
+    if (path.length > EXPLORE.maxMachineDepth) {
+      const summary = `'${path[0]}' nests more than ${EXPLORE.maxMachineDepth} different machines`;
+      throw new ExploreError('incomplete', summary);
+    }
+    // `provide` builds new state nodes and implementations, so the user's machine stays unchanged.
+    const copy = machine.provide({});
+    this.#copies.set(machine, copy);
+    const { root, implementations } = coreOf(copy);
+    for (const [suffix, state] of statesOf(root)) {
+      const name = path.join('/') + suffix;
+      if (invokedBy(state).some((src) => typeof src !== 'string' && needsFake(src))) {
+        const summary = `'${name}' invokes inline logic, which no fake can replace`;
+        throw new ExploreError('missing_fake', summary);
+      }
+      if (state === root || state.type === 'history') continue;
+      this.unreached.add(name);
+      // An entry action also sees the states that are left within one write.
+      state.entry.push(enqueueActions(() => void this.unreached.delete(name)));
+    }
+    const { actors } = implementations;
+    for (const [name, logic] of Object.entries(actors)) {
+      actors[name] = this.#replace(logicIn(logic), [...path, name]);
+    }
+    return copy;
+  }
+}
+
+/** A promise behaves like a step without retries: only a crash repeats it, under the same key. */
+const PROMISE_RULES = {
+  run: null,
+  retries: 0,
+  timeoutMs: STEPS.timeoutMs,
+  concurrency: Number.POSITIVE_INFINITY,
+};
+
+/** True for steps, promises, callbacks and observables. */
+function runsCode(logic: AnyActorLogic): boolean {
+  return logic.start !== undefined && askedBy(logic) === undefined;
+}
+
+function needsFake(logic: AnyActorLogic, depth = 0): boolean {
+  if (!isMachine(logic)) return runsCode(logic);
+  const { root, implementations } = coreOf(logic);
+  const children = [
+    ...Object.values(implementations.actors).map(logicIn),
+    ...statesOf(root).flatMap(([, state]) => invokedBy(state)),
+  ];
+  return (
+    depth > EXPLORE.maxMachineDepth ||
+    children.some((child) => typeof child !== 'string' && needsFake(child, depth + 1))
+  );
+}

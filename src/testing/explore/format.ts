@@ -1,0 +1,51 @@
+/** Formats values, events and durations for traces, and hashes values for comparing runs. */
+import { createHash } from 'node:crypto';
+import { inspect } from 'node:util';
+import type { StateValue } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import { afterIn, isAfter } from '../../xstate/ids.ts';
+import { INIT_EVENT } from '../../xstate/logic.ts';
+
+const UNABRIDGED = { depth: null, maxArrayLength: null, maxStringLength: null, compact: true };
+
+/** The whole value, without the stacks of errors, which depend on the caller. */
+export function serialize(value: unknown): string {
+  const text = inspect(value, { ...UNABRIDGED, breakLength: Number.POSITIVE_INFINITY });
+  return text.replace(/\n\s+(?:at |\.\.\. )[^\n{]*/g, '');
+}
+
+export function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex').slice(0, 32);
+}
+
+export function formatError(error: unknown): string {
+  const { reason, message = error } = fieldsOf(error);
+  return typeof reason === 'string' ? reason : String(message);
+}
+
+const UNITS = [
+  ['days', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+] as const;
+
+export function formatDuration(ms: number): string {
+  const [unit, size] = UNITS.find(([, each]) => ms >= 1.9 * each) ?? ['s', 1_000];
+  return `${Math.round(ms / size)} ${unit}`;
+}
+
+export function formatState(value: StateValue | undefined): string {
+  if (typeof value !== 'object') return value ?? '';
+  const regions = Object.entries(value).map(([key, inner]) =>
+    [key, formatState(inner)].filter(Boolean).join('.'),
+  );
+  return regions.length > 1 ? `(${regions.join(', ')})` : (regions[0] ?? '');
+}
+
+/** An event as the chart spells it: its type, `after patience`, `onDone` or `onError`. */
+export function formatEvent(type: string): string {
+  if (type === INIT_EVENT) return 'created';
+  if (type.startsWith('xstate.done.')) return 'onDone';
+  if (type.startsWith('xstate.error.')) return 'onError';
+  return isAfter(type) ? `after ${afterIn(type, []).delay}` : type;
+}

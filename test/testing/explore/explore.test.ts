@@ -1,0 +1,211 @@
+import { expect, expectTypeOf, test } from 'vitest';
+import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
+import { defineKind } from '../../../src/durable/index.ts';
+import { entity, step } from '../../../src/machine.ts';
+import { ExploreError, explore, type Scenario } from '../../../src/testing/index.ts';
+import { order } from './scenarios.ts';
+
+const quote = step<number, { item: string }>(async () => Promise.reject(new Error('real')));
+const machine = setup({
+  types: { context: {} as { cents: number } },
+  actors: { quote },
+}).createMachine({
+  context: { cents: 0 },
+  initial: 'quoting',
+  states: {
+    quoting: {
+      invoke: {
+        src: 'quote',
+        input: { item: 'tea' },
+        onDone: { target: 'checking', actions: assign({ cents: ({ event }) => event.output }) },
+      },
+    },
+    checking: { always: [{ guard: ({ context }) => context.cents > 0, target: 'priced' }, 'free'] },
+    priced: {},
+    free: {},
+  },
+});
+const carts = defineKind({ name: 'carts', machine });
+const cart: Scenario<typeof carts> = {
+  kinds: [carts],
+  steps: { quote: () => 5 },
+  start: ({ of }) => of(carts).create('c'),
+};
+const NONE = { faults: 0 };
+
+test('lists the states that no run has entered, but not those that a run has passed', async () => {
+  expect(await explore(cart, NONE)).toEqual({ runs: 1, unreached: ['carts.free'] });
+  expect(machine.root.states.free?.entry).toEqual([]);
+});
+
+test('a violation has a trace, and a token that repeats it', { tags: 'slow' }, async () => {
+  const error = await order('cancels after any error').catch((reason) => reason);
+  expect(error).toBeInstanceOf(ExploreError);
+  expect(error.trace).toEqual([
+    '    orders/o: created -> open',
+    '  Ann pays',
+    '    orders/o: pay -> charging',
+    '! charge is called with the key orders/o#1: it takes effect, but no attempt gets a response',
+    '  1 s later',
+    '    orders/o: onError -> cancelled',
+  ]);
+  const { replay, message } = error;
+  await expect(order('cancels after any error', { replay })).rejects.toMatchObject({ message });
+  await expect(order('', { replay })).resolves.toMatchObject({ runs: 1 });
+});
+
+test.each(['r-0.000000', 'r-999.000000'])('refuses the stale token %s', async (replay) => {
+  await expect(explore(cart, { replay })).rejects.toMatchObject({ reason: 'stale_replay' });
+});
+
+test('a search that reaches maxRuns fails', async () => {
+  await expect(explore(cart, { maxRuns: 2 })).rejects.toMatchObject({
+    reason: 'incomplete',
+    message:
+      'The search is incomplete: it needs more than `maxRuns`, 2. It was complete for { faults: 0 }.',
+  });
+});
+
+test('a machine that never stops needs forMs', { tags: 'slow' }, async () => {
+  const states = { tick: { after: { 1000: 'tock' } }, tock: { after: { 1000: 'tick' } } };
+  const clocks = defineKind({
+    name: 'clocks',
+    machine: createMachine({ initial: 'tick', states }),
+  });
+  const scenario: Scenario<typeof clocks> = {
+    kinds: [clocks],
+    start: ({ of }) => of(clocks).create('c'),
+  };
+  await expect(explore(scenario, NONE)).rejects.toMatchObject({ reason: 'incomplete' });
+  const atEnd = { 'ends early': () => false };
+  await expect(explore({ ...scenario, forMs: 5_500, atEnd }, NONE)).rejects.toMatchObject({
+    message: expect.stringMatching(/^(?:[^>]*-> t.ck){6}\n\nRepeat/),
+  });
+});
+
+test('an entity that halts again after each retry is a violation', async () => {
+  const fail = () => Promise.reject(Object.assign(new Error('no'), { retryable: false }));
+  await expect(explore({ ...cart, steps: { quote: fail } }, NONE)).rejects.toMatchObject({
+    invariant: 'no entity stays halted',
+    trace: expect.arrayContaining(['    carts/c halts', '  an operator retries carts/c']),
+  });
+});
+
+test.each([
+  ['a step', machine, "'k/quote' has no fake"],
+  ['a step of a child', setup({ actors: { machine } }).createMachine({}), "'k/machine/quote' has"],
+  [
+    'a promise',
+    setup({ actors: { p: fromPromise(async () => 1) } }).createMachine({}),
+    "'k/p' has",
+  ],
+  ['a callback', setup({ actors: { c: fromCallback(() => {}) } }).createMachine({}), "'k/c' has"],
+  ['an inline step', createMachine({ invoke: { src: quote } }), "'k' invokes inline logic"],
+  ['an inline machine', createMachine({ invoke: { src: machine } }), "'k' invokes inline logic"],
+])('refuses %s without a fake', async (_, logic, text) => {
+  const kinds = [defineKind({ name: 'k', machine: logic })];
+  await expect(explore({ kinds, start: () => {} })).rejects.toMatchObject({
+    reason: 'missing_fake',
+    message: expect.stringContaining(text),
+  });
+});
+
+test('a message waits for a halted entity until its retry', async () => {
+  const logic = setup({ actors: { quote } }).createMachine({
+    initial: 'open',
+    invoke: { src: 'quote', input: { item: 'tea' } },
+    states: { open: { on: { close: 'closed' } }, closed: {} },
+  });
+  const kind = defineKind({ name: 'k', machine: logic });
+  const search = explore(
+    {
+      kinds: [kind],
+      steps: {
+        quote: ({ attempt }, { will, of }) => {
+          if (attempt > 1) return 5;
+          will('Ann closes', () => of(kind).get('k').post({ type: 'close' }));
+          throw Object.assign(new Error('no'), { retryable: false });
+        },
+      },
+      start: ({ of }) => of(kind).create('k'),
+    },
+    NONE,
+  );
+  expect(await search).toEqual({ runs: 1, unreached: [] });
+});
+
+test('a crash hides no concurrent write from the invariants', { tags: 'slow' }, async () => {
+  const states = { waiting: { after: { 600000: 'done' } }, done: {} };
+  const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'waiting', states }) });
+  const keys = ['a', 'b'];
+  const search = explore({
+    kinds: [kind],
+    start: ({ of }) => Promise.all(keys.map((key) => of(kind).create(key))),
+    atEnd: { done: ({ state }) => keys.every((key) => state(kind, key)?.value === 'done') },
+  });
+  expect(await search).toMatchObject({ unreached: [] });
+});
+
+test('refuses a message to a kind that the scenario lacks', async () => {
+  const logic = createMachine({ entry: sendTo(entity('shows', 's'), { type: 'hold' }) });
+  const kind = defineKind({ name: 'k', machine: logic });
+  await expect(explore({ kinds: [kind], start: ({ of }) => of(kind).create('k') })).rejects.toThrow(
+    "the kind 'shows' is not in `kinds`",
+  );
+});
+
+test('reports a fake that remembers something outside the world', async () => {
+  let calls = 0;
+  const steps = { quote: () => ++calls };
+  await expect(explore({ ...cart, steps })).rejects.toMatchObject({ reason: 'not_deterministic' });
+});
+
+test('reports a scenario that changes only in a later run', async () => {
+  let runs = 0;
+  await expect(explore({ ...cart, world: () => ++runs > 2 })).rejects.toMatchObject({
+    reason: 'not_deterministic',
+  });
+});
+
+test('reports an action that throws', async () => {
+  const cause = new TypeError('oops');
+  const start: typeof cart.start = ({ will }) => will('Ann', () => Promise.reject(cause));
+  await expect(explore({ ...cart, start })).rejects.toMatchObject({
+    reason: 'scenario_failed',
+    cause,
+  });
+});
+
+test.each([
+  [{ steps: { quote: () => 1, qoute: () => 1 } }, {}, "no kind has a step 'qoute'"],
+  [{ kinds: [machine] }, {}, 'must come from defineKind'],
+  [{ kinds: [carts, carts] }, {}, "two kinds have the name 'carts'"],
+  [{ allways: {} }, {}, 'is unknown'],
+  [{}, { faults: -1 }, 'must be an integer from 0'],
+  [{}, { replay: 'x' }, 'must be the token of an ExploreError'],
+])('refuses invalid arguments (%#)', async (changes, options, text) => {
+  await expect(explore({ ...cart, ...changes } as typeof cart, options)).rejects.toMatchObject({
+    reason: 'invalid_argument',
+    message: expect.stringContaining(text),
+  });
+});
+
+test('fakes, states and the world are typed', () => {
+  expectTypeOf(() =>
+    explore({
+      kinds: [carts],
+      world: () => ({ calls: 0 }),
+      steps: {
+        // @ts-expect-error The step returns a number.
+        quote: ({ input }, { world }) => {
+          expectTypeOf(input).toEqualTypeOf<{ item: string }>();
+          expectTypeOf(world).toEqualTypeOf<{ calls: number }>();
+          return 'five';
+        },
+      },
+      start: () => {},
+      // @ts-expect-error The machine has no such state.
+      always: { known: ({ state }) => state(carts, 'c')?.matches('paid') === true },
+    }),
+  ).returns.resolves.toHaveProperty('unreached');
+});

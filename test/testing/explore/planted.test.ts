@@ -1,0 +1,56 @@
+import { describe, expect, test } from 'vitest';
+import { booking, importing, order, reminder, trip, webhook } from './scenarios.ts';
+
+const SCENARIOS = { order, webhook, booking, trip, importing, reminder };
+
+/** The scenario, its bug, the violated invariant, and a part of the trace. */
+const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])[] = [
+  ['order', 'cancels after any error', 'paid exactly if charged', 'no attempt gets a response'],
+  ['order', 'retries under a new key', 'one charge at most', 'orders/o#2'],
+  ['order', 'takes an error for a payment', 'paid exactly if charged', 'onError -> paid'],
+  ['order', 'can be cancelled during the charge', 'paid exactly if charged', '! Ann cancels'],
+  ['order', 'has a deadline during the charge', 'paid exactly if charged', 'after 30000'],
+  ['order', 'can be paid again', 'one charge at most', 'Ann pays, again'],
+  ['order', 'passes no idempotency key', 'one charge at most', 'the response is lost'],
+  ['webhook', 'does not defer an early webhook', 'counted once', 'dead letter: no_transition'],
+  ['webhook', 'stops listening for a late webhook', 'counted once', 'after 600000 -> closed'],
+  ['webhook', 'does not deduplicate the webhook', 'counted once', 'the webhook, again'],
+  ['booking', 'gives up without releasing', 'the seat is held exactly if booked', 'after 60000'],
+  ['booking', 'lets two senders race', 'the gate follows the show', '! open from shows/s to'],
+  ['trip', 'does not undo a failed booking', 'a room exactly if booked', 'trips/t/room is booking'],
+  [
+    'trip',
+    'has a hotel that takes a booking after its cancellation',
+    'a room exactly if booked',
+    'late: book is called',
+  ],
+  ['importing', 'reports a page before copying it', 'each page once', 'imports/i/copy reports'],
+  ['importing', 'relies on progress to copy only once', 'each page once', 'late: copy is called'],
+  ['reminder', 'ignores its key', 'one mail', '! the process crashes before a write'],
+];
+
+describe.each([
+  { prune: true, tags: 'slow' },
+  { prune: false, tags: 'full' },
+])('with prune: $prune', ({ prune, tags }) => {
+  test.for(BUGS)('finds that the %s %s', { tags }, async ([name, bug, invariant, line]) => {
+    // The cancellation overtakes a late booking only if the retry goes wrong as well.
+    const faults = bug.startsWith('has a hotel') ? 2 : 1;
+    await expect(SCENARIOS[name](bug, { prune, faults })).rejects.toMatchObject({
+      reason: 'violation',
+      invariant,
+      message: expect.stringContaining(line),
+    });
+  });
+
+  test.for([
+    ['order', []],
+    ['webhook', ['payments.closed']],
+    ['booking', []],
+    ['trip', []],
+    ['importing', []],
+    ['reminder', []],
+  ] as const)('passes the correct %s', { tags }, async ([name, unreached]) => {
+    expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
+  });
+});

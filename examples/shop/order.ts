@@ -57,7 +57,8 @@ export const order = setup({
   delays: {
     holdWithin: MINUTE_MS,
     remindAfter: 10 * MINUTE_MS,
-    payWithin: 15 * MINUTE_MS,
+    // A declined card must not restart this time, or the order would outlive the hold of its seats.
+    payWithin: ({ context, self }) => Math.max(0, context.placedAt + 15 * MINUTE_MS - now(self)),
     settleWithin: 10 * MINUTE_MS,
   },
 }).createMachine({

@@ -25,6 +25,10 @@ const steps = {
   check: blockOf('docs/tutorial.md', 'chartmesh check'),
   migrate: blockOf('docs/tutorial.md', '+  version'),
   test: blockOf('docs/tutorial.md', '// order.test.ts'),
+  faults: blockOf('docs/tutorial.md', '// faults.test.ts'),
+  trace: blockOf('docs/tutorial.md', 'Violated'),
+  importGuard: blockOf('docs/tutorial.md', '+import'),
+  guard: blockOf('docs/tutorial.md', '+        onError'),
   runTest: blockOf('docs/tutorial.md', 'node --test'),
 };
 
@@ -153,4 +157,12 @@ async function followTutorial(folder: string, terminal: Terminal) {
 
   save(steps.test);
   expect((await terminal.run(steps.runTest)).stdout).toMatch(/pass 1$/m);
+
+  save(steps.faults);
+  const search = terminal.start(steps.runTest);
+  expect(await search.exit(), search.log).toBe(1);
+  for (const line of steps.trace.split('\n')) expect(search.stdout).toContain(line);
+  change(steps.importGuard);
+  change(steps.guard);
+  expect((await terminal.run(steps.runTest)).stdout).toMatch(/pass 2$/m);
 }

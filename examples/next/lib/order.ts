@@ -1,5 +1,5 @@
 import { defineKind } from 'chartmesh/durable';
-import { step } from 'chartmesh/machine';
+import { isDefiniteFailure, step } from 'chartmesh/machine';
 import { assign, setup } from 'xstate';
 import { charge } from './bank';
 
@@ -23,9 +23,13 @@ const machine = setup({
   states: {
     open: { on: { add: { actions: 'addItem' }, pay: 'charging' } },
     charging: {
-      // No `onError`: after a timeout the bank may have charged, and a second `pay` would have a new
-      // idempotency key. The order halts instead, and `retry` repeats the charge with the same key.
-      invoke: { src: 'charge', input: ({ context }) => context, onDone: 'paid' },
+      invoke: {
+        src: 'charge',
+        input: ({ context }) => context,
+        onDone: 'paid',
+        // After any other error the money may be gone, so the order halts until someone retries it.
+        onError: { guard: isDefiniteFailure, target: 'open' },
+      },
     },
     paid: { type: 'final' },
   },

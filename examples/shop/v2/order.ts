@@ -37,7 +37,8 @@ export const order = setup({
   delays: {
     holdWithin: MINUTE_MS,
     remindAfter: 10 * MINUTE_MS,
-    patience: 15 * MINUTE_MS,
+    // A declined card must not restart this time, or the order would outlive the hold of its seats.
+    patience: ({ context, self }) => Math.max(0, context.placedAt + 15 * MINUTE_MS - now(self)),
     settleWithin: 10 * MINUTE_MS,
     refundWithin: 30 * 24 * 60 * MINUTE_MS,
   },

@@ -1,0 +1,344 @@
+/**
+ * A scenario for each machine of the manual and the examples that moves or counts money. Where a
+ * machine is easy to get wrong, the search must also fail for the wrong version.
+ */
+import { describe, expect, test } from 'vitest';
+import { type AnyStateMachine, createMachine } from 'xstate';
+import { defineKind } from '../../src/durable/index.ts';
+import { reply, type StepArgs } from '../../src/machine.ts';
+import { type ExploreOptions, explore, type Play } from '../../src/testing/index.ts';
+import { blockOf } from '../readme/blocks.ts';
+import { load, machineIn, replaced, sourceOf } from './load-source.ts';
+
+const DAY_MS = 86_400_000;
+const GUARDED = /\{ guard: isDefiniteFailure, target: ('\w+') \}/;
+const refusal = () => Object.assign(new Error('declined'), { retryable: false });
+const violates = (invariant: string) => ({ reason: 'violation', invariant });
+
+/** Whether the bank has accepted the charge, for each idempotency key. */
+type Charges = Map<string, boolean>;
+const taken = (charges: Charges) => [...charges.values()].filter(Boolean).length;
+
+function bank(
+  { key }: StepArgs<unknown>,
+  { world, maybe }: Pick<Play<Charges>, 'world' | 'maybe'>,
+) {
+  if (!world.has(key)) world.set(key, !maybe('the card is declined'));
+  if (!world.get(key)) throw refusal();
+}
+
+/** For the examples that leave out declined cards, and so have no `onError`. */
+function acceptingBank({ key }: StepArgs<unknown>, { world }: Pick<Play<Charges>, 'world'>) {
+  world.set(key, true);
+}
+
+/** One payment by the step `charge`, which the machine starts by itself or on the event `pay`. */
+function payment(machine: AnyStateMachine, options: ExploreOptions, paid = 'paid') {
+  const orders = defineKind({ name: 'orders', machine });
+  const canBeDeclined = machine.events.some((type) => String(type).startsWith('xstate.error.'));
+  return explore(
+    {
+      kinds: [orders],
+      world: (): Charges => new Map(),
+      steps: { charge: canBeDeclined ? bank : acceptingBank },
+      start: ({ of, will }) => {
+        will('Ann orders', () => of(orders).create('o-1', { cents: 100 }));
+        if (!machine.events.includes('pay')) return;
+        will('Ann pays', () => of(orders).get('o-1').ask({ type: 'pay' }));
+      },
+      atEnd: {
+        'charged once if paid, and otherwise not': ({ world, state }) =>
+          taken(world) === Number(state(orders, 'o-1')?.value === paid),
+      },
+    },
+    options,
+  );
+}
+const WRONG_PAYMENT = violates('charged once if paid, and otherwise not');
+
+const tutorial = () => blockOf('docs/tutorial.md', '// order.ts');
+const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const charge');
+const subscriptionPage = () => blockOf('docs/machines.md', '// subscription.mjs');
+
+function fixedTutorial(): string {
+  const diffs = [
+    blockOf('docs/tutorial.md', '+import'),
+    blockOf('docs/tutorial.md', '+        onError'),
+  ];
+  return diffs.reduce((text, diff) => {
+    const [from = '', to = ''] = diff.split('\n').map((line) => line.slice(1));
+    return replaced(text, from, to);
+  }, tutorial());
+}
+
+async function nextOrder(edit = (text: string) => text) {
+  const files = {
+    'order.ts': edit(sourceOf('examples/next/lib/order.ts')),
+    'bank.ts': sourceOf('examples/next/lib/bank.ts'),
+  };
+  return (await load(files)).orderKind.machine;
+}
+
+async function subscription(program: string, options: ExploreOptions) {
+  const machine: AnyStateMachine = await machineIn(program, 'subscription');
+  const subscriptions = defineKind({ name: 'subscriptions', machine });
+  const account = createMachine({
+    initial: 'open',
+    on: { price: { actions: reply(() => 900) } },
+    states: { open: { on: { lock: 'locked' } }, locked: {} },
+  });
+  const accounts = defineKind({ name: 'accounts', machine: account });
+  return explore(
+    {
+      kinds: [subscriptions, accounts],
+      world: (): Charges => new Map(),
+      steps: { charge: bank },
+      start: async ({ of }) => {
+        await of(accounts).create('ann');
+        await of(subscriptions).create('s', { account: 'ann' });
+      },
+      always: {
+        'never charged and locked': ({ world, state }) =>
+          taken(world) === 0 || state(accounts, 'ann')?.value === 'open',
+      },
+      forMs: 20 * DAY_MS,
+    },
+    options,
+  );
+}
+
+/** With `isDeclined`, Ann's card is declined, and the only question is who holds the seats. */
+async function shop(
+  options: ExploreOptions,
+  { version = '', isDeclined = false, edit = (text: string) => text } = {},
+) {
+  const names = [`${version}kinds.ts`, `${version}order.ts`, 'kinds.ts', 'order.ts'];
+  const files = [...names, 'show.ts', 'report.ts', 'services.ts'].map((name) => {
+    const text = sourceOf(`examples/shop/${name}`);
+    return [name, name === 'order.ts' ? edit(text) : text];
+  });
+  const kinds = await load(Object.fromEntries(files));
+  const orders: ReturnType<typeof kindOf> = kinds.orderKind;
+  const shows: typeof orders = kinds.showKind;
+  type Provider = { charges: Charges; isRefunded: boolean };
+  const charge = ({ key }: StepArgs<unknown>, { world, maybe, will, of }: Play<Provider>) => {
+    if (world.charges.has(key)) return;
+    const ok = !isDeclined && !world.isRefunded && !maybe('the card is declined');
+    world.charges.set(key, ok);
+    const webhook = () => of(orders).get('o-1').post({ type: 'settled', ok }, { once: key });
+    will(`the webhook for ${key}`, webhook);
+  };
+  const isPaid = (state?: { value: unknown }) => ['paid', 'closed'].includes(String(state?.value));
+  return explore(
+    {
+      kinds: [orders, shows],
+      world: (): Provider => ({ charges: new Map(), isRefunded: false }),
+      steps: {
+        [version ? 'chargeCard' : 'charge']: charge,
+        remind: () => {},
+        refund: (_: unknown, { world }: Play<Provider>) => {
+          world.isRefunded = true;
+        },
+      },
+      start: async ({ of, will, may }) => {
+        const click = (type: string) => () => of(orders).get('o-1').ask({ type }, { once: type });
+        await of(shows).create('gig', { capacity: 3, centsPerSeat: 500 });
+        await of(orders).create('o-1', { id: 'o-1', customer: 'ann', show: 'gig', seats: 2 });
+        will('Ann pays', click('pay'));
+        if (isDeclined) return;
+        may('Ann cancels', click('cancel'));
+        may('Ann wants a refund', click('refund'));
+      },
+      always: {
+        'an order that can be paid holds its seats': ({ state }) => {
+          const order = state(orders, 'o-1');
+          const isOpen = order?.matches(version ? 'unpaid' : 'awaitingPayment');
+          return !isOpen || 'o-1' in (state(shows, 'gig')?.context.held ?? {});
+        },
+      },
+      atEnd: {
+        'the money is kept exactly if paid': ({ world, state }) =>
+          (world.isRefunded ? 0 : taken(world.charges)) === Number(isPaid(state(orders, 'o-1'))),
+        'the seats are sold exactly if paid': ({ state }) =>
+          'o-1' in (state(shows, 'gig')?.context.sold ?? {}) === isPaid(state(orders, 'o-1')),
+      },
+    },
+    options,
+  );
+}
+
+function kindOf(machine: AnyStateMachine) {
+  return defineKind({ name: 'entities', machine });
+}
+
+/** Two payments, which a machine adds up in `context.cents`. */
+function total(machine: AnyStateMachine, type: string, options: ExploreOptions) {
+  const kind = kindOf(machine);
+  return explore(
+    {
+      kinds: [kind],
+      start: async ({ of, will }) => {
+        await of(kind).create('e');
+        for (const cents of [500, 70]) {
+          will(`${cents} cents`, () =>
+            of(kind)
+              .get('e')
+              .post({ type, cents }, { once: `${cents}` }),
+          );
+        }
+      },
+      atEnd: { 'each counts once': ({ state }) => state(kind, 'e')?.context.cents === 570 },
+    },
+    options,
+  );
+}
+
+const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> = {
+  'the fixed tutorial': async (options) => payment(await machineIn(fixedTutorial()), options),
+  'the retry recipe': async (options) => payment(await machineIn(retryRecipe()), options),
+  'the subscription of machines.md': (options) => subscription(subscriptionPage(), options),
+  'the shop': (options) => shop(options),
+  'the shop with a declined card': (options) => shop(options, { isDeclined: true }),
+  'the second version of the shop': (options) => shop(options, { version: 'v2/' }),
+  'the Next.js example': async (options) => payment(await nextOrder(), options),
+  'the NestJS guide': async (options) =>
+    payment(await machineIn(blockOf('docs/guides/nestjs.md', '// src/order.kind.ts')), options),
+  'examples/orders.ts': async (options) => {
+    const program = sourceOf('examples/orders.ts');
+    const imports = "import { fromPromise, setup } from 'xstate';\nconst DELIVERY_MS = 2_500;\n";
+    const machine = await machineIn(
+      imports + program.slice(program.indexOf('const order =')),
+      'order',
+    );
+    return payment(machine, options, 'complete');
+  },
+  'the webhook recipe': async (options) =>
+    total(await machineIn(blockOf('docs/recipes/webhook.md', 'const machine')), 'paid', options),
+  'the Kubernetes example': async (options) =>
+    total(await machineIn(sourceOf('examples/kubernetes/shop.mjs'), 'order'), 'pay', options),
+  'examples/subscriptions.ts': async (options) => {
+    const kind = kindOf(await machineIn(sourceOf('examples/subscriptions.ts'), 'subscription'));
+    return explore(
+      {
+        kinds: [kind],
+        world: () => new Set<string>(),
+        steps: {
+          pay: ({ key }: StepArgs<unknown>, { world }: Play<Set<string>>) => world.add(key),
+        },
+        start: ({ of }) => of(kind).create('e'),
+        always: { 'one charge in the first month': ({ world }) => world.size <= 1 },
+        forMs: 29 * DAY_MS,
+      },
+      options,
+    );
+  },
+  'the deferred webhook of machines.md': async (options) => {
+    const kind = kindOf(await machineIn(blockOf('docs/machines.md', '// payment.mjs'), 'payment'));
+    const charge = ({ key }: StepArgs<unknown>, { will, of }: Play<undefined>) =>
+      will('the webhook', () => of(kind).get('e').post({ type: 'settled' }, { once: key }));
+    return explore(
+      {
+        kinds: [kind],
+        steps: { charge },
+        start: ({ of }) => of(kind).create('e'),
+        atEnd: { 'it is paid': ({ state }) => state(kind, 'e')?.value === 'paid' },
+      },
+      options,
+    );
+  },
+  'the saga recipe': async (options) => {
+    const kind = kindOf(await machineIn(blockOf('docs/recipes/saga.md', 'const machine')));
+    type Args = StepArgs<{ what: string }>;
+    type Bookings = Map<string, boolean>;
+    const book = ({ input: { what } }: Args, { world, maybe }: Play<Bookings>) => {
+      if (!world.has(what)) world.set(what, !maybe(`no ${what} is free`));
+      if (!world.get(what)) throw refusal();
+    };
+    const cancel = ({ input }: Args, { world }: Play<Bookings>) =>
+      void world.set(input.what, false);
+    return explore(
+      {
+        kinds: [kind],
+        world: (): Bookings => new Map(),
+        steps: { book, cancel },
+        start: ({ of }) => of(kind).create('e', { trip: 't' }),
+        atEnd: {
+          'both or nothing': ({ world, state }) =>
+            taken(world) === (state(kind, 'e')?.value === 'booked' ? 2 : 0),
+        },
+      },
+      options,
+    );
+  },
+  'the agent recipe': async (options) => {
+    const kind = kindOf(await machineIn(blockOf('docs/recipes/agent.md', 'const machine')));
+    const think = ({ input }: StepArgs<{ role: string }[]>) => ({
+      role: 'assistant',
+      call: input.at(-1)?.role === 'user' ? { euros: 20 } : null,
+    });
+    const refund = ({ key }: StepArgs<unknown>, { world }: Play<Set<string>>) => {
+      world.add(key);
+      return { role: 'tool' };
+    };
+    return explore(
+      {
+        kinds: [kind],
+        world: () => new Set<string>(),
+        steps: { think, refund },
+        start: async ({ of, may }) => {
+          await of(kind).create('e');
+          await of(kind).get('e').ask({ type: 'say' });
+          may('Ann approves', () => of(kind).get('e').ask({ type: 'approve' }));
+        },
+        always: { 'one refund at most': ({ world }) => world.size <= 1 },
+      },
+      options,
+    );
+  },
+};
+
+/** The first four are checked by every run of the gate. */
+describe.each(Object.keys(SCENARIOS).map((name, at) => ({ name, at })))('$name', ({ name, at }) => {
+  const passes = (options: ExploreOptions) =>
+    expect(SCENARIOS[name]?.(options)).resolves.toHaveProperty('runs');
+  test('survives one fault', { tags: at < 4 ? [] : 'full' }, () => passes({ faults: 1 }));
+  test('survives one fault without pruning', { tags: 'full' }, () => passes({ prune: false }));
+  test('survives two faults', { tags: 'full', timeout: 900_000 }, () => passes({ faults: 2 }));
+});
+
+describe.each([true, false])('with prune: %s, the search finds', (prune) => {
+  const oneFault = { tags: prune ? [] : ['full'] };
+  const twoFaults = { tags: 'full', timeout: 900_000 };
+
+  test('an order that is cancelled after any error', oneFault, async () => {
+    await expect(payment(await machineIn(tutorial()), { prune })).rejects.toMatchObject(
+      WRONG_PAYMENT,
+    );
+  });
+
+  test('an order that is reopened after any error', oneFault, async () => {
+    const machine = await nextOrder((text) => replaced(text, GUARDED, '$1'));
+    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
+  });
+
+  test('an account that is locked after any error', oneFault, async () => {
+    await expect(
+      subscription(replaced(subscriptionPage(), GUARDED, '$1'), { prune }),
+    ).rejects.toMatchObject(violates('never charged and locked'));
+  });
+
+  test('a guard that takes an interrupted attempt for a declined card', twoFaults, async () => {
+    const guard = 'guard: ({ event }) => event.error.retryable === false';
+    const machine = await machineIn(replaced(retryRecipe(), 'guard: isDefiniteFailure', guard));
+    await expect(payment(machine, { prune, faults: 2 })).rejects.toMatchObject(WRONG_PAYMENT);
+  });
+
+  test('a time to pay that restarts with each declined card', twoFaults, async () => {
+    const edit = (text: string) =>
+      replaced(text, /payWithin: \(\{.*/, 'payWithin: 15 * MINUTE_MS,');
+    await expect(shop({ prune, faults: 2 }, { isDeclined: true, edit })).rejects.toMatchObject({
+      ...violates('an order that can be paid holds its seats'),
+      message: expect.stringMatching(/min.*settled -> awaitingPayment.*gig: release/s),
+    });
+  });
+});

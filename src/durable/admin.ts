@@ -1,4 +1,7 @@
-/** The administrative calls of a kind, on any node or guest: `retry`, `repair` and `forget`. */
+/**
+ * The administrative calls of a kind (an entity type): `retry`, `repair` and `forget`. They work on
+ * any node, and on any guest (a client that hosts no entities).
+ */
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -10,34 +13,35 @@ import type { Router } from './routing/router.ts';
 
 export interface RetryOptions extends AskOptions {
   /**
-   * Also aborts each running invocation and starts it again, with the same input and idempotency
-   * key. Use it for work that hangs. Default: false.
+   * If true, `retry` also aborts each running invocation and starts it again, with the same input
+   * and idempotency key. Use it for work that hangs. Default: false.
    */
   readonly restart?: boolean | undefined;
   /**
-   * Gives a step all its retries again, under the same idempotency key. Default: false, which
-   * gives a failed step one more attempt.
+   * If true, a failed `step()` gets all its retries again, under the same idempotency key. Default:
+   * false, which gives it one more attempt.
    */
   readonly resetAttempts?: boolean | undefined;
 }
 
 export interface ForgetOptions extends AskOptions {
   /**
-   * Also drops the messages and posts that wait in the entity's inbox, without making dead letters.
-   * Default: false, which leaves them to a new entity with the same key.
+   * If true, `forget` also deletes the messages that wait in the entity's inbox, and does not keep
+   * them as dead letters. Default: false, which leaves them to a new entity with the same key.
    */
   readonly purge?: boolean | undefined;
 }
 
 export interface AdminCalls {
   /**
-   * Lets a halted entity continue. Resolves to false if there was nothing to retry or restart.
+   * Resumes an entity that has halted (stopped after an error). Resolves to false if there was
+   * nothing to retry or restart.
    *
    * @throws InvalidEntityOptionError; EntityError, `not_served` if the entity's node runs a release
    * that lacks one of the given options
    */
   retry(key: string, options: RetryOptions): Promise<boolean>;
-  /** Lets a halted entity continue. @throws EntityError */
+  /** Resumes an entity that has halted (stopped after an error). @throws EntityError */
   retry(key: string): Promise<void>;
   /**
    * Sets fields in the context of a halted or unreadable entity, and lets it continue. Resolves
@@ -49,8 +53,8 @@ export interface AdminCalls {
   /**
    * Removes an entity and its state.
    *
-   * @throws InvalidEntityOptionError; EntityError, `not_served` for `purge` if the entity's node
-   * runs a release without it
+   * @throws InvalidEntityOptionError; EntityError. Its reason is `not_served` if `purge` is set and
+   * the entity's node runs a release that lacks this option.
    */
   forget(key: string, options: ForgetOptions): Promise<void>;
   /** Removes an entity and its state. @throws EntityError */
@@ -71,9 +75,9 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const resetsAttempts = flagOf(options, 'resetAttempts');
     const request = { type: 'retry', restarts, resetsAttempts } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
-    // The overload without options resolves to undefined. A node of an earlier release (storage
-    // format 1) does not report whether the call had an effect, so anything but `false` counts as
-    // true.
+    // Without options, `retry` resolves to undefined. With options, it resolves to whether the call
+    // had an effect. A node of an earlier release (storage format 1) does not report that, so any
+    // reply but `false` counts as true.
     return options === given ? answer !== false : undefined;
   }
   return {

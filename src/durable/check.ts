@@ -21,7 +21,7 @@ export interface ScanOptions {
   readonly clusterName?: string | undefined;
   /** Aborting it ends the scan, which then rejects with the reason `cancelled`. */
   readonly signal?: AbortSignal | undefined;
-  /** Called with the counts so far, after every few hundred entities. */
+  /** A callback that receives the counts so far, after every few hundred entities. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -40,8 +40,9 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
 }
 
 /**
- * Checks each stored entity like `check`, and rewrites those that are outdated and compatible. It
- * is safe beside running nodes, and can be stopped and run again.
+ * Checks each stored entity like `check`, and rewrites those that are outdated but compatible with
+ * the current machine. It is safe to run while nodes serve the kind, and can be stopped and run
+ * again.
  *
  * @throws the errors of `check`; EntityError `outdated` while a node serves another version
  */
@@ -100,7 +101,8 @@ class Scan {
         if (verdict) tally.add(key, verdict);
       }
       onProgress?.(tally.progress);
-      // SQLite is synchronous. Yield, so that a node or a signal handler in this process can run.
+      // SQLite calls are synchronous. Yield to the event loop between pages, so that a node or a
+      // signal handler in this process can run.
       if (store.simulation === undefined) await pause(this.clock, 0);
     }
     const report = tally.report();

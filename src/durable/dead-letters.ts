@@ -1,4 +1,7 @@
-/** The calls that list, resend and discard the dead letters of a kind, on any node or guest. */
+/**
+ * The calls that list, resend and discard the dead letters of a kind: the messages that its
+ * entities have refused. They work on any node or guest (client).
+ */
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -27,12 +30,13 @@ export interface DeadLetterCalls {
   /** Lists the refused messages and posts, newest first. @throws EntityError */
   deadLetters(page?: DeadLetterPage, options?: AskOptions): Promise<EntityDeadLetter[]>;
   /**
-   * Moves dead letters back into the inbox, unchanged and in order. Resolves to their number.
+   * Moves dead letters back into the inbox, unchanged and in order. Resolves to how many were
+   * moved.
    *
    * @throws EntityError
    */
   resend(letters: DeadLetterSelection, options?: AskOptions): Promise<number>;
-  /** Deletes dead letters permanently. Resolves to their number. @throws EntityError */
+  /** Deletes dead letters permanently. Resolves to how many were deleted. @throws EntityError */
   discard(letters: DeadLetterSelection, options?: AskOptions): Promise<number>;
 }
 

@@ -68,7 +68,10 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
   >
 > &
   OpenWork & {
-    /** Why the entity is halted or unreadable. Missing while it works. */
+    /**
+     * The reason why the entity has halted, or why its record cannot be read. The field is absent
+     * for a healthy entity.
+     */
     readonly halted?: string;
     /**
      * Like XState's `snapshot.matches`. The method is not enumerable, so a copy of the state lacks
@@ -85,8 +88,8 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
   /** Resolves when this node knows which nodes serve which entities. */
   readonly started: Promise<void>;
   /**
-   * Returns a reference to the entity with this key. The call itself starts nothing: an entity
-   * starts with its first event.
+   * Returns a reference to the entity with this key. The call itself does not start the entity: an
+   * entity starts with its first event.
    */
   get(key: string): EntityRef<MessageOf<TMachine>, EntityState<TMachine>, OutputFrom<TMachine>>;
   /** Hands the entities of this node to the remaining nodes, like `Cluster.stop()`. */
@@ -96,7 +99,8 @@ export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
 /** The stored state of an entity of a kind. */
 export type StateOf<TKind extends AnyKind> = EntityState<TKind['machine']> & {
   /**
-   * Increases with each stored change. It starts again if the entity is deleted and created anew.
+   * A counter that increases with each stored change. It restarts if the entity is deleted and
+   * created again.
    */
   readonly revision: number;
 };
@@ -121,7 +125,7 @@ export interface Entity<TKind extends AnyKind>
   post(event: Question<EventOf<TKind>>, options?: PostOptions): Promise<void>;
   /**
    * Reads a page of the entity's transitions, oldest first unless `descending`. An empty page marks
-   * the end. The entity is not woken.
+   * the end. The entity is not loaded into memory.
    *
    * @throws InvalidEntityOptionError for a kind without `history`; EntityError
    */
@@ -132,8 +136,8 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
   /** Your open transaction in the database of the store. The call takes effect at its commit. */
   readonly tx?: Transaction | SqliteDatabase | undefined;
   /**
-   * 'keep' leaves an existing entity as it is, whatever its input was. By default, the call is
-   * refused as `exists` if the entity was created with a different input.
+   * What to do if the entity exists. 'keep' leaves it as it is, whatever its input was. By default,
+   * the call fails with the reason `exists` if the entity was created with a different input.
    */
   readonly ifExists?: 'keep' | undefined;
 }
@@ -167,11 +171,17 @@ export interface Page<TPosition> {
   readonly limit?: number | undefined;
 }
 
-/** A page in the order of a `sort` of the kind. Keys break ties. */
+/**
+ * Selects a page of entities, ordered by one of the sorts in the kind's `sort` option. Entities
+ * with the same sort value are ordered by key.
+ */
 export interface SortedPage<TSort extends string> {
-  /** The name of the sort. If it has `within`, `where` must have a value for that index. */
+  /**
+   * The name of the sort. If that sort is declared `within` an index, the query's `where` must give
+   * a value for that index.
+   */
   readonly sort: TSort;
-  /** Highest value first. Default: false. */
+  /** If true, the highest sort value comes first. Default: false. */
   readonly descending?: boolean | undefined;
   /** Only entities whose sort value is this or higher. */
   readonly from?: number | undefined;
@@ -179,7 +189,7 @@ export interface SortedPage<TSort extends string> {
   readonly below?: number | undefined;
   /** The `cursor` of the last item of the previous page. */
   readonly after?: string | undefined;
-  /** Default: 100. At most 1,000. */
+  /** The maximum number of items on the page. Default: 100. At most 1,000. */
   readonly limit?: number | undefined;
 }
 
@@ -190,15 +200,15 @@ export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
 };
 
 /**
- * A transition as a feed's handler gets it: with no field redacted, and with the context that was
- * stored with it.
+ * A transition, as the handler of a change feed receives it. It is a history entry in which no
+ * field is redacted, plus the context that was stored with the transition.
  */
 export type FeedEntry<TKind extends AnyKind> = HistoryEntry<TKind> & {
   readonly context: SnapshotFrom<TKind['machine']> extends { context: infer T } ? T : never;
 };
 
 export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'> {
-  /** Returns a reference to the entity with this key. It neither creates nor wakes the entity. */
+  /** Returns a reference to the entity with this key. It neither creates nor loads the entity. */
   get(key: string): Entity<TKind>;
   /**
    * Creates an entity, and resolves when its first state is stored. Repeating the call with an
@@ -215,7 +225,7 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
   ): Promise<Entity<TKind>>;
   /**
    * Lists a page of stored entities, ordered by a `sort` of the kind. Only the last page is shorter
-   * than `limit`. The result reflects every event that has been answered, and no entity is woken.
+   * than `limit`. The result reflects every event that has been answered, and no entity is loaded.
    *
    * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
    * earlier definition of the kind could be missed
@@ -227,7 +237,7 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
   /**
    * Lists a page of stored entities, ordered by the UTF-8 bytes of their keys. Only the last page
    * is shorter than `limit`. The result reflects every event that has been answered, and no entity
-   * is woken.
+   * is loaded.
    *
    * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
    * earlier definition of the kind could be missed
@@ -266,9 +276,10 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
 const services = new WeakMap<Actors, EntityService>();
 
 /**
- * Serves a kind, in the store of `Cluster.start` or in its own `store`. Each entity runs on exactly
- * one node, and gets events from any node, by its key. On a guest, the call serves nothing, and
- * only gives access to the entities of other nodes.
+ * Makes this node host the entities of a kind. They are stored in `options.store`, or else in the
+ * store given to `Cluster.start`. Each entity runs on exactly one node, and gets events from any
+ * node, by its key. On a guest (a client of the cluster), the call serves nothing, and only gives
+ * access to the entities of other nodes.
  *
  * @throws InvalidEntityOptionError
  */
@@ -312,8 +323,8 @@ export function entities(
   if (!isKind(given)) checkEntityOptions(given, isGuest);
   const service = serviceOf(cluster);
   const started = serve(service, given, serving);
-  // Avoid an unhandled rejection if the application never awaits `started`. Its first event then
-  // fails with the same error.
+  // Avoid an unhandled rejection if the application never awaits `started`. The error is not lost:
+  // the first event that the application sends fails with it.
   started.catch(() => {});
   const { name } = given;
   // Use the definition that the node really serves. With `ifServed: 'keep'`, that may be the
@@ -367,7 +378,10 @@ function serve(
   return service.serve(entityKindOf({ ...given, machine }), store);
 }
 
-/** The service shared by all kinds of a cluster object. */
+/**
+ * Returns the cluster object's `EntityService`, which all its kinds share. The first call creates
+ * it.
+ */
 export function serviceOf(cluster: EntityCluster): EntityService {
   const internals = internalsOf(cluster);
   const { actors } = internals;

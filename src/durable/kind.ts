@@ -1,4 +1,7 @@
-/** Defines kinds of entities. A kind is a plain value, which belongs to no cluster and no store. */
+/**
+ * Implements `defineKind`. A kind is an entity type: a name, a machine and options. It is a plain
+ * value, which belongs to no cluster and no store.
+ */
 
 import type { AnyActorLogic, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
@@ -27,8 +30,8 @@ export interface KindOptions<
   TIndex,
   TVersion extends number,
   TSort extends string = never,
-  // The index names, as a type parameter of their own. TypeScript checks `within` before it has
-  // inferred `TIndex`, but knows the names by then.
+  // The index names, as a type parameter of their own. TypeScript checks a sort's `within` before
+  // it has inferred `TIndex`, but it already knows these names.
   TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
@@ -60,7 +63,10 @@ export interface KindOptions<
       readonly context: ContextOf<NoInfer<TMachine>>;
     }) => TIndex[TKey];
   } & { readonly [TKey in TIndexName]?: unknown };
-  /** The orders that `list` can return, by name. Their values are written with the state. */
+  /**
+   * The sort orders that `list` offers, by name. Each entity's sort values are stored with its
+   * state.
+   */
   readonly sort?: {
     readonly [TKey in TSort]: {
       /**
@@ -69,8 +75,8 @@ export interface KindOptions<
        */
       readonly by: (state: { readonly context: ContextOf<NoInfer<TMachine>> }) => number | null;
       /**
-       * The name of an index. Entities are then sorted separately for each of its values, and
-       * `where` must name one of those.
+       * The name of an index, such as `customer`. The entities with the same value in that index
+       * are sorted among themselves, and `list` then needs that value in `where`.
        */
       readonly within?: NoInfer<TIndexName>;
     };
@@ -78,8 +84,8 @@ export interface KindOptions<
   /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
   readonly version?: TVersion | undefined;
   /**
-   * For each other version, the function that takes a stored state from that version one step
-   * towards `version`. Default: none.
+   * Migrations, keyed by the version that they start from. Each takes a stored state one version
+   * closer to `version`. Default: none.
    */
   readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
 }
@@ -94,7 +100,10 @@ export interface AnyKind {
   readonly [TYPES]: { readonly event: unknown; readonly index: unknown; readonly sort: string };
 }
 
-/** Excludes kinds from an options type, which they would match by `name` and `machine`. */
+/**
+ * Makes an options type reject a kind. Without this, a kind would be accepted as options, because
+ * it has the properties `name` and `machine`.
+ */
 export interface NoKind {
   readonly [TYPES]?: never;
 }
@@ -129,8 +138,8 @@ export interface Kind<
 }
 
 /**
- * The machine's event types that the schema accepts. They are used instead of the schema's own
- * types, which lack the types of replies.
+ * The machine's own event types, narrowed to those that the schema accepts. The schema's types
+ * cannot be used directly, because they lack the types of replies.
  */
 type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
   ? [TType & TChecked[keyof TChecked & 'type']] extends [never]
@@ -191,7 +200,7 @@ function kindOf(options: Options): object {
   return Object.freeze(kind);
 }
 
-/** A copy of a kind with another machine and history. */
+/** Returns a copy of a kind in which the options `machine` and `history` are replaced. */
 export function kindWith(kind: AnyKind, changes: Pick<Options, 'machine' | 'history'>): AnyKind {
   return kindOf({ ...Reflect.get(kind, OPTIONS), ...changes }) as AnyKind;
 }

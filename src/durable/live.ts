@@ -1,4 +1,7 @@
-/** The access to a kind that `chartmesh/web` needs, beyond the public API of `entities`. */
+/**
+ * The internal API through which `chartmesh/web` reads, watches and sends events to the entities of
+ * a kind. It offers more than the public API of `entities`.
+ */
 import type { AnyActorLogic, EventObject } from 'xstate';
 import { check, type StandardSchema } from '../actors/running/standard-schema.ts';
 import { EntityError } from '../errors/durable.ts';
@@ -11,7 +14,10 @@ import type { ShownDelay, ShownState } from './entity/shown-state.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 import type { Router } from './routing/router.ts';
 
-/** A stored state of an entity, with the fields that order it among the other states of its key. */
+/**
+ * A stored state of an entity. Comparing `life` and `revision` shows whether two states belong to
+ * the same entity, and which is newer.
+ */
 export interface Seen {
   readonly state: OpenWork & {
     readonly status: string;
@@ -26,7 +32,8 @@ export interface Seen {
    */
   readonly life: string;
   /**
-   * Increases with each write of this entity. It may stay the same if only `halted` has changed.
+   * A counter that increases with each write of this entity. It may stay the same if only `halted`
+   * has changed.
    */
   readonly revision: number;
   /** The version of the machine that `state` conforms to. */
@@ -43,8 +50,9 @@ export interface LiveAsk {
    */
   readonly by?: string | undefined;
   /**
-   * A precondition on the entity's state. If it does not hold, the ask fails as `unexpected`. If a
-   * reply is already stored for `once`, the ask gets that reply without this check.
+   * A precondition on the entity's state. If it does not hold, the request fails with the reason
+   * `unexpected`. The check is skipped for a duplicate: if a reply is already stored for the
+   * idempotency key (`once`), the request gets that reply.
    */
   readonly expect?: Expectation | undefined;
 }
@@ -86,7 +94,10 @@ export class LiveKind implements Definition {
     this.#served = served;
   }
 
-  /** The machine that the node serves for this version now: a hot reload may have replaced it. */
+  /**
+   * The machine that this node currently runs for this version of the kind. It differs from
+   * `machine` after a hot reload.
+   */
   get servedMachine(): AnyActorLogic | undefined {
     const served = this.#served();
     return served?.version === this.version ? served?.machine.source : undefined;
@@ -125,8 +136,8 @@ export class LiveKind implements Definition {
 
   /**
    * Sends an event, and resolves to the reply and to `seen`: the state after the event, or a later
-   * one. A finished entity always refuses the event, and never replies with its output as it may to
-   * other asks. Rejects with EntityError.
+   * one. If the entity has reached a final state, the event is refused. (An ordinary `ask` may get
+   * the entity's output as its reply in that case.) Rejects with EntityError.
    */
   async ask(
     key: string,

@@ -20,13 +20,13 @@ export interface Tuning {
    * An idle entity is removed from memory after this time, until its next event. Default: a minute.
    */
   readonly idleMs?: number | undefined;
-  /** A finished entity is removed after this time. Default: never. */
+  /** An entity that has reached a final state is deleted after this time. Default: never. */
   readonly forgetAfterMs?: number | undefined;
   /** How long an idempotency key (`once`) is remembered, to deduplicate retries. Default: a day. */
   readonly onceForMs?: number | undefined;
   /**
-   * How long a stopping node may take to hand its entities over to other nodes. Running promises
-   * get half of this time to finish. Default: 5 s.
+   * How long a stopping node may take to hand its entities over to other nodes. The entities'
+   * running promise actors get half of this time to finish. Default: 5 s.
    */
   readonly handOverMs?: number | undefined;
   /**
@@ -35,7 +35,7 @@ export interface Tuning {
    * limit.
    */
   readonly maxAwake?: number | undefined;
-  /** The keys of entities to keep running, each on a single node. */
+  /** The keys of entities that stay in memory and running even when idle. Each runs on one node. */
   readonly keepAwake?: readonly string[] | undefined;
 }
 
@@ -70,9 +70,11 @@ export interface ServeOptions {
   /**
    * What to do if this node already serves the name, as after a hot reload. 'keep' ignores the new
    * kind and store. 'replace' reloads the entities with the new kind and store before `started`
-   * resolves. Earlier handles and references keep working. Calling `feed` on the new handle
-   * likewise keeps or replaces a running handler. By default, a different machine or store is an
-   * error.
+   * resolves. By default, a different machine or store is an error.
+   *
+   * Objects and references from earlier calls of `entities` keep working. If `feed` is called on
+   * the new object while that feed has a running handler, this option also decides whether that
+   * handler is kept or replaced.
    */
   readonly ifServed?: 'keep' | 'replace' | undefined;
 }

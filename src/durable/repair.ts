@@ -20,8 +20,8 @@ export type RepairChanges = Readonly<Record<string, unknown>>;
 
 export interface RepairOptions extends AskOptions {
   /**
-   * Fields to merge into the inputs of unfinished invocations, by their names in the plan. `{}`
-   * accepts an input as the plan shows it.
+   * Fields to merge into the inputs of unfinished invocations, keyed by the invocations' names in
+   * the repair plan. An empty object confirms the input that the plan shows.
    */
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
   /**
@@ -31,7 +31,10 @@ export interface RepairOptions extends AskOptions {
   readonly newKeys?: readonly string[] | undefined;
   /** Who makes the repair. It is recorded in the entity's history. */
   readonly by?: string | undefined;
-  /** Shows the values of secret fields in the plan. Default: false. */
+  /**
+   * If true, the plan shows the values of secret fields, which are otherwise redacted. Default:
+   * false.
+   */
   readonly reveal?: boolean | undefined;
   /**
    * Receives the plan before anything changes. The repair is applied only if it returns true, so
@@ -118,8 +121,9 @@ async function apply(
     const message = `${entity} has halted again, and the repair ${outcome}`;
     throw new RepairError(entity, 'halted_again', message, { cause, plan });
   });
-  // The owner's record is not the one that the plan was made for. If the request was retried after
-  // a failure, this very repair may have changed it, so the outcome is unknown.
+  // The owner refused, because its record is no longer the one that the plan was made for. But if
+  // the request was retried, its first attempt may have made that change. So the repair may or may
+  // not be stored.
   if (answer !== true) throw unconfirmed('the entity has changed');
 }
 

@@ -8,8 +8,8 @@ import type { AttemptName, RunningAttempts } from '../machine/running-attempts.t
 import type { Stall } from '../ownership/stall-watch.ts';
 
 /**
- * A block is reported once it lasts this fraction of the lease duration. A block of three quarters
- * of that duration can already make the node lose its lease.
+ * A blocked event loop is reported once the block lasts this fraction of the lease duration. That
+ * warns early: at three quarters of the duration, the node can already lose its lease.
  */
 const REPORTED_SHARE = 0.5;
 /**
@@ -30,7 +30,10 @@ export interface BlockReporter {
 export class BlockReports {
   readonly #attempts: RunningAttempts;
   readonly #reporter: BlockReporter;
-  /** The step attempt that has blocked the event loop longest since the last stall. */
+  /**
+   * The `step()` attempt that has blocked the event loop longest since `stalled` last handled a
+   * block.
+   */
   #longest: { readonly attempt: AttemptName; readonly blockedMs: number } | null = null;
   #handledUntilMs = Number.NEGATIVE_INFINITY;
 

@@ -12,7 +12,10 @@ import type { StoreSession } from '../store/entity-store.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { atMost, pause } from '../support/timers.ts';
 
-/** A timer counts as overdue after this long, which allows for the takeover from a lost node. */
+/**
+ * A timer counts as overdue once it is this late. The margin leaves time for another node to take
+ * over from a lost one.
+ */
 export const LATE_MS = 10_000;
 /**
  * An inbox message counts as late after waiting this long. That allows for an idle node, which
@@ -20,8 +23,8 @@ export const LATE_MS = 10_000;
  */
 const LATE_MESSAGE_MS = 60_000;
 /**
- * Maximum number of distinct error messages to group by cause. Grouping this many blocks the event
- * loop for about 30 ms.
+ * Maximum number of distinct error messages of halted entities that are grouped by cause. Grouping
+ * this many blocks the event loop for about 30 ms.
  */
 const MAX_ERROR_MESSAGES = 2_000;
 /** Maximum number of causes of halted entities that the health summary lists. */
@@ -31,16 +34,19 @@ const MAX_CAUSES = 20;
  * SQLite for about 10 ms.
  */
 const VERSION_PAGE = 2_000;
-/** After each page, the count of old versions pauses for this multiple of the page's duration. */
+/**
+ * The count of entities with an old machine version pauses after each page, for this multiple of
+ * the time that the page took.
+ */
 const VERSION_PAUSE = 4;
 /**
- * How long `get` waits for the count of old versions. A slower count continues in the background,
- * and a later call returns its result.
+ * How long `get` waits for the count of entities with an old machine version. A slower count
+ * continues in the background, and a later call returns its result.
  */
 const VERSION_WAIT_MS = 500;
 /**
- * If a count took several pages and found no entity of an old version, it is not repeated for this
- * long. Only a rollback of the application could create such entities.
+ * How long to skip the count of entities with an old machine version, after it has read several
+ * pages and found none. Only a rollback of the application could create such entities.
  */
 const NONE_OLD_MS = 3_600_000;
 
@@ -62,8 +68,8 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // The cache time has no upper limit, because this count scans the whole kind. A stale value is
-    // harmless: the alert on old versions fires only after a day.
+    // Put no upper limit on how long this count is cached, because it scans the whole kind. A stale
+    // value is harmless: the alert on old versions fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });
@@ -129,7 +135,8 @@ export class KindHealth {
       }
       this.#oldVersions = older;
     } catch {
-      // Show the count as unknown. The store's failure itself is reported with the other counts.
+      // Show the count as unknown. The error needs no report here, because the queries for the
+      // other counts report a failing store.
       this.#oldVersions = null;
     }
   }

@@ -16,20 +16,21 @@ export class MissingSingletons {
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: CachedResult<readonly string[]>;
   /**
-   * The tag (write id) of each record found, by key. A read with that tag does not load the record
-   * again if it is unchanged.
+   * The compare-and-swap tag of each record that was found, by key. Passing it to the next read
+   * avoids loading an unchanged record again.
    */
   readonly #tags = new Map<string, Tag>();
 
   constructor(kind: EntityKind, store: Pick<StoreSession, 'read'>, clock: Clock) {
-    // Report nothing at first: a kind that has just started may not have its shards yet.
+    // Report no missing entities during the first `LATE_MS`. A kind that has just started may not
+    // have its shards yet, so its entities cannot have started.
     const dueAt = clock.now() + LATE_MS;
     this.#kind = kind;
     this.#store = store;
     this.#keys = new CachedResult(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
   }
 
-  /** Adds the entities without a record to the halted entities of `trouble`. */
+  /** Returns `trouble` with the `keepAwake` entities that have no record counted as halted. */
   async addTo(trouble: StoredTrouble): Promise<StoredTrouble> {
     const keys = await this.#keys.get();
     const [first] = keys;

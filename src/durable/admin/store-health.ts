@@ -12,11 +12,15 @@ import { Alarm } from '../support/timers.ts';
 /** An operation that fails for this long is reported. Shorter failures only cause delays. */
 const PERSISTENT_MS = 3_000;
 /**
- * A failure is forgotten if the operation is not tried again for this long. A node that reports
- * "not ready" may get no more requests, so no successful write would ever clear the failure.
+ * A failure is forgotten if the operation is not tried again for this long. Otherwise it could stay
+ * forever: a node that reports "not ready" may get no more requests, and so make no successful
+ * write that clears it.
  */
 const REMEMBERED_MS = 30_000;
-/** An entity is reported when its statements fail for this long while others succeed. */
+/**
+ * An entity is reported when its reads or writes keep failing for this long, while those of other
+ * entities succeed.
+ */
 const STUCK_MS = 10_000;
 /** Maximum number of failing entities tracked at once. More reports would only flood the log. */
 const MAX_STUCK = 100;
@@ -47,8 +51,8 @@ export class StoreHealth implements CallWatch {
   readonly #stuck = new Map<string, Failing>();
   readonly #expiry: Alarm;
   /**
-   * The error with which lease renewals fail, once they have failed for so long that other nodes
-   * may take over. Otherwise null.
+   * The error of the failing lease renewals. It is set only once they have failed for so long that
+   * other nodes may take over, and is null otherwise.
    */
   #unavailable: unknown = null;
   #rewoundAt = Number.NEGATIVE_INFINITY;
@@ -82,7 +86,10 @@ export class StoreHealth implements CallWatch {
     this.#report();
   }
 
-  /** Reports lost commits. Many callers detect the same loss, so repeats are suppressed. */
+  /**
+   * Reports that the store has lost commits. Many callers detect the same loss, so repeats are
+   * suppressed.
+   */
   rewound(): void {
     const now = this.#clock.now();
     if (now - this.#rewoundAt >= REMEMBERED_MS) this.#reporter.storeRewound(this.#store);
@@ -96,8 +103,8 @@ export class StoreHealth implements CallWatch {
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || this.#isStopped) return;
-    // Neither `refused` nor `closed` means that the store is unhealthy. If the store refuses a
-    // statement, the entity that sent it reports the error itself.
+    // The reasons `refused` and `closed` do not mean that the store is unhealthy. A refused
+    // statement is reported by the entity that sent it.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();
     const since = this.#failing.get(operation)?.since ?? at;
@@ -114,8 +121,9 @@ export class StoreHealth implements CallWatch {
   }
 
   /**
-   * Tracks the failures of one entity, and reports the entity if they persist. `#failing` cannot
-   * detect such failures, because any other entity's success clears its entry for the operation.
+   * Tracks the failures of one entity, and reports the entity if they persist. The map `#failing`
+   * cannot detect this case: it has one entry per operation, which a success of any other entity
+   * clears.
    */
   #watch(operation: string, entity: string, error: StoreError, at: number): void {
     const name = `${operation} ${entity}`;

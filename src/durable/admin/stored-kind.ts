@@ -56,7 +56,10 @@ export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   isServed(kind: string, key: string): boolean;
   /** The node that owns each shard of the kind; null where the owner is unknown. */
   owners(kind: string): readonly (string | null)[];
-  /** The kinds that no node serves. All kinds of a store share this cached result. */
+  /**
+   * The kinds in this store that no node serves. The result is cached, and shared by all
+   * `StoredKind` objects of the store.
+   */
   readonly unserved: Pick<CachedResult<readonly Unserved[]>, 'get'>;
 }
 
@@ -69,14 +72,17 @@ const STUCK_CACHE_MS = 5_000;
 /** Maximum number of history entries, or of entities matching a field value, to show at once. */
 const MAX_SHOWN = 50;
 
-/** Placeholder for a record that cannot be read. */
+/** An empty root actor, which is shown in place of the real one if the record cannot be read. */
 const NO_ROOT: StoredActor = { status: 'error' };
 
 export class StoredKind implements StoredInstances {
   readonly #kind: EntityKind;
   readonly #inventory: Inventory;
   readonly #host: StoredKindHost;
-  /** The inventory's record of the kind's machine. Null if the logic is not a state machine. */
+  /**
+   * The kind's machine, as registered in the node's inventory of machines for inspection. Null if
+   * the kind's logic is not a state machine.
+   */
   readonly #machine: MachineRecord | null;
   readonly #counts: CachedResult<KindTotals>;
   readonly #health: KindHealth;
@@ -252,7 +258,8 @@ export class StoredKind implements StoredInstances {
     if (keepHistoryMs === null) return undefined;
     const since = Math.floor(clock.wallNow()) - keepHistoryMs;
     const steps: StoredStep[] = [];
-    // Large events can make a page short, so several reads may be needed.
+    // Read the latest history entries. A page has a byte limit, so large events may make several
+    // reads necessary.
     for (let after = Math.max(0, last - MAX_SHOWN); after < last; ) {
       const page = { after, limit: last - after, maxBytes: HISTORY.pageBytes };
       const rows = await store.history({ kind, key, since, ...page });
@@ -263,7 +270,8 @@ export class StoredKind implements StoredInstances {
   }
 
   /**
-   * Summarizes a transition, exposing only the event's type. A damaged entry shows as its error.
+   * Summarizes a history entry for display, with only the type of its event. If the entry cannot be
+   * decoded, the error message is shown in place of that type.
    */
   #stepOf(key: string, { at, body }: HistoryRow): StoredStep {
     try {
@@ -299,8 +307,8 @@ export class StoredKind implements StoredInstances {
   }
 
   /**
-   * The ids of the active states for a stored state string, after the renames that the kind's
-   * migrations declare.
+   * Converts a value of the `state` column to the ids of the active state nodes. States that the
+   * kind's migrations rename get their new names.
    */
   #idsIn(stored: string): readonly string[] {
     const value = currentValueOf(this.#kind, stored);
@@ -308,14 +316,15 @@ export class StoredKind implements StoredInstances {
     if (this.#machine === null) return [text];
     const ids = this.#machine.positionAt(value).states.map(({ id }) => id);
     const [root] = this.#machine.chart.states;
-    // An entity that is not in memory may be in a state that only an earlier machine version has.
+    // The current machine may not have this state, if an earlier version stored the entity. Only
+    // the root is then found, so build an id from the stored state's name.
     return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
   }
 }
 
 /**
- * The index values that an operator may mean by the entered string: `42` may be a string or a
- * number.
+ * Returns the index values that an operator may mean by a string entered in a search. For example,
+ * `42` may be a string or a number.
  */
 function meaningsOf(typed: string): readonly unknown[] {
   const isLiteral =

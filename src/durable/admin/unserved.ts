@@ -1,6 +1,6 @@
 /**
- * Finds the kinds in a store that no node serves. Nodes that serve other kinds report them, since
- * no other node would.
+ * Finds the kinds in a store that no node serves. Such a kind has no node of its own to report it,
+ * so the nodes that serve other kinds do.
  */
 import type { Unserved } from '../../inventory/stored.ts';
 import type { StoreSession } from '../store/entity-store.ts';

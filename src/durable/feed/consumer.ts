@@ -3,8 +3,8 @@
  * delivers a few transitions of each. It keeps only one page of ids in memory, so a backlog costs
  * no memory and a crash loses nothing.
  *
- * Failed transitions are retried by a second scan, so that a handler that hangs again does not
- * block the first. A scan that keeps finding nothing sleeps until it is woken.
+ * Failed transitions are retried by a second, separate scan. So a retry that hangs does not block
+ * the delivery of new transitions. A scan that keeps finding nothing sleeps until it is woken.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -18,7 +18,10 @@ import { cooldownAfter, type NextScan, POLL_MS, ScanLoop } from './scan-loop.ts'
 const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
-/** The longest delay between two scans for retries, while any transition has failed. */
+/**
+ * The longest delay between two scans for transitions to retry. It applies as long as any failed
+ * transition is waiting.
+ */
 const RETRY_POLL_MS = 5_000;
 /**
  * A retryable store failure is reported once it has lasted this long. A shorter failure only delays
@@ -65,8 +68,8 @@ export class Consumer {
   }
 
   /**
-   * Scans soon, because this node has written new transitions. Those that other nodes write are
-   * found by the next regular scan.
+   * Scans soon, because this node has written new transitions. Transitions that other nodes write
+   * are found by the next regular scan.
    */
   nudge(): void {
     this.#backoffMs = MIN_BACKOFF_MS;
@@ -122,8 +125,8 @@ export class Consumer {
   }
 
   /**
-   * Returns each entity's transitions up to the first one that is waiting for a retry, and the
-   * shortest of those waits.
+   * Returns the transitions that can be delivered now: for each entity, those before the first one
+   * that is waiting for a retry. It also returns the time until the earliest of those retries.
    */
   async #readySteps(cursors: readonly InboxPosition[], isParked: boolean) {
     const { store, queue, clock } = this.#host;
@@ -141,8 +144,9 @@ export class Consumer {
       }
     }
     if (!isParked && held.size > 0) {
-      // These entities have a failed transition that awaits its retry. Park their rows, which moves
-      // them to the retry scan. Otherwise every regular scan would read them again.
+      // These entities have a failed transition that awaits its retry. Mark their rows as parked,
+      // so that only the scan for retries reads them. Otherwise every regular scan would read them
+      // again.
       await store.park(
         queue,
         cursors.filter(({ key }) => held.has(key)),
@@ -163,15 +167,16 @@ export class Consumer {
   }
 
   /**
-   * Reports a failed transition, at a limited rate. If the handler's table is missing, for example,
-   * every entity fails. The feed's lag statistics still count all of them.
+   * Reports a failed transition. Reports are rate-limited, because one cause, such as a missing
+   * table, can make the handler fail for every entity. The feed's lag statistics still count all
+   * failures.
    */
   #report(key: string, error: FeedError): void {
     const now = this.#host.clock.now();
     if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.reportWindowMs, count: 0 };
     this.#reports.count += 1;
-    // `late_query` is always reported: a handler ran a statement after its transaction had ended,
-    // so that statement is lost and shows up nowhere else.
+    // The error `late_query` is exempt from the rate limit. It means that a handler ran a statement
+    // after its transaction had ended. That statement is lost, and nothing else would show it.
     const isLimited = error.reason !== 'late_query';
     if (!isLimited || this.#reports.count <= FEEDS.maxReported) this.#host.troubled(key, error);
   }

@@ -1,7 +1,7 @@
 /**
  * Passes waiting transitions to the feed's handler. Several transitions share one transaction, and
- * so one disk flush. If one is not completed, the same entity's later transitions are skipped,
- * which keeps them in order.
+ * so one disk flush. If a transition cannot be completed, the same entity's later transitions are
+ * left for a later scan, which keeps them in order.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -93,8 +93,8 @@ export class Delivery {
     const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
       const [step] = this.#remaining;
-      // A transition that has failed before (it has a `note`) may abort the whole transaction, so
-      // it gets a transaction of its own.
+      // A transition with a `note` (retry state) has failed before. It may abort the whole
+      // transaction, so it gets a transaction of its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
       const body = await transaction.take(step);
       // Remove the transition from the list only after `take` has succeeded. If `take` threw, the
@@ -126,7 +126,8 @@ export class Delivery {
 
   /**
    * Rolls back a transition whose handler timed out on a row lock, even if the handler caught the
-   * error. This does not count as a failure, because the lock timeout was deliberately short.
+   * error. This does not count as a failure of the handler, because the lock timeout was
+   * deliberately short, to avoid deadlocks.
    */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
@@ -156,7 +157,7 @@ export class Delivery {
   /**
    * Handles a transaction that failed as a whole. Any of its transitions may be the cause, so each
    * is marked for a retry in a transaction of its own. If the commit did succeed and only its reply
-   * was lost, `take` no longer finds the transitions.
+   * was lost, `take` no longer finds the transitions, so none is retried.
    */
   async #isolate(taken: Taken, cause: unknown): Promise<void> {
     const { store, queue, limitMs, clock, parked } = this.#host;

@@ -1,7 +1,7 @@
 /**
  * Removes a feed, using many short statements. First the feed's name is removed from the entities'
- * rows. An entity keeps writing to every feed that its row names, even one that the application no
- * longer declares. Then the feed's waiting transitions are deleted.
+ * rows. That is needed because an entity keeps writing to every feed that its row names, even one
+ * that the application no longer declares. Then the feed's waiting transitions are deleted.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -15,7 +15,11 @@ import { keyFault } from '../store/storable.ts';
 
 interface DropRequest {
   readonly feed: string;
-  /** The last key processed; '' at the start. Null when only the transitions remain to delete. */
+  /**
+   * The cursor for removing the feed's name from the entities' rows: the last key that is done, or
+   * '' at the start. Null means that all rows are done, so the next requests delete the feed's
+   * transitions.
+   */
   readonly after: string | null;
 }
 
@@ -23,7 +27,10 @@ interface Dropped extends Pick<DropRequest, 'after'> {
   readonly steps: number;
 }
 
-/** Resolves to the number of deleted transitions. */
+/**
+ * Deletes a feed by calling `drop` until nothing is left. Resolves to the number of deleted
+ * transitions.
+ */
 export async function dropFeed(
   feed: string,
   drop: (request: DropRequest) => Promise<Dropped>,
@@ -38,7 +45,9 @@ export async function dropFeed(
 }
 
 /**
- * Runs one statement of `dropFeed`, on a node that serves the kind.
+ * Does one small part of deleting a feed, on a node that serves the kind. It removes the feed's
+ * name from one page of entities or, once `after` is null, deletes one batch of the feed's waiting
+ * transitions. `dropFeed` requests these parts until nothing is left.
  *
  * @throws InvalidEntityOptionError, StoreError
  */

@@ -1,4 +1,7 @@
-/** The feeds that an application consumes. They survive restarts of its node and its kinds. */
+/**
+ * The change feeds that an application consumes. A handler stays registered when the node, or one
+ * of its kinds, is stopped and started again.
+ */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { FeedError } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
@@ -20,7 +23,10 @@ export interface FeedOptions {
 }
 
 export interface Feed {
-  /** Resolves when the running handlers have ended. Further entries wait, or go to other nodes. */
+  /**
+   * Stops consuming the feed on this node, and resolves when the running handlers have ended.
+   * Further entries stay in the store, where the handlers of other nodes can take them.
+   */
   stop(): Promise<void>;
 }
 
@@ -33,7 +39,10 @@ interface Registration {
 export class Feeds {
   /** The registered handlers, by queue name (`kind/feed`). */
   readonly wanted = new Map<string, Registration>();
-  /** One entry for each store from which the node currently serves kinds. */
+  /**
+   * The objects that run the handlers, one for each store from which the node currently serves
+   * kinds.
+   */
   readonly stores = new Set<StoreFeeds>();
 
   /** Registers the handler of a feed, and starts consuming it. @throws InvalidEntityOptionError */
@@ -120,8 +129,8 @@ export class StoreFeeds {
   /** The running consumers, by queue name (`kind/feed`). */
   readonly #consumers = new Map<string, Consumer>();
   /**
-   * The pending `stop()` of each consumer whose handlers are still running, mapped to its queue
-   * name.
+   * The consumers that are stopping but still have running handlers. Maps the promise of each
+   * `stop()` call to the consumer's queue name.
    */
   readonly #stopping = new Map<Promise<void>, string>();
   /** The queues that have already been reported as having no consumer. */
@@ -184,14 +193,18 @@ export class StoreFeeds {
     if (stopped) this.#stopping.delete(stopped);
   }
 
-  /** Notifies the consumers of rows that this node has written, or may have written. */
+  /**
+   * Notifies the feed consumers that this node has inserted these inbox rows, or may have. The rows
+   * may be new transitions for them.
+   */
   posted(rows: readonly { readonly kind: string }[]): void {
     if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.nudge();
   }
 
   /**
-   * Reports feeds of served kinds that no node seems to consume. `kinds` lists all kinds that have
-   * rows in the inbox.
+   * Reports the feeds that have waiting transitions, but that no node seems to consume. Only feeds
+   * of the kinds that this node serves are checked. `kinds` lists all kinds and feed queues that
+   * have rows in the inbox.
    */
   waiting(kinds: readonly string[]): void {
     const { clock } = this.#host;
@@ -226,8 +239,8 @@ export class StoreFeeds {
       const isDeclared = this.#kinds.get(kind)?.feeds.includes(feed);
       if (isDeclared === undefined || !unconsumed.includes(queue) || this.#reported.has(queue))
         continue;
-      // Skip a feed with a recent backlog. Also skip one with failed transitions: it has a
-      // consumer, which reports the failures on its own node.
+      // Do not report a feed whose backlog is recent. Nor report one with failed transitions: it
+      // evidently has a consumer, which reports the failures on its own node.
       if (oldestMs < FEEDS.untakenMs || (isDeclared && heldUp > 0)) continue;
       this.#reported.add(queue);
       const detail = `${waiting} wait, the oldest for ${Math.round(oldestMs / 1_000)} s`;

@@ -21,7 +21,10 @@ export interface CallHost {
   readonly queue: string;
   readonly clock: Clock;
   readonly limitMs: number;
-  /** Reports a statement that the handler issued after its transition was counted as done. */
+  /**
+   * Reports a SQL statement that the handler issued too late: after its call had ended, and its
+   * transition had been counted as handled.
+   */
   tooLate(error: FeedError): void;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The retry note: the retry state in the row of a failed transition, shared by all nodes. Its
- * format is `<failures> <time of the next attempt>`.
+ * Reads and writes the retry note: a string in the inbox row of a transition whose feed handler has
+ * failed. It holds the retry state for all nodes, as `<failures> <time of the next attempt>`.
  */
 import { FEEDS } from '../../limits.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
@@ -15,7 +15,10 @@ export function failuresOf({ note }: WaitingStep): number {
   return numbersIn(note)[0];
 }
 
-/** The retry note after one more failure, with the next attempt at twice the previous backoff. */
+/**
+ * Returns the retry note (failure count and time of the next attempt) after one more failure. The
+ * backoff doubles with each failure.
+ */
 export function nextNote(step: WaitingStep, wallNow: number): string {
   const failures = failuresOf(step);
   const backoffMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);

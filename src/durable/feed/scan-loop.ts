@@ -8,8 +8,9 @@ const COOLDOWN_FACTOR = 4;
 const MAX_COOLDOWN_MS = 15_000;
 
 /**
- * How long to wait after an empty scan, so that empty scans use at most a fifth of the time. They
- * can be slow while a database backup holds an old snapshot.
+ * How long to wait after an empty scan, so that empty scans use at most a fifth of the time. Even
+ * an empty scan can be slow, when a database backup holds an old snapshot and so keeps dead rows
+ * from being vacuumed.
  */
 export function cooldownAfter(tookMs: number): number {
   return Math.min(COOLDOWN_FACTOR * tookMs, MAX_COOLDOWN_MS);

@@ -1,8 +1,9 @@
 /**
  * Speeds up the delivery of posts that are made in an application's transaction. Nodes get no
- * signal when that transaction commits, since `NOTIFY` would serialize all commits. So the posting
- * node asks the receivers' owners to poll the inbox a few times, with backoff. If the transaction
- * takes longer, the owners' regular polls find the posts.
+ * signal when that transaction commits. `NOTIFY` is not used, because it takes a global lock that
+ * would serialize all commits. So the posting node asks the receivers' owners to poll the inbox a
+ * few times, with backoff. If the transaction takes longer, the owners' regular polls find the
+ * posts.
  */
 import type { Clock } from '../../ports.ts';
 import { shardOf } from '../entity/shard-of.ts';
@@ -10,8 +11,8 @@ import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 
 /**
- * Delays between the notifications that follow the latest post. After the last one, the owner polls
- * the inbox by itself a second later.
+ * The delays between the "poll your inbox" notifications that follow the latest post. A second
+ * after the last one, the receiver's owner polls its inbox by itself.
  */
 const DELAYS_MS = [10, 40, 160, 640];
 

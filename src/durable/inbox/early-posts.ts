@@ -15,8 +15,8 @@ export class EarlyPosts {
   }
 
   /**
-   * Calls `post` at the next `release`, with what remains of the timeout. Rejects with
-   * `EntityError` if the timeout expires or the signal aborts first.
+   * Holds a post until the node starts. The next `release` then calls `post`, with what remains of
+   * the timeout. Rejects with `EntityError` if the timeout expires or the signal aborts first.
    */
   hold(
     entity: string,

@@ -1,7 +1,7 @@
 /**
- * Inserts the application's posts into the inbox, during one run of the node. A post takes one of
- * three paths: the application's transaction, a node that serves the kind, or a direct write to the
- * store.
+ * Implements `post()`, which inserts a message into an entity's inbox, for one run of the node. The
+ * row is inserted in one of three ways: in the application's transaction, by a node that serves the
+ * kind, or by a direct write from this node to the store.
  */
 import type { EventObject } from 'xstate';
 import type { Life } from '../../actors/actors.ts';
@@ -146,16 +146,17 @@ export class Poster {
   }
 
   /**
-   * Opens a store from which this node serves no kind. A post with `tx` needs the store's address,
-   * which is known only once the store is open.
+   * Opens a store that this node only posts to, and serves no kind from. This is done in advance
+   * because a post with `tx` needs the location of the store's tables, which is known only once the
+   * store is open.
    */
   async open(store: EntityStore): Promise<void> {
     await this.#sessionOf(store);
   }
 
   /**
-   * Called when a node has announced its kinds. Reports an error for each kind whose posts went to
-   * a guessed store that turns out to be the wrong one.
+   * Called when a node has announced its kinds and their stores. This node may have posted to a
+   * kind before it knew the kind's store. If it guessed the wrong store, an error is now reported.
    */
   announced(): void {
     const { routes } = this.#host.mesh;
@@ -205,8 +206,9 @@ export class Poster {
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));
     try {
       if (type === 'event') checkEvent(event);
-      // Check that the event can be encoded as a message. The receiver encodes it that way to
-      // compare two events with the same idempotency key, or the inputs of two creations.
+      // Check now that the event can also be encoded as a network message. The receiver needs that
+      // encoding to compare two events with the same idempotency key, or the inputs of two `create`
+      // calls.
       this.#form.outside.writeAsMessage(event);
       const bytes = this.#form.writeEvent(event as EventObject, (question) => question);
       const trace = ports.counters.probe?.trace() ?? null;
@@ -238,16 +240,16 @@ export class Poster {
   }
 
   /**
-   * The store to which this node can write posts for the kind directly. Null if it has none, or if
-   * the nodes that serve the kind use, or may use, another store.
+   * The store to which this node can write posts for the kind directly. Null if this node has no
+   * store. It is also null if the nodes that serve the kind use another store, or might do so.
    */
   #homeOf(kind: string): Home | null {
     const { mesh, storeOf } = this.#host;
     const home = storeOf(kind);
     if (home === null || !this.#isGuess(home.isSure)) return home;
     const id = this.#addressOf(home)?.id;
-    // Check from which store the kind was last served. That a store has shards of the kind proves
-    // nothing, because it keeps them after the kind has moved to another store.
+    // Check from which store the kind was last served. Finding shards of the kind in a store proves
+    // nothing, because a store keeps those rows after the kind has moved to another store.
     if (home.isSure || !mesh.routes.isServed(kind)) {
       return id && mesh.routes.isElsewhere(kind, id) ? null : home;
     }
@@ -269,8 +271,8 @@ export class Poster {
   // ---- in a transaction -------------------------------------------------------------------------
 
   /**
-   * Inserts a post in the application's transaction. Its statements are never retried or abandoned
-   * here, because the application controls the transaction.
+   * Inserts a post in the application's transaction. This method never retries a statement or times
+   * it out, because the application controls the transaction.
    */
   async #insert(call: Call, tx: Transaction, turn: Turn): Promise<void> {
     const { kind, key } = call;
@@ -305,10 +307,10 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
-    // If this node has the kind's store, it writes the post directly. Two cases use a query
-    // instead. A node that serves the kind sends the query to itself, which reuses its open
-    // session. A guest sends the query to another node, because the guest's database role may be
-    // read-only.
+    // If this node has the kind's store, it writes the post directly. In two cases it sends a
+    // `post` request instead. A node that serves the kind sends the request to itself, which reuses
+    // its open store session. A guest (a client) sends it to another node, because the guest's
+    // database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#life.isGuest);
     const home = asks ? null : this.#homeOf(kind);
@@ -364,7 +366,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    // A guest needs no environment, but one that has a name must not post to another.
+    // Choose the environment name that `open` checks against the store's. A guest (a client)
+    // without the option `environment` skips the check. A guest with the option must not post to a
+    // store of another environment.
     const environment = this.#life.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);
@@ -376,7 +380,7 @@ export class Poster {
 
   /**
    * Runs a query on a node that serves the kind. A failure is rethrown as an error of the post.
-   * That error calls a retry safe only if the post has an idempotency key (`once`).
+   * That error marks the post as safe to repeat only if it has an idempotency key (`once`).
    */
   async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);

@@ -43,7 +43,10 @@ export interface RelayHost {
 
 /** The forwarding state for a kind that no node serves from this store. */
 interface Lane {
-  /** The `clock.now()` of the last progress. Infinity once the delay has been reported. */
+  /**
+   * When forwarding last made progress, in `clock.now()` time. It is set to Infinity once the delay
+   * has been reported, so that it is not reported again.
+   */
   waitsSince: number;
   isForwarding: boolean;
   /** True if messages may have been added since the last batch was built. */
@@ -56,8 +59,9 @@ export class Relay {
   /** The chunks received so far, by sending node, source and kind. */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
   /**
-   * By kind: when `packed` first found a batch that can no longer be forwarded, because the kind is
-   * served from this store again. Infinity once that has been reported.
+   * When this node first found a stranded batch, by kind. A batch is stranded if it was on its way
+   * to another store, but its kind is now served from this store again. The time is set to Infinity
+   * once the batch has been reported.
    */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
@@ -181,9 +185,9 @@ export class Relay {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // An empty request returns the id of the other node's store. Never forward if it equals this
-    // store's id. That usually means that the other node has just started to serve the kind from
-    // this store, and this node has not noticed yet.
+    // Ask for the id of the other node's store, by sending an empty request. Never forward messages
+    // if that id equals this store's. That usually means that the other node has just started to
+    // serve the kind from this store, and this node has not noticed yet.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

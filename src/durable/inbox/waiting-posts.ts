@@ -14,8 +14,9 @@ export interface Turn {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
   /**
-   * A post must call this after it has awaited anything other than a statement. If the post then
-   * fails, the posts that were called during that wait fail with the same error.
+   * A post must call this after it has awaited anything other than a SQL statement. If the post
+   * fails afterwards, the posts that were queued behind it during that wait fail with the same
+   * error.
    */
   waited(): void;
 }
@@ -24,7 +25,10 @@ export class WaitingPosts {
   readonly #failures = new WeakMap<Transaction, { through: number; error: unknown }>();
   #called = 0;
 
-  /** Returns a function that runs `work`. Call it when the earlier posts of `tx` have settled. */
+  /**
+   * Registers a post in `tx`, and returns a function that runs its `work`. Call that function when
+   * the earlier posts of `tx` have settled.
+   */
   add(tx: Transaction, work: (turn: Turn) => Promise<void>): () => Promise<void> {
     this.#called += 1;
     const number = this.#called;

@@ -64,7 +64,8 @@ export class Balancer {
   }
 
   /**
-   * Schedules a comparison of the known owners with an even distribution. It reads no store data.
+   * Schedules a rebalance, which compares the known shard owners with an even distribution. It uses
+   * the cached shard map, and does not read the store.
    */
   scheduleRebalance(): void {
     this.#nextRebalance.setWithin(this.#needs.timing.debounceMs);
@@ -113,7 +114,10 @@ export class Balancer {
     return isComplete ? nextMs : timing.retryMs;
   }
 
-  /** The free shards that this node may claim now, and the ms until it may claim more. */
+  /**
+   * Returns the free shards that this node may claim now, and the time in ms until it may claim
+   * more. A free shard is at first reserved for its preferred successor.
+   */
   #freeShards(leaseId: LeaseId): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
     const { clock, timing, shards, leases } = this.#needs;
     const wanted: Shard[] = [];
@@ -132,7 +136,10 @@ export class Balancer {
     return { wanted, nextMs };
   }
 
-  /** Returns false if another node claimed a shard first, or if the store did not reply. */
+  /**
+   * Claims free shards in the store. Returns false if another node claimed one of them first, or if
+   * the store did not reply.
+   */
   async #claim(leaseId: LeaseId, wanted: readonly Shard[]): Promise<boolean> {
     const { store, shards } = this.#needs;
     const claims = wanted.map(({ kind, shard, epoch }) => ({ kind, shard, epoch }));
@@ -169,19 +176,20 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // This node owns shards of the kind, so the store has marked them as storage format 2. Report
-    // the mark now, since the next read of the shard map may be a long time away.
+    // This node owns shards of the kind, so the store has marked them as using storage format 2.
+    // Report that now, instead of waiting for the next read of the shard map, which may be a long
+    // time away.
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.
     if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
-    // Count a shard that is being handed over as already belonging to its successor. Otherwise the
-    // successor would be given more than its share.
+    // Count a shard that is being handed over as already belonging to the node that receives it.
+    // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
     const targets = evenOut(kind, owners, candidates);
-    // A leaving node hands shards only to other processes, because any other lease that this
-    // process holds is about to end.
+    // A leaving node hands shards only to other processes. This process may hold a second lease in
+    // the same store, but that lease is about to end as well.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

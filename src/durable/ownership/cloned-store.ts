@@ -8,13 +8,17 @@ import type { Peers } from './peers.ts';
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * At most this much of the time between two renewals counts towards `GRACE_PERIOD_MS`. During a
- * longer gap, the store may have been unavailable to both nodes.
+ * The longest gap between two lease renewals that counts in full towards `GRACE_PERIOD_MS`. A
+ * longer gap counts as this much, because the store may have been unavailable to both nodes during
+ * it.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
-/** Maximum number of remembered lease ids, many times the leases of the largest cluster. */
+/** Maximum number of remembered lease ids. It is far more than the largest cluster has. */
 const MAX_SEEN = 10_000;
-/** Unlike `max`, `maxSize` allocates nothing in advance, so a node starts faster. */
+/**
+ * The size limit of the LRU caches below. It uses `maxSize`, because `max` would preallocate memory
+ * and so slow down the start of a node.
+ */
 const SEEN_BOUND = { maxSize: MAX_SEEN, sizeCalculation: () => 1 };
 
 interface Claim {
@@ -24,19 +28,20 @@ interface Claim {
 }
 
 /**
- * Detects connected nodes that use a copy of this store's database. A copy keeps the store id, so
- * it shows only in that the leases of those nodes never appear in this store.
+ * Detects connected nodes that use a copy of this store's database. A copy has the same store id as
+ * the original. So the only sign of a copy is that those nodes' leases never appear in this store.
  */
 export class ClonedStoreDetector {
   readonly #peers: Pick<Peers, 'has' | 'leaseIdsOf'>;
   /**
-   * Leases seen in this store. Ended ones are kept, because a node that cannot reach the store
-   * still announces its last lease.
+   * The leases that this node has seen in this store. Ended ones are kept, because a peer that
+   * cannot reach the store keeps announcing its last lease.
    */
   readonly #seen = new LRUCache<LeaseId, true>(SEEN_BOUND);
   /**
    * The leases of peers that cannot reach their store. If such a lease is missing from this store,
-   * that does not prove a clone: it may have ended before this node started.
+   * that does not prove that the peer uses a copy: the lease may have ended before this node
+   * started.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>(SEEN_BOUND);
   readonly #claims = new Map<string, Claim>();

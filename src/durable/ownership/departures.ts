@@ -14,7 +14,10 @@ const MIN_BATCH_SIZE = 4;
 /** The longest interval between batches. A batch starts sooner if the previous one has finished. */
 export const BATCH_INTERVAL_MS = 50;
 
-/** The last batch of shards must start within the hand-over's grace period times this factor. */
+/**
+ * The deadline for starting the last batch of shards, as a multiple of the hand-over's grace
+ * period.
+ */
 const LAST_BATCH_FACTOR = 1.1;
 
 export interface Departure {
@@ -22,17 +25,24 @@ export interface Departure {
   readonly shard: number;
   /**
    * The epoch (fencing token) under which this node owns the shard. A newer epoch means that the
-   * owner has changed, which cancels the departure.
+   * owner has changed, which cancels this hand-over.
    */
   readonly epoch: number;
-  /** The successor's lease. If null, the shard becomes free when this node's lease ends. */
+  /**
+   * The lease of the node that receives the shard. If null, no node receives it, and the shard
+   * becomes free when this node's lease ends.
+   */
   to: LeaseId | null;
   /**
-   * `waiting`: the shard still serves requests. `moving`: its batch has started. `released`: it has
-   * no successor, and becomes free when this node's lease ends.
+   * The progress of the hand-over. While `waiting`, the shard still serves requests. It is `moving`
+   * once its batch has started. `released` means that no node receives it, so it becomes free when
+   * this node's lease ends.
    */
   stage: 'waiting' | 'moving' | 'released';
-  /** When the grace period began. Promises that run in the shard get `gracePeriodMs` to finish. */
+  /**
+   * When the grace period began. From then on, the running promise actors of the shard's entities
+   * get `gracePeriodMs` to finish before the shard moves.
+   */
   sinceMs: number;
   gracePeriodMs: number;
 }
@@ -47,9 +57,15 @@ export interface DeparturesNeeds {
 export class Departures {
   readonly #needs: DeparturesNeeds;
   readonly #departures = new Map<string, Departure>();
-  /** The grace period by kind. It is always set before this node owns shards of the kind. */
+  /**
+   * For each kind: how long a hand-over waits for the entities' running promises. It is always set
+   * before this node owns shards of the kind.
+   */
   readonly #gracePeriodsMs = new Map<string, number>();
-  /** The grace period for all kinds while this node is leaving; null before that. */
+  /**
+   * The grace period that applies to all kinds once this node is leaving the cluster; null until
+   * then.
+   */
   #leavingGracePeriodMs: number | null = null;
 
   constructor(needs: DeparturesNeeds) {
@@ -60,7 +76,10 @@ export class Departures {
     return this.#departures.get(idOf(kind, shard));
   }
 
-  /** Adds a departure, replacing any that remains from an earlier epoch of the shard. */
+  /**
+   * Registers the hand-over of a shard. It replaces any hand-over that remains from an earlier time
+   * at which this node owned the shard.
+   */
   add({ kind, shard, epoch }: Shard, to: LeaseId | null): void {
     const sinceMs = this.#needs.clock.now();
     const times = { sinceMs, gracePeriodMs: this.#gracePeriodOf(kind) };
@@ -76,8 +95,8 @@ export class Departures {
   }
 
   /**
-   * Sets the grace period for running promises, and restarts it for pending departures. A null
-   * `kind` means that this node is leaving, so the period applies to all kinds.
+   * Sets how long a hand-over waits for running promises, and restarts that wait for the pending
+   * hand-overs. A null `kind` means that this node is leaving, so the period applies to all kinds.
    */
   setGracePeriod(gracePeriodMs: number, kind: string | null): void {
     if (kind === null) this.#leavingGracePeriodMs = gracePeriodMs;
@@ -91,9 +110,9 @@ export class Departures {
   }
 
   /**
-   * Whether the departure is still valid. It becomes invalid when this node loses the shard or the
-   * lease. The store does not check who hands a shard over, so this check keeps the node from
-   * giving away a shard of another owner.
+   * Whether the shard's hand-over is still valid. It becomes invalid when this node loses the shard
+   * or the lease. The store does not check who hands a shard over, so this check keeps the node
+   * from giving away a shard of another owner.
    */
   isUnderWay(departure: Departure): boolean {
     if (this.get(departure) !== departure) return false;
@@ -129,8 +148,8 @@ export class Departures {
   }
 
   /**
-   * Whether the shards without a successor may be released now. No node will serve them afterwards,
-   * so this node keeps serving them until all other shards have moved.
+   * Whether this node may now give up the shards that no other node will receive. Nobody serves
+   * those shards afterwards, so this node keeps serving them until all other shards have moved.
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
@@ -138,8 +157,9 @@ export class Departures {
   }
 
   /**
-   * Picks the first shard of a batch, preferring one that is in use. A new node gets just one shard
-   * until V8 has compiled its code, and only a shard that receives requests makes that code run.
+   * Picks the first shard of a batch, preferring one that is in use. A node that has just joined
+   * gets a single shard at first, so that V8 can compile its code under light load. That works only
+   * if the shard receives requests.
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
@@ -155,7 +175,8 @@ export class Departures {
   }
 
   /**
-   * Whether the successor is still warming up: its first requests are slow while V8 compiles code.
+   * Whether the node that receives the shard has only just joined. Its first requests are slow
+   * while V8 compiles its code.
    */
   #isWarmingUp(to: LeaseId | null): boolean {
     const { clock, leases } = this.#needs;
@@ -174,8 +195,8 @@ export class Departures {
   }
 
   /**
-   * How many of the `count` waiting shards the next batch must take, so that the last batch starts
-   * in time even if each batch uses its full interval.
+   * The number of shards to put in the next batch, out of the `count` that are waiting. It is large
+   * enough for the last batch to start in time, even if each batch takes `BATCH_INTERVAL_MS`.
    */
   #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();

@@ -36,9 +36,9 @@ export interface HandOverNeeds {
 }
 
 /**
- * Hands shards to their successors in small batches. A shard stays while one of its entities runs
- * an attempt of a `step()`. It also stays while its entities have running promises, but only until
- * the grace period ends.
+ * Hands shards over to other nodes (their successors) in small batches. A shard does not move while
+ * one of its entities runs an attempt of a `step()`. Nor does it move while its entities have
+ * running promises, but only until the grace period ends.
  *
  * For each batch, this class holds new requests back, waits for running writes, and then writes the
  * new owner to the store.
@@ -54,7 +54,10 @@ export class HandOver {
     this.#nextBatch = new Alarm(needs.clock, () => this.#startBatch());
   }
 
-  /** Starts the hand-over of a shard, or changes its successor. */
+  /**
+   * Starts handing a shard over to the lease `to`. If its hand-over has already started, only the
+   * receiver is changed.
+   */
   send(shard: Shard, to: LeaseId | null): void {
     this.#needs.host.drain?.(shard.kind, shard.shard);
     const known = this.#departures.get(shard);
@@ -78,7 +81,7 @@ export class HandOver {
     this.#departures.setGracePeriod(gracePeriodMs, kind);
   }
 
-  /** Drops all departures. Called when this node's lease has ended. */
+  /** Drops all pending hand-overs. Called when this node's lease has ended. */
   clear(): void {
     this.#departures.clear();
     this.#nextBatch.stop();
@@ -92,7 +95,10 @@ export class HandOver {
     return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;
   }
 
-  /** True for a shard without a successor, which only waits for this node's lease to end. */
+  /**
+   * True if this node has given the shard up without a successor. The shard becomes free when this
+   * node's lease ends.
+   */
   isReleased(shard: Shard): boolean {
     return this.#departures.get(shard)?.stage === 'released';
   }
@@ -111,7 +117,10 @@ export class HandOver {
     else this.#nextBatch.set(this.#needs.timing.retryMs);
   }
 
-  /** Backpressure: waits for the successor to reply, so a busy one gets its next batch later. */
+  /**
+   * Waits for a round trip to the node that received the last batch. This is backpressure: a busy
+   * node replies late, and so gets its next batch later.
+   */
   async #awaitSuccessor(to: LeaseId | null): Promise<void> {
     const { peers } = this.#needs;
     const node = to === null ? null : peers.nodeOf(to);
@@ -152,7 +161,8 @@ export class HandOver {
       events.failed();
       return false;
     }
-    // Announce first: the successor must know its shards before the held requests reach it.
+    // Announce the new owner before updating the local table. The update redirects the waiting
+    // requests to that owner, which must know by then that it has the shards.
     peers.announce(to, given);
     for (const claim of given) shards.learn({ ...claim, life: to });
     for (const departure of departures.filter(isUnderWay)) {

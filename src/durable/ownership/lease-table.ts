@@ -22,7 +22,10 @@ export class LeaseTable {
   readonly #timing: OwnershipTiming;
   #leases: ReadonlyMap<LeaseId, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
-  /** Ended leases that the delayed reply to an earlier renewal may still list as active. */
+  /**
+   * Leases that are known to have ended. They are remembered because the delayed reply to an
+   * earlier renewal may still list them as active.
+   */
   #ended: ReadonlySet<LeaseId> = new Set();
   readonly #leaving = new Set<LeaseId>();
 
@@ -44,7 +47,8 @@ export class LeaseTable {
   }
 
   /**
-   * Applies the reply to a renewal. Returns true if a lease appeared, ended, or changed its kinds.
+   * Updates the table from the list of leases that a renewal has returned. Returns true if a lease
+   * has appeared or ended, or now serves different kinds.
    */
   read(found: readonly LeaseRow[], nowMs: number): boolean {
     const rows = found.filter(({ life }) => !this.#ended.has(life));
@@ -114,15 +118,19 @@ export class LeaseTable {
     return Math.min(...this.#others().map(({ row, sinceMs }) => sinceMs + leaseMsOf(row)));
   }
 
-  /** The id of a node whose release ignores stored lease durations; null if there is none. */
+  /**
+   * The id of a node that runs an earlier release, which ignores `leaseMs` and expires every lease
+   * after a fixed time. Null if there is no such node.
+   */
   get withFixedLease(): string | null {
     return this.rows.find(hasFixedLease)?.name ?? null;
   }
 
   /**
-   * If this node's own renewals are further apart than this, it restarts its expiry timer for the
-   * lease `row`. A longer lease allows a longer gap. Otherwise a node that is often slow would keep
-   * restarting the timer, and never see a long lease expire.
+   * The longest tolerated gap between two renewals of this node. During a longer gap, this node
+   * could not observe the lease `row`, so it restarts its expiry timer for that lease. A longer
+   * lease allows a longer gap. Otherwise a node that is often slow would keep restarting the timer,
+   * and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

@@ -9,8 +9,8 @@ import type { LeaseRow } from '../store/entity-store.ts';
 export const FIXED_LEASE_MS = 4_000;
 
 /**
- * A node treats its lease as lost this fraction of the duration before it expires, to allow for
- * late timers and clock drift.
+ * The safety margin of a lease, as a fraction of its duration. A node treats its lease as lost that
+ * long before it expires, to allow for late timers and clock drift.
  */
 const MARGIN_SHARE = 1 / 8;
 

@@ -35,8 +35,8 @@ export class MissingLinks {
   }
 
   /**
-   * Called with the leases that a renewal returned. Reports each live holder to which this node has
-   * had no link for `missingLinkMs`.
+   * Called with the leases that a renewal returned. Reports each running node that holds one of
+   * them, but has had no connection to this node for `missingLinkMs`.
    */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;
@@ -48,7 +48,8 @@ export class MissingLinks {
         isReported = false,
       } = before.get(row.life) ?? {};
       const unmetSinceMs = this.#hasLink(row) ? null : sinceMs;
-      // Require a changed renewal count: only that distinguishes a live node from a killed one.
+      // Report the holder only if its renewal count has changed. Otherwise it may be a killed node
+      // whose lease has not expired yet.
       const isDue = row.beat !== beat && nowMs - (unmetSinceMs ?? nowMs) >= DURABLE.missingLinkMs;
       watched.set(row.life, { beat: row.beat, unmetSinceMs, isReported: isReported || isDue });
       if (isDue && !isReported) this.#report(row.name);

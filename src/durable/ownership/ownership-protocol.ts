@@ -42,7 +42,8 @@ export class OwnershipProtocol {
   }
 
   /**
-   * Called after each renewal. If peers were told that the store is unavailable, this retracts it.
+   * Called after each successful lease renewal. If this node has told its peers that it cannot
+   * reach the store, it now tells them that it can.
    */
   renewed(): void {
     if (!this.#hasReportedOutage) return;
@@ -72,8 +73,9 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // A guest (a client without entities) never ends this node's lease. Nor does a peer that has no
-    // lease of its own, as after a graceful shutdown. So there is nothing to prove or probe.
+    // Skip the rapid renewal and the probe below for a peer without a lease: a guest (a client
+    // without entities), or a node that has shut down gracefully. Such a peer never ends this
+    // node's lease, and has no lease for this node to end.
     if (isGuest || known.length === 0) return;
     // The peer may still be running and suspect that this node has died. Renew the lease rapidly,
     // so that the peer sees in the store that this node is alive.

@@ -42,8 +42,8 @@ export interface OwnershipOptions {
   readonly shards: number;
   readonly timing?: OwnershipTiming;
   /**
-   * The lease ids of this process, shared by all its `Ownership` instances. There is one instance
-   * for each store and connection pool.
+   * The lease ids of this process. A process has one `Ownership` instance for each store and
+   * connection pool, and they all share this set.
    */
   readonly siblings?: Set<LeaseId>;
   /**
@@ -51,9 +51,14 @@ export interface OwnershipOptions {
    * one.
    */
   readonly unmet?: (node: string) => void;
-  /** Called when a node of an earlier release starts to override this node's lease duration. */
+  /**
+   * Called when a node of an earlier release appears, which ignores this node's `leaseMs` and
+   * applies its own fixed lease duration.
+   */
   readonly overridden?: (node: string) => void;
-  /** Called after the event loop was blocked, with the lease duration that applied. */
+  /**
+   * Called after the event loop was blocked. `leaseMs` is the lease duration that was in effect.
+   */
   readonly stalled?: (stall: Stall, leaseMs: number) => void;
 }
 
@@ -210,8 +215,9 @@ export class Ownership {
   }
 
   /**
-   * Registers a kind with the version of its machine, before or after `start`. `gracePeriodMs` is
-   * how long running promises may continue when a shard of the kind moves to another node.
+   * Declares that this node serves a kind, at this machine version. It may be called before or
+   * after `start`. `gracePeriodMs` is how long running promises may continue when a shard of the
+   * kind moves to another node.
    */
   serve(kind: string, version: number, gracePeriodMs = this.#timing.gracePeriodMs): void {
     this.#handOver.setGracePeriod(gracePeriodMs, kind);
@@ -258,8 +264,8 @@ export class Ownership {
   }
 
   /**
-   * Called with the shard's epoch from a caller's request. If it is newer than the one that this
-   * node knows, the shard map is read again.
+   * Called with the epoch (fencing token) that a caller's request gives for the shard. If it is
+   * newer than the one that this node knows, the owner has changed, so the shard map is read again.
    */
   outdated(kind: string, shard: number, epoch: number): void {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
@@ -269,12 +275,12 @@ export class Ownership {
     this.#refreshedFor.set(kind, shard, epoch);
   }
 
-  /** Reports that a session with another node has been established. */
+  /** Called when a connection to another node has been established. */
   peerUp(node: string): void {
     this.#protocol.peerUp(node);
   }
 
-  /** Reports that the session with the node has ended, for any reason. */
+  /** Called when the connection to another node has ended, for any reason. */
   peerGone(node: string, isGuest = false): void {
     this.#protocol.peerGone(node, isGuest);
   }
@@ -298,7 +304,7 @@ export class Ownership {
     return createActor(machine, { clock: chartClock(this.#options.clock) });
   }
 
-  /** Sends an event to the lease chart, unless this node has already left. */
+  /** Sends an event to the state machine of the lease, unless this node has already left. */
   #sendToChart(event: LeaseEvent): void {
     if (this.#leaseChart.getSnapshot().status === 'active') this.#leaseChart.send(event);
   }
@@ -331,9 +337,10 @@ export class Ownership {
     this.missingLinks.read(leases, clock.now());
     this.clonedStores.read(leases, clock.now());
     this.#protocol.renewed();
-    // A node's name includes its address, which no other running process can have. So another lease
-    // under this name belongs to a dead predecessor. Check only for the first lease: two nodes that
-    // share a name by mistake would otherwise end each other's leases forever.
+    // A node's name includes its address, which no other running process can have. So any other
+    // lease under this node's name belongs to a dead predecessor, and can be ended. Do that only
+    // once, for this node's first lease: two nodes that share a name by mistake would otherwise end
+    // each other's leases forever.
     if (this.#isFirstLease) {
       this.#isFirstLease = false;
       for (const { life, name } of leases) {
@@ -358,10 +365,10 @@ export class Ownership {
   }
 
   /**
-   * Updates the list of served kinds in this node's lease row. Nodes see the change only when they
-   * renew, which may be a second away. Until then, they would hand this node shards of a kind that
-   * it no longer serves. So this node renews at once, and sends a `hello` that makes the others
-   * renew.
+   * Updates the list of served kinds in this node's lease row. Other nodes see the change only when
+   * they renew their own leases, which may be a second away. Until then, they would hand this node
+   * shards of a kind that it no longer serves. So this node renews at once, and sends a `hello`
+   * that makes the others renew.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;
@@ -387,7 +394,8 @@ export class Ownership {
   }
 
   /**
-   * Notifies the chart once this node holds no shards. The chart ignores that unless it is leaving.
+   * Sends `emptied` to the lease's state machine if this node holds no shards. The machine ignores
+   * that event unless the node is leaving.
    */
   #checkEmpty(): void {
     const isEmpty = this.#shards

@@ -16,8 +16,8 @@ export interface OwnershipMesh {
 const MAX_LEASES_PER_NODE = 1_000;
 
 /**
- * The nodes that this node has a session with, and their lease ids. A process has one lease per
- * store and announces all of them, so some of these ids may belong to other stores.
+ * The nodes that this node is connected to, and their lease ids. A process has one lease per store
+ * and announces all of them, so some of these ids may belong to other stores.
  */
 export class Peers {
   readonly #mesh: OwnershipMesh;
@@ -39,13 +39,16 @@ export class Peers {
     return [...(this.#leaseIds.get(node) ?? [])];
   }
 
-  /** The node that holds the lease; null if this node has no session with it. */
+  /** The node that holds the lease; null if this node is not connected to it. */
   nodeOf(leaseId: LeaseId): string | null {
     for (const [node, leaseIds] of this.#leaseIds) if (leaseIds.has(leaseId)) return node;
     return null;
   }
 
-  /** Whether the lease holder can be notified of shards that it receives. */
+  /**
+   * Whether this node can send messages to the lease's holder, as it must when it hands shards to
+   * it. A lease of this same process always counts as reachable.
+   */
   isReachable(leaseId: LeaseId): boolean {
     return this.nodeOf(leaseId) !== null || this.#siblings.has(leaseId);
   }

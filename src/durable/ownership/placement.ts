@@ -24,9 +24,9 @@ export function preferredSuccessor(
 }
 
 /**
- * Assigns an owner to each shard of a kind. `owners` holds the current owners, indexed by shard.
- * The result is even to within one shard, and moves as few shards as possible. It is empty if
- * `leaseIds` is empty.
+ * Assigns an owner to each shard of a kind. `owners` holds the current owners, indexed by shard. In
+ * the result, the leases' shard counts differ by at most one. It moves as few shards as possible.
+ * It is empty if `leaseIds` is empty.
  */
 export function evenOut(
   kind: string,

@@ -1,5 +1,5 @@
 /**
- * Decides which nodes get the shards of a kind in a cluster of mixed releases.
+ * Decides which nodes get the shards of a kind when old and new releases of chartmesh run together.
  *
  * A node of storage format 1 gives the shards to the leases with the highest `version` in the
  * store. To steer that choice, a format 2 node stores a scaled version in that field, called its
@@ -11,21 +11,28 @@ import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 const FACTOR = 2 ** 60;
 
 /**
- * Scales a machine version to the rank that is stored in the lease. `isUpgraded` means that the
- * kind may have records of format 2, so the rank must exceed that of every format 1 node. A node
- * with version 0 takes no shards.
+ * Computes the rank that a node stores in its lease: the machine version, scaled by `FACTOR`.
+ * Shards go to the nodes with the highest rank, and a node with version 0 takes none. `isUpgraded`
+ * means that the kind may have records of storage format 2. The rank must then exceed that of every
+ * format 1 node, which could not read those records.
  */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
 }
 
-/** Decodes the version from a rank of either format. */
+/**
+ * Returns the machine version that is encoded in a lease's `version` field (its rank), whichever
+ * storage format the node has.
+ */
 export function versionOf(rank: number): number {
   if (isOld(rank)) return rank;
   return rank >= FACTOR ? rank / FACTOR : rank * FACTOR;
 }
 
-/** True if the rank belongs to a format 1 node that serves the kind. */
+/**
+ * True if this value of a lease's `version` field (its rank) comes from a node of storage format 1
+ * that serves the kind. Such a node stores its version unscaled.
+ */
 export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;
 }
@@ -47,8 +54,9 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // The kind may have records of format 2, so format 1 nodes no longer qualify. A format 2 node
-    // that still ranks below them is about to raise its rank, so use the raised rank now.
+    // The kind may have records of storage format 2, so format 1 nodes no longer qualify. A format
+    // 2 node may still have the low rank that let those nodes go first. It is about to store the
+    // high rank, so use that one now.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

@@ -6,15 +6,16 @@ import { type Stall, StallWatch } from './stall-watch.ts';
 
 /**
  * After a stall (a blocked event loop or a paused process), the node waits at most this long for a
- * renewal before it gives up its work. This equals the timeout of one statement.
+ * renewal of its lease before it aborts its entities' running work. This equals the timeout of one
+ * statement.
  */
 const MAX_WAKE_MS = 1_000;
 
 /**
  * Tracks whether this node reaches the store, and whether another node may be about to take its
- * shards. This node measures its lease from the moment it sent a renewal. Other nodes measure from
- * the moment they read that renewal, which is later. So this node stops its work before they take
- * over.
+ * shards. This node counts the lease duration from the moment it sent a renewal. Other nodes count
+ * it from the moment they read that renewal, which is later. So this node stops its work before
+ * they take over.
  */
 export class ReachWatch {
   /**
@@ -26,7 +27,7 @@ export class ReachWatch {
   readonly #changed: (reach: StoreReach) => void;
   readonly #alarm: Alarm;
   readonly #stalls: StallWatch;
-  /** The first failure since the last confirmed renewal. */
+  /** The first store failure since the last confirmed lease renewal; null if there was none. */
   #failure: { readonly cause: unknown } | null = null;
   #confirmedAtMs: number;
   #confirmedAtWallMs: number;
@@ -75,7 +76,8 @@ export class ReachWatch {
   }
 
   fail(cause: unknown): void {
-    // Check for a stall first: a timeout during a stall says nothing about the store.
+    // Check for a blocked event loop before recording the failure. A timeout that such a block has
+    // caused says nothing about the store.
     this.#stalls.check();
     this.#failure ??= { cause };
     this.#report();
@@ -99,10 +101,10 @@ export class ReachWatch {
   }
 
   /**
-   * Gives the node time for one more renewal after a stall, before it aborts its work. The node
-   * could not renew while stalled, but its lease may still be active. The extra time is at most the
-   * lease's safety margin. So after a stall that ended before the deadline, the node still aborts
-   * before its lease expires.
+   * Gives the node time for one more lease renewal after a stall (a blocked event loop), before it
+   * aborts its entities' work. The node could not renew while stalled, but its lease may still be
+   * active. The extra time is at most the lease's safety margin. So if the stall ended before the
+   * usual time to abort, the node still aborts before its lease expires.
    */
   #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
@@ -127,7 +129,8 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // A change of this string triggers a report. A stall makes the state `away` without a cause. The
-  // string includes whether there is a cause, so that a store failure after a stall is reported.
+  // The state is reported whenever this string changes. A blocked event loop makes the state `away`
+  // with a null cause. The string includes whether the cause is null, so that a real store failure
+  // after such a block is reported too.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

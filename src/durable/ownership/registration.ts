@@ -44,9 +44,10 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row. Each version is scaled to a rank, which orders this node
-   * against nodes of storage format 1 (see `ranks.ts`). The rank is raised only while such a node
-   * serves the kind, so a cluster without one never has to rewrite the row.
+   * The kinds to store in the lease row. Each machine version is scaled to a rank, which decides
+   * whether this node or the nodes of storage format 1 get the shards (see `ranks.ts`). The high
+   * rank is used only while a format 1 node serves the kind. A cluster without such nodes therefore
+   * never has to rewrite the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -35,12 +35,15 @@ export type ShardEvent =
 
 export type ShardState = 'remote' | 'claiming' | 'owned' | 'preparing' | 'handing';
 
-/** The calls to the host that a transition causes. */
+/** An action of the shard's state machine. Each one stands for a call to the `ShardHost`. */
 export type ShardEffect = (typeof EFFECTS)[number];
 
 const EFFECTS = ['gain', 'lose', 'retain'] as const;
 
-/** The chart only names its effects; `ShardTable` carries them out. */
+/**
+ * The machine's actions do nothing themselves. `ShardTable` reads their names from each transition,
+ * and makes the corresponding calls.
+ */
 const named = () => {};
 
 export const shardMachine = setup({

@@ -1,4 +1,4 @@
-/** The interface through which ownership controls the part of a node that runs the entities. */
+/** The interface through which `Ownership` controls the part of a node that runs the entities. */
 
 export interface ShardHost {
   /** This node now owns the shard. The host looks up the due work of the shard's entities. */
@@ -8,14 +8,14 @@ export interface ShardHost {
   /** The shard is about to move, so the host holds back new work in it. `kept` undoes this. */
   drain?(kind: string, shard: number): void;
   /**
-   * True if an entity of the shard is running an attempt of a `step()`, which a move would repeat.
-   * Rebalancing waits for the attempt without a timeout, since each attempt has its own. False
-   * while the host is stopping.
+   * True if an entity of the shard is running an attempt of a `step()`. Moving the shard would make
+   * that attempt run again, so rebalancing waits for it. The wait needs no timeout, since each
+   * attempt has its own. The result is always false while the host is stopping.
    */
   isPinned?(kind: string, shard: number): boolean;
   /**
-   * True if no promise is running or about to start in the shard. A hand-over waits for this, but
-   * only until its grace period expires.
+   * True if no entity of the shard has a promise actor that is running or about to start. A
+   * hand-over waits for this, but only until its grace period expires.
    */
   isQuiet(kind: string, shard: number): boolean;
   /** True if some of the shard's entities are in use. */

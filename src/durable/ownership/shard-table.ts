@@ -22,7 +22,10 @@ export interface Tenure extends ShardClaim {
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry extends Mutable<Shard> {
-  /** The local sequence number at which this node learned the owner and epoch. */
+  /**
+   * The value of `nextSequence` when this node learned the owner and epoch. It shows whether a read
+   * of the shard map was sent before or after that.
+   */
   learnedAt: number;
   waiting: (() => void)[];
 }
@@ -30,10 +33,10 @@ interface Entry extends Mutable<Shard> {
 /**
  * The shards of all kinds: the last known owner and epoch, and each shard's state on this node.
  *
- * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. If a
- * shard map has a lower epoch, the map may have been read before this node learned the higher one.
- * Otherwise the store has lost writes in a failover. A local sequence number (`nextSequence`) shows
- * which came first, the read or the higher epoch.
+ * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. A shard
+ * map from the store can have a lower epoch than the known one for two reasons. Either the map was
+ * read before this node learned the higher epoch, or the store has lost writes in a failover. A
+ * local sequence number (`nextSequence`) tells these cases apart.
  */
 export class ShardTable {
   readonly #host: ShardHost;
@@ -95,7 +98,8 @@ export class ShardTable {
 
   /**
    * Applies the shard map from the store. Returns the shards of this node for which the store now
-   * has an older epoch than before, as after a failover. The caller must get a new epoch for them.
+   * has an older epoch than before, as after a failover. The caller must assign them to this node
+   * again in the store, which gives them a new epoch.
    */
   read(rows: readonly ShardRow[], requestedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];

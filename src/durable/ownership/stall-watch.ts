@@ -1,7 +1,10 @@
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
 
-/** The interval of the timer, and also the minimum lateness that counts as a stall. */
+/**
+ * The interval of the timer that detects stalls of the event loop. The timer must also be at least
+ * this late for the delay to count as a stall.
+ */
 const TICK_MS = 250;
 
 /**

@@ -13,7 +13,8 @@ import type { OwnershipTiming } from './timing.ts';
 const ATTEMPTS = 2;
 
 /**
- * The number of round trips to the store that a live node may need before its renewal is visible.
+ * How many round trips to the store to wait before ending a suspected lease. A live node may need
+ * that long until its renewal is visible.
  */
 const ROUND_TRIPS = 3;
 
@@ -53,14 +54,15 @@ export class Suspicion {
   }
 
   /**
-   * Ends the lease of a process that seems dead: its session ended at `sinceMs`, and its address
-   * refuses connections. A live node renews rapidly for a second after it loses a session, so a
-   * renewal count that does not change in that second belongs to a dead process.
+   * Ends the lease of a process that seems dead: the connection to it was lost at `sinceMs`, and
+   * its address refuses new ones. A live node renews its lease rapidly for a second after it loses
+   * a connection. So if the renewal count does not change in that second, the process is dead.
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
-    // Do nothing if this node has not reached the store recently. It may have been stalled, and so
-    // have noticed the lost session only after the holder had stopped renewing rapidly.
+    // Do nothing if this node has not reached the store recently. Its event loop may have been
+    // blocked. It may then have noticed the lost connection so late that a live holder has already
+    // stopped renewing rapidly.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });
@@ -77,8 +79,8 @@ export class Suspicion {
     if (!(await renewals.renew())) return false;
     const row = leases.get(leaseId);
     if (row === undefined) return true;
-    // Give up if the session was lost too long ago. A live node stops renewing rapidly by then, so
-    // a short time without a renewal would not prove that it is dead.
+    // Give up if the connection was lost too long ago. A live node stops renewing rapidly by then,
+    // so a short time without a renewal would not prove that it is dead.
     if (clock.now() - sinceMs > timing.rapidRenewForMs - timing.suspicionMs) return true;
     const tookMs = clock.now() - sentAtMs;
     await pause(clock, Math.max(timing.suspicionMs, ROUND_TRIPS * tookMs));

@@ -1,6 +1,9 @@
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 
-/** The fraction of a hand-over timeout that running promises get as their grace period. */
+/**
+ * The fraction of a hand-over's timeout for which it waits for the entities' running promises to
+ * finish. This wait is called the grace period.
+ */
 export const GRACE_PERIOD_SHARE = 0.5;
 
 /**
@@ -19,16 +22,20 @@ export interface OwnershipTiming {
    */
   readonly gapMs: number;
   /**
-   * If a holder's address refuses connections, its lease is ended after this time without renewal.
+   * A shorter expiry time for a node whose address refuses connections: its lease is ended after
+   * this time without a renewal.
    */
   readonly suspicionMs: number;
   /**
-   * After losing a session, a node renews every `rapidRenewMs` for `rapidRenewForMs`, to show that
-   * it is alive.
+   * After losing the connection to a peer, a node renews its lease every `rapidRenewMs` for
+   * `rapidRenewForMs`, to show that it is alive.
    */
   readonly rapidRenewMs: number;
   readonly rapidRenewForMs: number;
-  /** How long a free shard is reserved for its preferred successor. Then any node may claim it. */
+  /**
+   * How long a free shard is reserved for the node that `preferredSuccessor` picks. After that, any
+   * node may claim it.
+   */
   readonly successorMs: number;
   /**
    * The interval for polling the shard map in an idle cluster, which makes up for lost messages.
@@ -42,11 +49,14 @@ export interface OwnershipTiming {
    * The grace period for running promises in a hand-over, unless the kind or the node sets another.
    */
   readonly gracePeriodMs: number;
-  /** For this long after it joins, a node is handed only one shard, while V8 compiles its code. */
+  /**
+   * The warm-up time of a node. For this long after it joins, it is handed only one shard, because
+   * it is slow until V8 has compiled its code.
+   */
   readonly warmMs: number;
   /**
-   * How long a hand-over waits for writes in flight. It allows for two statements: one for the last
-   * event, and one to record that its effects have finished.
+   * How long a hand-over waits for writes in flight. It allows for two statements: one that stores
+   * an entity's last event, and one that records that the event's effects have finished.
    */
   readonly finishMs: number;
 }
@@ -70,8 +80,8 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
 const RENEWALS_PER_LEASE = 4;
 
 /**
- * The timing for a lease duration. A long lease is renewed as often as the default one, because
- * each renewal also reads the leases of the other nodes.
+ * Returns the timing for a lease duration. A longer lease does not make renewals less frequent,
+ * because a node also uses each renewal to read the leases of the other nodes.
  */
 export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
   const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);

@@ -3,7 +3,10 @@
  * receipt (the stored reply) until that expires.
  */
 const MAX_IDS = 100_000;
-/** Maximum number of acknowledgements attached to one event, so that the frame stays small. */
+/**
+ * Maximum number of acknowledgements that are sent along with one event, so that the network
+ * message stays small.
+ */
 const MAX_PER_EVENT = 1_000;
 
 const NONE: readonly string[] = [];

@@ -3,8 +3,8 @@ import type { Sequence } from './frames.ts';
 
 /**
  * Maximum number of idle channels to remember. A channel is one caller's stream of requests to one
- * entity. The next request of a forgotten channel is rejected and sent again, which costs a round
- * trip.
+ * entity. Forgetting one costs only a round trip: its next request is rejected, and the caller
+ * sends it again.
  */
 const MAX_CHANNELS = 10_000;
 
@@ -21,8 +21,8 @@ export interface Turn {
  * Makes the receiving node accept a caller's requests to an entity in the order of sending.
  *
  * The caller numbers its requests from 0, and each such series is called a turn. A reconnect may
- * lose one request while later ones arrive. This class then rejects the rest of the turn. It does
- * the same after a request was returned to the caller unprocessed. The caller resends the rejected
+ * lose one request while later ones arrive. This class then rejects the rest of the turn. It also
+ * does so after a request was returned to the caller unprocessed. The caller resends the rejected
  * requests in a new turn.
  */
 export class Arrivals {
@@ -30,7 +30,7 @@ export class Arrivals {
    * For each channel: its current series of requests (turn), and the index that is expected next.
    */
   readonly #turns = new LRUCache<string, Turn>({
-    // Unlike `max`, `maxSize` allocates nothing in advance, so a node starts faster.
+    // Use `maxSize`, because `max` would preallocate memory and so slow down the start of a node.
     maxSize: MAX_CHANNELS,
     sizeCalculation: () => 1,
     dispose: (known, id) => {
@@ -38,9 +38,9 @@ export class Arrivals {
     },
   });
   /**
-   * The entries that were evicted from `#turns` while their channels had pending requests. Without
-   * its entry, a channel's next request would be rejected, and the caller could resend it only
-   * after all pending ones had a reply.
+   * The entries that the LRU cache `#turns` has evicted while their channels had pending requests.
+   * They are kept here to avoid a long delay. Without its entry, a channel's next request would be
+   * rejected, and the caller could resend it only after all pending ones had a reply.
    */
   readonly #busy = new Map<string, Turn>();
 

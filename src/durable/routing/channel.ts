@@ -1,7 +1,7 @@
 /**
- * The ordered requests of this node for one entity. They are in flight to at most one node at a
- * time. When the entity moves, the channel waits until all requests in flight have come back, and
- * only then sends to the new owner.
+ * A channel: the ordered queue of this node's requests to one entity. The requests are in flight to
+ * at most one node at a time. When the entity moves, the channel waits until each request in flight
+ * has been answered or redirected, and only then sends to the new owner.
  */
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
@@ -19,8 +19,9 @@ const MAX_RETRY_MS = 80;
  */
 const DEATHS_OF_SUSPECT = 2;
 /**
- * The reasons for which the owner may fail a request before it has checked whether the event is
- * already stored. After such a failure, an earlier attempt may nevertheless have been delivered.
+ * The failure reasons that an entity's owner may give before it has checked whether the event is
+ * already stored. So with these reasons, an earlier send of the same request may have been
+ * delivered, whatever the owner reports.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -28,7 +29,10 @@ const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable'
 interface Target {
   readonly node: string;
   readonly uid: string | undefined;
-  /** The shard's epoch at the time of sending; 0 if the node was only a guess. */
+  /**
+   * The shard's epoch (fencing token) at the time of sending. It is 0 if the shard's owner was
+   * unknown, so that the node was picked at random.
+   */
   readonly epoch: number;
 }
 
@@ -48,7 +52,10 @@ export interface Exchange {
    * entity's owner.
    */
   timedOut(delivered: Delivered, cause: unknown): void;
-  /** Receives the owner's progress notices. Only requests without an event use it. */
+  /**
+   * Receives the progress notices that the entity's owner sends before its reply. Only requests
+   * that carry no event, such as `result()`, set this callback.
+   */
   readonly noticed?: ((value: unknown) => void) | undefined;
   /** Called if the request can never be sent, for example because it is not serializable. */
   refused(error: unknown): void;
@@ -68,7 +75,10 @@ interface Pending {
   cause: unknown;
   /** The process to which the request was last sent; null before the first send. */
   target: Target | null;
-  /** The processes that were lost while the request was in flight to them. */
+  /**
+   * The processes that this node lost contact with while the request was in flight to them. The
+   * request may have crashed them.
+   */
   losses: readonly Target[];
 }
 
@@ -84,7 +94,10 @@ export interface ChannelHost {
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
 }
 
-/** The shard number for queries, which belong to no shard and so have no owner. */
+/**
+ * The shard number for queries about a whole kind, such as `list`. They belong to no shard, and so
+ * have no owner.
+ */
 export const NO_SHARD = -1;
 
 export interface ChannelEnd {
@@ -160,7 +173,7 @@ export class Channel {
     return next;
   }
 
-  /** Times out all requests at once. */
+  /** Fails all pending requests now, as if they had timed out. */
   giveUp(): void {
     this.expire(Number.POSITIVE_INFINITY);
   }
@@ -206,7 +219,7 @@ export class Channel {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Restart the numbering of requests (a new turn) whenever nothing is in flight. The receiving
+    // Start a new series of request numbers (`turn`) whenever nothing is in flight. The receiving
     // node may have restarted, and would then not know the old numbers.
     if (this.#underWay === 0) {
       this.#turn += 1;
@@ -244,7 +257,8 @@ export class Channel {
       epoch: mesh.routes.epochOf(kind, shard),
       sequence: { channel: number, turn: this.#turn, place: this.#index },
       request: exchange.request,
-      // Round to an integer: a fraction would change V8's object shape for all requests.
+      // Round to an integer. With a fraction, V8 would change the hidden class of all request
+      // objects.
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
@@ -252,9 +266,9 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A process that replies has not crashed, so remove it from the request's `losses`. It
-          // was counted there only because it had handed the entity over, or its link had been
-          // interrupted.
+          // A process that replies has not crashed, so remove it from the request's `losses`, the
+          // list of suspected crashes. It got there only because the entity had moved away from it,
+          // or because its connection had been interrupted.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -289,8 +303,9 @@ export class Channel {
       if (answer.mayHaveRun && pending.delivered === 'no') pending.delivered = 'maybe';
     }
     if (!pending.isUnderWay) return;
-    // This is the reply to an earlier send, and the request has been sent again since. Accept only
-    // a success, because the former owner cannot know what the new owner does with it.
+    // This is the reply to an earlier send, and the request has been sent again since. Ignore it
+    // unless it is a success: a failure at the entity's former owner says nothing about what the
+    // new owner does with the request.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
       // No reply will come, but the node may still be running and process the request later.
@@ -308,13 +323,14 @@ export class Channel {
   }
 
   /**
-   * Records the loss of the process to which the request was sent. An event that was in flight
-   * during too many crashes fails. Otherwise an event that crashes its owner would crash every node
-   * in turn.
+   * Records that this node has lost contact with the process to which the request was sent. If the
+   * event was in flight during too many such crashes, its call fails. Otherwise an event that
+   * crashes its owner would crash every node, one after another.
    */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
-    // Count no crash for an event that is already stored, because the store counts its attempts.
+    // Count no crash for an event that is already stored. From then on, the entity's record counts
+    // the attempts to process it.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
@@ -366,10 +382,10 @@ export class Channel {
 }
 
 /**
- * Counts the lost processes that probably crashed. If this node is cut off by a partition, it loses
- * all its peers although none has crashed. So a loss after the first counts only if the cluster had
- * recovered since the earlier ones. Signs of recovery are a newer owner of the shard, or a new
- * process on a node that was lost before.
+ * Counts the lost processes that probably crashed. A network partition can make this node lose all
+ * its peers although none has crashed. So the first loss always counts, but a later one counts only
+ * if the cluster had recovered in between. The signs of recovery are a newer owner of the shard, or
+ * a new process on a node that was lost before.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;

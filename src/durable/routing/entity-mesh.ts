@@ -33,7 +33,10 @@ export interface MeshHost {
   nudged(kind: string, keys: readonly string[]): void;
   /** Called when this node can get free permits of the `limit()` with this name. */
   offered(limit: string): void;
-  /** Called when another node asks this one to pause its writes to the ledger of a limit. */
+  /**
+   * Called when another node asks this one to pause its writes to the row (the ledger) that records
+   * the permits of a `limit()`.
+   */
   pauseRequested(limit: string, pauseMs: number): void;
   heard(message: unknown, from: string): void;
   nodeUp(node: string): void;
@@ -60,11 +63,14 @@ interface Waiting {
   readonly listener: Listener;
 }
 
-/** Sends the reply and progress notices for one request to the calling node. */
+/** Sends the reply to one request, and any progress notices before it, to the calling node. */
 export class Response {
   readonly association: Association;
   readonly #node: ActorNode;
-  /** The numbers of the caller's endpoint and of its request. */
+  /**
+   * The number of the endpoint on the calling node that waits for the reply. `#request` is the
+   * number that this endpoint gave to the request.
+   */
   readonly #endpoint: number;
   readonly #request: number;
 
@@ -87,8 +93,9 @@ export class Response {
       association.send(this.#endpoint, wire, false);
     } catch (error) {
       const isFinal = error instanceof NotSerializableError;
-      // The entity's state (`after`) may be the part that cannot be sent, so try again without it.
-      // The caller then reads the state separately, and gets the error from that read.
+      // The reply may have failed only because of the entity's state that it carries (`after`), so
+      // try again without that state. The caller then reads the state separately, and gets the
+      // error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
       const instead = writeAnswer(this.#request, unsendable(answer, error));
@@ -111,7 +118,7 @@ export class EntityMesh implements EndpointHandler {
   readonly #endpoint: LocalEndpoint;
   readonly #waiting = new ExpiringMap<number, Waiting>();
   #last = 0;
-  /** The lease id that this node last announced in a `hello`. */
+  /** The id of this node's lease, as last announced to the other nodes in a `hello` message. */
   #leaseId: number | null = null;
 
   constructor(node: ActorNode, host: MeshHost) {
@@ -149,7 +156,8 @@ export class EntityMesh implements EndpointHandler {
     } catch (error) {
       this.#waiting.delete(number);
       if (!(error instanceof NotSerializableError)) return false;
-      // Strip the frame's array index, so that the path is relative to the event.
+      // The error's path starts with the event's index in the frame, which is an array. Strip that
+      // index, so that the path is relative to the event.
       const path = error.path.replace(/^\[\d+\]\.?/, '');
       throw new NotSerializableError(path, error.reason, error.hint);
     }
@@ -166,7 +174,10 @@ export class EntityMesh implements EndpointHandler {
     }
   }
 
-  /** Sends a notification without keys, which makes the node poll its inbox soon. */
+  /**
+   * Asks a node to poll its inbox soon. The message is an inbox notification with an empty list of
+   * keys.
+   */
   hint(node: string, kind: string): void {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
@@ -178,7 +189,10 @@ export class EntityMesh implements EndpointHandler {
     if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit]);
   }
 
-  /** Asks a node to pause its writes to the ledger of a limit. It may be lost. */
+  /**
+   * Asks a node to pause its writes to the row (the ledger) that records the permits of a
+   * `limit()`. The request may be lost.
+   */
   requestPause(node: string, limit: string, pauseMs: number): void {
     const endpoint = this.routes.endpointOf(node);
     if (endpoint) trySend(endpoint, [FRAME.permits, 0, limit, pauseMs]);
@@ -296,7 +310,9 @@ export class EntityMesh implements EndpointHandler {
   }
 }
 
-/** The failure to send in place of a reply whose sending threw `error`. */
+/**
+ * Builds the failure that the caller gets when its real reply could not be sent because of `error`.
+ */
 function unsendable(answer: EntityAnswer, error: unknown): EntityAnswer {
   const why = error instanceof NotSerializableError ? error.reason : 'cannot be sent in a message';
   if (answer.type === 'state') {

@@ -72,8 +72,8 @@ export class Followers {
 
   /**
    * Emits the stored states of a key, including "no entity", and continues if the entity is deleted
-   * and created again. Returns a function that unsubscribes, and that returns whether the sink was
-   * still subscribed.
+   * and created again. Returns an unsubscribe function, whose result is whether the sink was still
+   * subscribed.
    */
   watch(kind: string, key: string, sink: ShownSink): () => boolean {
     const id = `${kind}/${key}`;
@@ -97,7 +97,10 @@ class Follower {
   readonly #ending = new AbortController();
   /** The sinks that have received the latest state. */
   readonly #sinks = new Set<ShownSink>();
-  /** The sinks that await their first state, which must be read after they subscribed. */
+  /**
+   * The new subscribers, which have not received a state yet. Their first state must come from a
+   * read that started after they subscribed, so that it is not stale.
+   */
   readonly #joiners = new Set<ShownSink>();
   /** Aborts the pending long poll for the next state. */
   #request = new AbortController();
@@ -117,7 +120,7 @@ class Follower {
     else void this.#follow();
   }
 
-  /** Returns false if the sink was already removed. */
+  /** Unsubscribes a sink. Returns false if it was already removed. */
   remove(sink: ShownSink): boolean {
     const isKnown = this.#sinks.delete(sink) || this.#joiners.delete(sink);
     if (!isKnown || this.#sinks.size + this.#joiners.size > 0) return isKnown;
@@ -167,8 +170,8 @@ class Follower {
       const joiners = [...this.#joiners];
       try {
         const answer = await this.#ask({ type: 'read' }, { signal });
-        // An equal tag (write id) is not enough. After a deploy, a node with a new machine version
-        // may show the same record as a different state.
+        // An equal `tag` shows that the record is unchanged, but that is not enough. After a
+        // deploy, a node with a new machine version may show the same record as a different state.
         const isSame =
           answer.type === 'state' &&
           answer.tag === this.#last.tag &&

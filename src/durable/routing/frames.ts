@@ -23,9 +23,10 @@ export const FRAME = {
   permits: 6,
 } as const;
 /**
- * How an event is delivered. `ask`: the event gets a `replyTo`. `once`: an ask whose id is the
- * user's idempotency key. `send`: the reply only confirms that the event is stored. `create`: the
- * event holds the `input` of a new entity.
+ * How an event is delivered. With `ask`, the event gets a `replyTo`, through which the machine
+ * replies. `once` is an `ask` whose id is the application's idempotency key. With `send`, the reply
+ * only confirms that the event is stored. With `create`, the event holds the `input` of a new
+ * entity.
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
@@ -43,8 +44,8 @@ export type EntityRequest =
       /** The deduplication id, which stays the same across retries. */
       readonly id: string;
       /**
-       * The id of the call, which also stays the same across retries. It distinguishes calls that
-       * share an idempotency key, and so have the same `id`.
+       * The id of the call, which stays the same across retries. Two calls with the same
+       * idempotency key have the same `id`, but different `callId`s.
        */
       readonly callId: string;
       readonly mode: AskMode;
@@ -68,7 +69,10 @@ export type EntityRequest =
   | { readonly type: 'read' }
   /** Waits for the entity's next state: one whose tag (write id) differs from `tag`. */
   | { readonly type: 'next'; readonly tag: number | null }
-  /** Waits for the entity to end. Sent as a `next` with a flag, which earlier releases ignore. */
+  /**
+   * Waits for the entity to reach a final state. On the wire, this is a `next` request with a flag.
+   * Earlier releases ignore the flag, and so reply with the next state.
+   */
   | { readonly type: 'result'; readonly tag: number | null }
   /**
    * An admin command. Its `id` stays the same across retries, and is null if the sender's release
@@ -78,19 +82,22 @@ export type EntityRequest =
   | RelayRequest
   | QueryRequest;
 
-/** A call about a whole kind. `queries.ts` lists the names. */
+/** A request about a whole kind, such as `list` or `count`. `queries.ts` lists the names. */
 export interface QueryRequest {
   readonly type: 'query';
   readonly name: string;
   readonly args: unknown;
 }
 
-/** A chunk of a batch of messages from another store. An empty one requests the store's id. */
+/**
+ * One chunk of a batch of messages that is relayed from another store. A request without bytes only
+ * asks for the id of the receiving store.
+ */
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * The id of the store that built the batch. This is the batch's `origin` if it has one, and
-   * otherwise the id of the sending store.
+   * Identifies the database that built the batch: the batch's `origin` if it has one, and otherwise
+   * the id of the sending store.
    */
   readonly source: string;
   /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
@@ -101,7 +108,10 @@ export interface RelayRequest {
 
 /** The position of a request among those that a caller has sent to one entity. */
 export interface Sequence {
-  /** The number of the channel, unique on the caller's node. */
+  /**
+   * The number of the channel (the caller's request queue for this entity). It is unique on the
+   * caller's node.
+   */
   readonly channel: number;
   /**
    * Identifies a series of consecutively numbered requests. It increases whenever the caller
@@ -109,14 +119,17 @@ export interface Sequence {
    * a time with no request in flight.
    */
   readonly turn: number;
-  /** The index of the request within its turn, from 0. */
+  /** The index of the request within its series (`turn`), starting at 0. */
   readonly place: number;
 }
 
 export interface RequestFrame {
   readonly kind: string;
   readonly key: string;
-  /** The highest epoch of the entity's shard that the caller knows. */
+  /**
+   * The highest epoch (fencing token) of the entity's shard that the caller knows. From it, the
+   * receiver can tell that its own shard map is outdated.
+   */
   readonly epoch: number;
   readonly sequence: Sequence;
   readonly request: EntityRequest;
@@ -143,7 +156,10 @@ export type EntityAnswer =
       readonly after?: ShownState | undefined;
     }
   | ShownState
-  /** A redirect to `node`. If `node` is null, the owner is unknown and the caller retries soon. */
+  /**
+   * A redirect to `node`, which now owns the entity. If `node` is null, the owner is unknown and
+   * the caller retries soon.
+   */
   | {
       readonly type: 'moved';
       readonly node: string | null;
@@ -159,8 +175,9 @@ export type EntityAnswer =
     };
 
 /**
- * Whether the sender will send this request again after this reply. Only a node of storage format 1
- * does so. It retries a message between entities (`isStored`) if the failure can be repaired.
+ * Whether the sender will send this request again after this failure reply. Only nodes of storage
+ * format 1 do that, for a message from one entity to another (`isStored`). They retry if an
+ * operator could fix the cause of the failure.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;

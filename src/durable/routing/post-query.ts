@@ -26,8 +26,8 @@ export interface PostArguments {
 }
 
 /**
- * Inserts the post into the inbox. The store remembers the post's call id until an hour after the
- * timeout, so that a late duplicate is not inserted again.
+ * Inserts the post into the inbox. The store remembers `callId` until an hour after the call's
+ * timeout, so that a late retry of the call does not insert a second row.
  */
 export async function storePost(
   { kind, store, clock, posted }: Served,
@@ -39,7 +39,8 @@ export async function storePost(
   try {
     await store.post({ ...row, callId: `post ${callId}`, until });
   } finally {
-    // Notify even after an error: the insert may have committed although its reply was lost.
+    // Notify the entity's owner even after an error: the insert may have committed although its
+    // reply was lost.
     posted([row]);
   }
 }

@@ -23,8 +23,9 @@ export interface ServedKind {
   readonly kind: EntityKind;
   readonly store: StoreSession;
   /**
-   * The location of the store's tables, which a post in the application's transaction needs. Null
-   * if the application has wrapped the store in an object without `addressOf`.
+   * The location of the store's tables. A `post()` needs it to insert its row within the
+   * application's transaction. Null if the application has wrapped the store in an object without
+   * `addressOf`.
    */
   readonly address: StoreAddress | null;
   readonly form: RecordForm;
@@ -48,8 +49,8 @@ interface Query {
    */
   run(served: ServedKind, args: unknown): Promise<unknown>;
   /**
-   * What the query does to stored data. A guest may run one that `manages` only with the option
-   * `guestsMayManage`.
+   * What the query does to stored data. `manages` marks an administrative change, which a guest (a
+   * client) may make only if the option `guestsMayManage` allows it.
    */
   readonly effect: 'reads' | 'writes' | 'manages';
 }

@@ -12,7 +12,10 @@ import type { ShownState } from '../entity/shown-state.ts';
 import { pause } from '../support/timers.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
-/** Backoff before a retry that would otherwise get the same reply at once. */
+/**
+ * The delay before a request is repeated, in cases where an immediate retry would only get the same
+ * reply.
+ */
 const RETRY_MS = 250;
 /**
  * How long to wait for a missing entity if its owner runs an earlier release. The request to create
@@ -55,8 +58,9 @@ export class ResultCall {
   #generation: unknown;
   #hasOwnerAnswered = false;
   /**
-   * The tag (write id) of the last state seen. Like `#missingSince`, it is used only if the owner
-   * runs an earlier release.
+   * The id of the write that stored the last state seen. This field and `#missingSince` are used
+   * only if the owner runs an earlier release, which replies with each new state instead of waiting
+   * for the result.
    */
   #tag: number | null = NO_TAG;
   #missingSince: number | null = null;
@@ -109,8 +113,9 @@ export class ResultCall {
       const isTransient =
         reason === 'timeout' ||
         (reason === 'not_found' && hadEvents) ||
-        // No node serves the kind. If an owner has answered before, its node may be restarting, so
-        // retry. Otherwise the kind's name may be misspelled.
+        // `not_served` means that no node serves the kind. Retry only if an owner has answered
+        // before, since its node may be restarting. Otherwise fail, since the kind's name may be
+        // misspelled.
         (reason === 'not_served' && this.#hasOwnerAnswered);
       if (!isTransient) throw error;
       if (clock.now() >= until) throw this.#error('timeout', error.cause);

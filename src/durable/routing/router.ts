@@ -44,8 +44,8 @@ import type { QueryName, QueryResult } from './queries.ts';
 import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
 
 /**
- * The number of idle channels to keep, since another request for the same entity often follows
- * soon.
+ * The number of idle channels (request queues, one for each entity) to keep. Another request for
+ * the same entity often follows soon.
  */
 const MAX_IDLE = 1_000;
 /**
@@ -66,8 +66,9 @@ export interface RouterHost {
   warn(warning: Warning): void;
   readonly post: EntityRouter['post'];
   /**
-   * The error for a request that would wait in vain for the node to start, because the application
-   * runs the `Cluster` of another copy of this package. Otherwise null.
+   * Returns an error if the application has loaded two copies of this package, and has started the
+   * `Cluster` of the other copy. A request would then wait in vain for this copy's node to start.
+   * Otherwise it returns null.
    */
   idleCopyError(): Error | null;
 }
@@ -121,7 +122,10 @@ export class Router implements EntityRouter {
     return this.#ask(kind, key, event, options, undefined, valueIn);
   }
 
-  /** An ask that fails unless the entity's state meets `expect`. Used by `LiveKind.ask`. */
+  /**
+   * Like `ask`, but fails unless the entity's state meets the precondition `expect`. It is used by
+   * `LiveKind.ask`.
+   */
   askIf(
     kind: string,
     key: string,
@@ -172,8 +176,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Warns once about each unknown option of a call. Such options are not refused, because earlier
-   * releases accepted them in this call.
+   * Warns once about each unknown option of a call. Throwing would break existing programs, because
+   * earlier releases silently ignored such options.
    */
   reportIgnored(call: string, options: unknown, known: readonly string[]): void {
     if (typeof options !== 'object' || options === null) return;
@@ -188,7 +192,7 @@ export class Router implements EntityRouter {
     }
   }
 
-  /** Resolves when the event is stored. Rejects with EntityError. */
+  /** Sends an event, and resolves once the entity has stored it. Rejects with EntityError. */
   async deliver(
     kind: string,
     key: string,
@@ -208,7 +212,10 @@ export class Router implements EntityRouter {
     await this.#request(kind, key, request, options, valueIn);
   }
 
-  /** Resolves when the entity is stored. Rejects with EntityError or NotSerializableError. */
+  /**
+   * Creates an entity, and resolves when it is stored. Rejects with EntityError or
+   * NotSerializableError.
+   */
   async create(
     kind: string,
     key: string,
@@ -275,8 +282,9 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Sends an admin command, in order with this node's events for the key. Resolves to the entity's
-   * answer; an owner of storage format 1 sends none. Rejects with EntityError.
+   * Sends an admin command, in order with this node's events for the key. Resolves to the command's
+   * result, or to undefined if the entity's node runs an earlier release (storage format 1).
+   * Rejects with EntityError.
    */
   manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
@@ -322,8 +330,9 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Fails pending calls because the node has stopped. Calls that watch an entity's states keep
-   * waiting until the node restarts, and so do calls that are made later.
+   * Fails the pending calls because the node has stopped. Watches of an entity's states are not
+   * failed: they wait until the node restarts. Calls that are made after the stop also wait for a
+   * restart.
    */
   stop(): void {
     this.mesh = null;
@@ -429,12 +438,13 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * The channel for a request. All writes to an entity share one channel, which keeps their order.
-   * Reads have separate channels, because a read is resent when the store fails, and on a shared
-   * channel that would hold up the writes.
+   * Returns the channel (ordered queue) for a request. All writes to an entity share one channel,
+   * which keeps them in order. Reads have separate channels. A read is resent while the store is
+   * failing, and on a shared channel that would hold up the writes.
    */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
-    // In the channel's name, the key comes last, because only the key can contain a slash.
+    // The channel's name is `lane/kind/key`. It is unambiguous, because only the last part can
+    // contain a slash.
     const lane = READS.includes(type) ? type : 'events';
     // Each query gets its own channel, so that a slow one does not block the others.
     const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;
@@ -476,7 +486,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * The request id for an idempotency key, or a new id without one.
+   * Returns the request id that is derived from an idempotency key. Without a key, it returns a new
+   * unique id.
    *
    * @throws InvalidEntityOptionError
    */
@@ -490,7 +501,10 @@ export class Router implements EntityRouter {
   }
 }
 
-/** The subject of the error message for a call that sends no event. */
+/**
+ * The words with which an error message names a call that sends no event, such as "The call list()
+ * for orders". Undefined for other calls.
+ */
 function subjectOf(request: EntityRequest, about: string): string | undefined {
   if (request.type === 'result') return resultSubject(about);
   return request.type === 'query' ? `The call ${request.name}() for ${about}` : undefined;

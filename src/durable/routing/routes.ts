@@ -15,7 +15,10 @@ interface Route {
 }
 
 export class Routes {
-  /** Returns why this node is isolated from the nodes of its store, or undefined if it is not. */
+  /**
+   * Returns an error that says why this node is cut off from the other nodes that use its store, or
+   * undefined if it is not.
+   */
   whyApart: () => Error | undefined = () => undefined;
   /** The known owners, by kind and shard. */
   readonly #routes = new Map<string, Map<number, Route>>();
@@ -24,7 +27,10 @@ export class Routes {
     string,
     { readonly endpoint: Endpoint; readonly kinds: StoreIds }
   >();
-  /** The id of the store from which each kind was last announced. */
+  /**
+   * For each kind: the id of the store that it is served from, according to the latest announcement
+   * by any node.
+   */
   readonly #lastStores = new Map<string, string>();
   #self: string | undefined;
   /** The error that keeps this node from serving a kind, by kind name. */
@@ -100,7 +106,8 @@ export class Routes {
 
   /**
    * Updates the routes from an ownership message. `owner` is the lease holder's node, if the sender
-   * named it. Returns the node that has new shards, or null.
+   * named it. Returns the node that has gained shards according to the message, or null if there is
+   * none.
    */
   heard(message: unknown, from: string, owner?: string): string | null {
     const news = readMessage(message);
@@ -123,16 +130,20 @@ export class Routes {
     }
   }
 
-  /** The endpoints of guests, which may have no link to the owners. */
+  /**
+   * The endpoints of the connected guests (clients that host no entities). A guest may have no
+   * connection to a shard's owner, so this node forwards ownership changes to it.
+   */
   get guests(): readonly Endpoint[] {
     const all = [...this.#endpoints.values()].map(({ endpoint }) => endpoint);
     return all.filter(({ association }) => association.isGuest);
   }
 
   /**
-   * Applies a redirect from the node `asked`. `named` is the real owner, if `asked` knows it. If
-   * the current route leads to `asked` or to a lost node, even a lower epoch replaces it. That is
-   * because epochs go back when a store loses commits.
+   * Applies a redirect. The node `asked` has replied that it does not own the shard, and `named` is
+   * the real owner if `asked` knows it. If the cached route leads to `asked` or to a disconnected
+   * node, it is replaced even if the new epoch is lower. That is needed because epochs decrease
+   * when a store loses commits.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

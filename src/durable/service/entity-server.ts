@@ -62,10 +62,14 @@ import { waitForResult } from './result-wait.ts';
 
 /**
  * How long after the caller's timeout a duplicate request may still arrive, over a link that was
- * stalled. The entity keeps its stored reply for this extra time.
+ * stalled. The entity keeps its stored reply for this extra time, so that it can recognize the
+ * duplicate.
  */
 const REPEATED_FOR_MS = 20_000;
-/** Interval for polling the shard owners of a kind. */
+/**
+ * The interval at which `start` and `withdraw` check whether the shards of a kind have found their
+ * new owners.
+ */
 const POLL_MS = 20;
 /** A long poll replies "no change" after this fraction of the caller's timeout. */
 const WATCH_SHARE = 0.8;
@@ -243,7 +247,10 @@ export class EntityServer {
 
   // ---- requests ---------------------------------------------------------------------------------
 
-  /** Checks that the request is next in its channel, and adds it to the queue of its entity. */
+  /**
+   * Handles a request from a caller. It checks that the request has arrived in the order of
+   * sending, and adds it to the queue of its entity.
+   */
   answer(frame: RequestFrame, response: Response): void {
     const { kind, key, epoch, request, sequence } = frame;
     if (request.type === 'relay') return void this.#relay(kind, request, response);
@@ -341,8 +348,8 @@ export class EntityServer {
     this.#queued += 1;
     if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
     entity.add(queued, {
-      // `isStored` marks a message from a node of storage format 1, which waits for the outcome
-      // without a timeout.
+      // `isStored` marks a message from an entity on a node of storage format 1. That node waits
+      // for the outcome indefinitely, so the request gets no deadline.
       givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
       isRepeated,
       work,
@@ -404,7 +411,10 @@ export class EntityServer {
     return this.#store.id;
   }
 
-  /** Reports a `StoresDifferError` if `node` serves the kind from another store or from a clone. */
+  /**
+   * Reports a `StoresDifferError` if `node` serves the kind from another store, or from a copy of
+   * this store's database.
+   */
   compare(kind: string, node: string, storeId: string): void {
     if (node === this.#host.mesh.self) return;
     const report = () => {
@@ -430,7 +440,8 @@ export class EntityServer {
   /** Resolves when the owners of all shards of the kind are known. */
   async start(kind: string): Promise<void> {
     const { clock } = this.#life.ports;
-    // Wait one tick, so that kinds that the application registers together start together.
+    // Wait until the end of the tick, so that all kinds that the application registers in this tick
+    // start together.
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
     for (const node of this.#host.mesh.routes.nodes) {
       if (node !== this.#host.mesh.self) this.ownership.peerUp(node);
@@ -450,8 +461,8 @@ export class EntityServer {
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
-    // Shards move to the nodes with the newest machine version, so announcing version 0 gives them
-    // all away.
+    // Announce version 0 for the kind. Shards move to the nodes with the highest machine version,
+    // so this node gives all of them away.
     this.ownership.serve(kind, 0, gracePeriodMs);
     const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
     while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, POLL_MS);
@@ -462,7 +473,8 @@ export class EntityServer {
   #hide(kind: string): void {
     const { inventory } = this.#life.node;
     const machine = `entity:${kind}`;
-    // Leave the inventory alone if the application has meanwhile moved the kind to another store.
+    // If the application has meanwhile moved the kind to another store, the inventory's entry
+    // belongs to that store's server, so keep it.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);
@@ -478,8 +490,8 @@ export class EntityServer {
   }
 
   /**
-   * Notifies a newly connected node of the shards that this server owns. A node that serves no
-   * entities cannot read the owners from the store.
+   * Notifies a newly connected node of the shards that this server owns. That node may serve no
+   * entities itself, and then has no other way to learn the owners.
    */
   meet(node: string): void {
     const { leaseId: life } = this.ownership;
@@ -547,6 +559,7 @@ export class EntityServer {
  */
 function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;
-  // Send a string: every retry causes a notice, and an error with its stack would cost more.
+  // Send the cause as a string. This notice is sent on every retry, and an `Error` with its stack
+  // would be more expensive.
   response.notify('no', thrownText(outcome.cause));
 }

@@ -54,7 +54,10 @@ export class EntityService {
   readonly #earlyPosts: EarlyPosts;
   /** The current run of the node, or the last one while the node is stopped. */
   #life: Life | null = null;
-  /** Warnings from before the first start. The router bounds their number. */
+  /**
+   * Warnings that were raised before the node first started, and are emitted when it does. The
+   * router limits how many it raises.
+   */
   readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
   /**
@@ -121,8 +124,8 @@ export class EntityService {
     }
     if (this.#session) this.#storeOf({ kind, store });
     if (ifServed === 'replace' && (present?.kind !== kind || present.store !== store)) {
-      // Stop the kind, because entities in memory would keep running the old machine. The next
-      // start of the kind awaits this stop.
+      // Stop the kind, because entities in memory would keep running the old machine. The stop
+      // needs no `await` here, because the next start of the kind waits for it.
       this.#session?.stop(name).catch(() => {});
     }
     this.#served.set(name, { kind, store });
@@ -136,7 +139,8 @@ export class EntityService {
 
   async #start(name: string, store: EntityStore | null): Promise<void> {
     const session = await this.#running();
-    // The program may have stopped the kind meanwhile, and may have given it another store.
+    // Look the kind up again. During the wait above, the application may have stopped it or given
+    // it another store.
     const served = this.#served.get(name);
     if (served?.store === store) await this.#serveIn(session, served);
     if (store !== null && this.#life?.isGuest) await this.#poster?.open(store);
@@ -160,9 +164,10 @@ export class EntityService {
   }
 
   /**
-   * True while this node has no link to the other nodes of its store. It then takes no shards,
-   * because events from those nodes could not reach it. It also takes no lease: if one of those
-   * nodes had the same node id, this node would end that node's lease.
+   * True while this node has no connection to the other nodes that use its store. It then takes no
+   * shards, because events from those nodes could not reach it. It takes no lease either. If one of
+   * those nodes had the same node id, this node would mistake it for its dead predecessor and end
+   * its lease.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -218,8 +223,9 @@ export class EntityService {
   }
 
   /**
-   * Returns a function that stops the kind. If another call stops the kind first, the function only
-   * waits for that stop. So it never stops a kind that has been served again since.
+   * Returns the `stop` function for the object that `entities` returns. If the kind has been
+   * stopped since this function was created, it only waits for that stop. So an old object never
+   * stops a kind that has been served again.
    */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
@@ -260,7 +266,7 @@ export class EntityService {
     return store && { store, isSure: served !== undefined };
   }
 
-  /** @throws InvalidEntityOptionError */
+  /** Registers the handler of a change feed. @throws InvalidEntityOptionError */
   feed: Feeds['add'] = (...call) => {
     if (this.#session === null || !this.#life?.isGuest) return this.#feeds.add(...call);
     throw new InvalidEntityOptionError('a guest has no store: call feed() on a node of the kind');
@@ -276,9 +282,9 @@ export class EntityService {
   }
 
   /**
-   * Hands the entities over before the node stops. No caller awaits a `send`, so this method waits
-   * for pending sends. It does so before the hand-over, and again afterwards for the sends that the
-   * entities' last actions have made.
+   * Hands the entities over before the node stops. It also waits for pending `send` calls, which
+   * the application cannot await. It does so before the hand-over, and again afterwards for the
+   * sends that the entities' last actions have made.
    */
   async #leave(): Promise<void> {
     this.#session?.stopAttempts();
@@ -332,8 +338,9 @@ export class EntityService {
   }
 
   /**
-   * The error for calls that would wait in vain, because the application has started the `Cluster`
-   * of another copy of this package instead of this one. Otherwise null.
+   * Returns an error if the application has loaded two copies of this package, and has started the
+   * `Cluster` of the other copy. Calls would then wait in vain for this copy's node to start.
+   * Otherwise it returns null.
    */
   idleCopyError(): InvalidEntityOptionError | null {
     const problem = this.#host.actors.isDefault ? idleCopyProblem() : null;

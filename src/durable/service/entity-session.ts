@@ -1,4 +1,7 @@
-/** The entities of one run of this node: a server for each store, and the routes to other nodes. */
+/**
+ * Manages the entities during one run of this node, from start to stop. It holds an `EntityServer`
+ * for each store, and the routes to other nodes.
+ */
 import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { EntitiesLeftBehindError, StoreError } from '../../errors/stores.ts';
@@ -47,9 +50,9 @@ export class EntitySession {
   readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
   /** The servers whose store is open. */
   readonly #opened = new Set<EntityServer>();
-  /** The lease ids of this process, one for each server. */
+  /** The lease ids of this process, one for each `EntityServer`. */
   readonly #leaseIds = new Set<number>();
-  /** Kinds by name, from the call of `serve` to the call of `stop`. */
+  /** The kinds that this node should serve, by name. `serve` adds a kind, and `stop` removes it. */
   readonly #wanted = new Map<string, Wanted>();
   /** The server of each kind that this node serves, by kind name. */
   readonly #serving = new Map<string, EntityServer>();
@@ -93,8 +96,8 @@ export class EntitySession {
       pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
-        // Poll the inbox. Outgoing messages may be waiting there for a kind that this node has just
-        // learned is served from another store.
+        // Poll the inbox. The announcement may reveal that a kind is served from another store, and
+        // messages for that kind may be waiting in this store to be forwarded.
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
@@ -143,8 +146,9 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // This check reads the store of `Cluster.start`. Ignore a failure of that store here, because
-      // node discovery uses the same store and reports the failure.
+      // Check in the background whether the kind has left entities behind in the store of
+      // `Cluster.start`. A failure of that store is ignored here, because node discovery uses the
+      // same store and reports it.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -158,7 +162,7 @@ export class EntitySession {
     }
   }
 
-  /** Prevents new step attempts, because the node is about to stop. */
+  /** Keeps entities from starting new attempts of a `step()`, because the node is about to stop. */
   stopAttempts(): void {
     this.#each((server) => server.stopAttempts());
   }
@@ -206,7 +210,7 @@ export class EntitySession {
     );
   }
 
-  /** Why the entities of this node cannot answer now. Null if they can. */
+  /** The reason why this node is not ready to serve its entities; null if it is ready. */
   get obstacle(): Obstacle | null {
     const [leaving] = this.#leaving;
     if (leaving !== undefined) {
@@ -215,8 +219,8 @@ export class EntitySession {
     for (const [kind, { store, isStarted }] of this.#wanted) {
       const { ownership, health } = this.#serving.get(kind) ?? {};
       const { reach } = ownership ?? {};
-      // A short outage of the store only delays replies. It counts as an obstacle once it has
-      // lasted so long that other nodes may take over.
+      // A short outage of the store only delays replies. The node reports itself as not ready only
+      // once the outage has lasted so long that other nodes may take over.
       if (!reach || (reach.state === 'away' && reach.isReplaceable)) {
         return { reason: 'store', detail: `${kind} wait for the ${store.name} store` };
       }
@@ -231,8 +235,8 @@ export class EntitySession {
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
-      // Shards are handed over only between linked nodes. So a node without a link to the current
-      // owners gets no shards, and cannot reach the entities on those owners either.
+      // Shards are handed over only between connected nodes. So a node without a connection to the
+      // current owners gets no shards, and cannot reach the entities on those owners either.
       if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
         return {
           reason: 'entities',
@@ -251,7 +255,8 @@ export class EntitySession {
   }
 
   async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {
-    // Nothing is left to do if the stop of another kind has already stopped the server.
+    // The server may already be stopped, because stopping another kind of the same store can stop
+    // it. Nothing is then left to do.
     if (server === undefined || !this.#opened.has(server)) return;
     const isLast = [...this.#wanted.values()].every((wanted) => wanted.store !== store);
     if (isLast) await server.leave();
@@ -289,7 +294,8 @@ export class EntitySession {
     if (present) return present;
     const opened = this.#open(store);
     this.#servers.set(store, opened);
-    // Do not cache a failure: the store may be fixed by the next call.
+    // Do not cache a failed attempt to open the store. The next call tries again, and the cause may
+    // be fixed by then.
     opened.catch(() => this.#servers.delete(store));
     return opened;
   }

@@ -30,7 +30,10 @@ export interface ResultWait {
 /** A reply without a value, which makes the caller repeat the request. */
 const AGAIN: Outcome = { type: 'answer', value: undefined };
 
-/** Waits until the entity ends. A successful reply has the value `{ life, output }`. */
+/**
+ * Waits until the entity ends. A successful reply has the entity's `output`, and its generation id
+ * as `life`.
+ */
 export async function waitForResult(host: ResultHost, call: ResultWait): Promise<Outcome> {
   const { table } = host;
   const { kind, key, limitMs } = call;
@@ -45,8 +48,8 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.life);
   }
   if (outcome !== null) watch.cancel();
-  // Prefer the state that `watch` has seen: the entity may have finished and been deleted during
-  // the reads above.
+  // Prefer the state that `watch` has seen to the outcome of the reads above. If the entity
+  // finished and was deleted during those reads, they found nothing.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }

@@ -22,7 +22,7 @@ export interface BatchQueueOptions<Item, Answer> {
    */
   readonly run: (items: readonly Item[]) => Promise<readonly Answer[]>;
   readonly bytesOf: (item: Item) => number;
-  /** The number of rows that an item changes in addition to its record. Default: 0. */
+  /** Returns how many rows an item changes besides the entity's own row. Default: 0. */
   readonly rowsOf?: (item: Item) => number;
 }
 
@@ -95,7 +95,7 @@ class Lane<Item, Answer> {
     return true;
   }
 
-  /** Takes items from the front until `wants` declines one. */
+  /** Removes and returns items from the front of the queue, until `wants` returns false. */
   take(
     wants: (next: Waiting<Item, Answer>, count: number) => boolean,
   ): readonly Waiting<Item, Answer>[] {
@@ -201,7 +201,10 @@ export class BatchQueue<Item, Answer> {
     if (this.#isIdle) this.#whenIdle?.();
   }
 
-  /** Alternates between the two lanes, so that neither starves the other. */
+  /**
+   * Picks the queue for the next statement. It alternates between the queues for small and for
+   * large items, so that neither starves.
+   */
   #nextLane(): Lane<Item, Answer> | null {
     const mayLarge = this.#large.length > 0 && this.#large.running === 0;
     if (this.#small.length > 0 && (this.#wasLarge || !mayLarge)) return this.#small;

@@ -18,7 +18,10 @@ import {
 
 const HANDWRITTEN = ['read', 'write', 'list'] as const;
 
-/** The operations whose methods are generated from `OPERATIONS`. */
+/**
+ * The store operations for which `CheckedSession` generates its methods from the table
+ * `OPERATIONS`.
+ */
 export type Generated = Exclude<OperationName, (typeof HANDWRITTEN)[number]>;
 
 const isGenerated = (name: OperationName): name is Generated =>
@@ -43,7 +46,7 @@ export abstract class CheckedSession implements StoreSession {
   readonly id: string;
   readonly #store: string;
 
-  /** `store` names the store in errors. */
+  /** `store` is the name of the store, for error messages. */
   constructor(store: string, id: string) {
     this.#store = store;
     this.id = id;

@@ -45,14 +45,15 @@ export function randomId(random: Random): number {
 export interface Served {
   readonly kind: string;
   /**
-   * The machine version, scaled so that it also shows the node's storage format (see
+   * One number that encodes both the machine version and the node's storage format (see
    * `ownership/ranks.ts`). It can be any finite number, and the store must return it without
    * rounding.
    */
   readonly version: number;
   /**
-   * The duration of the lease. It is repeated for each kind, because storing it here needs no new
-   * column. Earlier releases ignore the field, and do not write it.
+   * The duration of the lease, in ms. It is repeated in the entry of each kind, because these
+   * entries are stored as JSON and so need no new column. Earlier releases neither read nor write
+   * the field.
    */
   readonly leaseMs?: number;
 }
@@ -67,7 +68,10 @@ export interface LeaseRow {
 }
 
 export interface Renewal {
-  /** False if the lease has been ended. Its node must then drop all state and take a new lease. */
+  /**
+   * True if the renewal succeeded. False means that the lease has been ended: its node must then
+   * drop all state and take a new lease.
+   */
   readonly isMine: boolean;
   /**
    * All active leases of the cluster. The lease that was just renewed may show its previous renewal
@@ -92,8 +96,8 @@ export interface ShardRow extends ShardClaim {
   /** True if the shard has no owner, or if the owner's lease has ended. */
   readonly isFree: boolean;
   /**
-   * True once a node of storage format 2 has owned the shard. Format 1 nodes can then no longer own
-   * it.
+   * True once a node of storage format 2 has owned the shard. From then on, nodes of the older
+   * format 1 cannot own it, since they could not read its records.
    */
   readonly isMarked: boolean;
 }
@@ -106,8 +110,8 @@ export interface EntityName extends ShardName {
 
 export interface ReadRequest extends EntityName {
   /**
-   * The tag (write id) of the record that the caller already has, which is then not loaded again.
-   * Null to load the record in any case.
+   * The compare-and-swap tag of the record that the caller has cached. If the stored record still
+   * has this tag, it is not loaded again. Null loads the record in any case.
    */
   readonly was: Tag | null;
   /** Idempotency keys whose receipts (stored replies) are read together with the record. */
@@ -118,16 +122,23 @@ export interface ReadRequest extends EntityName {
 
 export interface ReadResult {
   /**
-   * True if the caller's lease owns the shard. If false, the node must not reply from its state.
+   * True if the caller's lease owns the shard. If false, the node must not answer requests from its
+   * cached copy of the entity.
    */
   readonly isMine: boolean;
   /** True once a node of storage format 2 has owned the shard, as in `ShardRow`. */
   readonly isMarked: boolean;
-  /** The tag of the stored record; null if the store has no record. */
+  /** The compare-and-swap tag of the stored record; null if the store has no record. */
   readonly tag: Tag | null;
-  /** The record. Null if `tag` equals `was`, or if the entity does not exist or was deleted. */
+  /**
+   * The encoded record. Null if the caller's cached copy is current (`tag` equals the request's
+   * `was`), or if the entity does not exist or was deleted.
+   */
   readonly body: Uint8Array | null;
-  /** The columns of the record. Null if `tag` equals `was`, or if the store has no row. */
+  /**
+   * The columns of the record. Null if the caller's cached copy is current (`tag` equals the
+   * request's `was`), or if the store has no row.
+   */
   readonly columns: (RecordColumns & { readonly due: number | null }) | null;
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
@@ -141,7 +152,10 @@ export interface ReadResult {
   readonly hasMore: boolean;
 }
 
-/** A message to an entity, which the sender's write inserts into the inbox. */
+/**
+ * A message from one entity to another. It is inserted into the inbox by the same write that stores
+ * the sender's new state.
+ */
 export interface SentRow extends ShardName {
   readonly key: string;
   /**
@@ -205,15 +219,15 @@ export interface EntityColumns {
   readonly since: number;
   /** The version of the machine that wrote the record. */
   readonly version: number;
-  /** Why the entity has halted, or null. */
+  /** The reason why the entity has halted (stopped after an error); null if it has not. */
   readonly halted: string | null;
 }
 
 export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
 
 /**
- * All columns of a record. For a record of storage format 1, the columns declared here are null and
- * `attempts` is 0.
+ * All columns of a record. A record of storage format 1 has only the inherited columns: the others
+ * are null, and `attempts` is 0.
  */
 export interface RecordColumns extends EntityColumns {
   readonly status: EntityStatus | null;
@@ -235,7 +249,10 @@ export interface RecordColumns extends EntityColumns {
    * The entity's indexed values, as stored in `chartmesh_field`. Absent if the kind has no index.
    */
   readonly fields?: Fields | undefined;
-  /** The names of the feeds that have started for the entity, joined by `/`. Absent if none has. */
+  /**
+   * The names of the change feeds that have started to receive this entity's transitions, joined by
+   * `/`. Absent if there are none.
+   */
   readonly feeds?: string | undefined;
 }
 
@@ -261,15 +278,18 @@ export interface HistoryQuery {
 }
 
 /**
- * The generation (`born`) that is stored in a cleanup job for `erasesHistory`. No entity has this
- * generation. So the job removes the history of all deleted entities with the key, but matches none
- * of their receipts (stored replies).
+ * A placeholder for the generation (`born`) in a cleanup job that must erase only history
+ * (`erasesHistory`). Such a job removes the history of all deleted entities with its key, but only
+ * the receipts (stored replies) of its own generation. No entity has this generation, so it matches
+ * none of their receipts.
  */
 export const NO_GENERATION = -1;
 
 /** One atomic write: the record and all other parts are stored together, or not at all. */
 export interface WriteRequest extends EntityName {
-  /** The tag that the stored record must have; null if the store must have no record yet. */
+  /**
+   * The compare-and-swap tag that the stored record must have; null if there must be no record yet.
+   */
   readonly was: Tag | null;
   readonly tag: Tag;
   /**
@@ -278,8 +298,8 @@ export interface WriteRequest extends EntityName {
    */
   readonly body: Uint8Array | null;
   /**
-   * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. It may
-   * be negative: see `record/due-times.ts`.
+   * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. Special
+   * values, which may be negative, are defined in `record/due-times.ts`.
    */
   readonly due: number | null;
   readonly columns: RecordColumns;
@@ -309,10 +329,10 @@ export interface WriteRequest extends EntityName {
    */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The idempotency keys of processed events, with the prefix `=` that marks a user's key. The
-   * write removes the entity's dead letters that have one of these keys. Otherwise such a letter
-   * could be resent after the key has expired, and the event would run twice. Dead letters that
-   * this write adds through `refused` are kept.
+   * The idempotency keys of the events that this write has processed. Each has the prefix `=`,
+   * which marks a key chosen by the application. The write deletes the entity's dead letters that
+   * have one of these keys. Otherwise such a dead letter could be resent after its key has expired,
+   * and the event would run twice. Dead letters that this write adds through `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
@@ -327,14 +347,19 @@ export interface WriteRequest extends EntityName {
    */
   readonly erases?: number;
   /**
-   * If true, the history of the key is removed as for `erases`, but receipts and dead letters stay.
+   * If true, the write removes the history of the key, in the same way as with `erases`. The stored
+   * replies and the dead letters are kept.
    */
   readonly erasesHistory?: boolean | undefined;
-  /** How `columns.fields` differs from that of the replaced record. */
+  /**
+   * The rows to add to and remove from the field index, so that it matches the new
+   * `columns.fields`.
+   */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write also stores a `SignatureNote`: that this lease writes records with this
-   * version and these index names. It removes equal notes of leases that can no longer write.
+   * If true, the write also stores a `SignatureNote`. The note says that this lease writes records
+   * with this machine version and these index names. Notes with the same content are removed if
+   * their leases can no longer write.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -345,7 +370,10 @@ export interface DueEntity extends ShardName {
   readonly isUnreadable: boolean;
 }
 
-/** A kind that has inbox rows, or a batch that is being relayed to another store. */
+/**
+ * A kind with undelivered messages: rows in the inbox, or a batch that is being relayed to another
+ * store.
+ */
 export interface WaitingKind {
   readonly kind: string;
   readonly isParked: boolean;
@@ -360,7 +388,10 @@ export interface InboxPosition {
 }
 
 export interface WaitingQuery extends WaitingKind {
-  /** The shards to search. Rows with an unknown shard (-1) are always included. */
+  /**
+   * The shards to search. Rows whose writer did not know the shard (stored as -1) are always
+   * included.
+   */
   readonly shards: readonly number[];
   /** The cursor: `next` of the previous page, or null for the first page. */
   readonly after: InboxPosition | null;
@@ -374,7 +405,8 @@ export interface WaitingQuery extends WaitingKind {
 export interface WaitingPage {
   /**
    * The keys that have messages. `status` is that of the receiving entity, or null if there is
-   * none. A halted record of format 1 is reported as `halted`.
+   * none. Records of storage format 1 have no status, but are reported as `halted` if they have
+   * halted.
    */
   readonly keys: readonly (InboxPosition & { readonly status: EntityStatus | null })[];
   /** The cursor for the next page; null on the last page. */
@@ -386,10 +418,12 @@ export interface RelayBatch {
   /** The sequence number, which is greater than that of every earlier batch for the kind. */
   readonly number: number;
   /**
-   * Identifies the database or file that created the batch. A copy of a store has the same store
-   * id, but numbers its batches independently. So the receiver compares batch numbers only within
-   * one origin. The origin is stored with the batch. If the store is moved, its pending batch
-   * therefore keeps the old origin, and is delivered only once.
+   * Identifies the database or file that created the batch. The store id is not enough: a copy of a
+   * store has the same id, but numbers its batches independently. So the receiver compares only
+   * batch numbers with the same origin.
+   *
+   * The origin is stored with the batch. A pending batch therefore keeps its old origin when the
+   * store is moved, and is not delivered twice.
    */
   readonly origin?: string;
   /** The messages. Those for the same key are in the order in which they were sent. */
@@ -436,13 +470,13 @@ export interface ScannedRecord extends Pick<RecordColumns, 'fields'> {
 }
 
 export interface SimulationHooks {
-  /** The clock for store work that belongs to no node. */
+  /** The simulation's own clock, for store work that is not done by any node. */
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * Reports when the entity's next delay expires, or null if it has none. The simulation must not
-   * skip past that time. It cannot read the time from the column `due`, which holds a special value
-   * while the entity is running code.
+   * Tells the simulation when the entity's next delay expires, or null if it has none, so that the
+   * simulated clock does not skip past that time. The simulation cannot read the time from the
+   * column `due`, which holds a special value while the entity is running code.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -503,8 +537,9 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
   /**
-   * Claims the shards that are free and still have the given epochs, and sets their `isMarked`.
-   * Returns the claimed shards with their new epochs.
+   * Takes ownership of the given shards for the lease, and sets their `isMarked`. A shard is
+   * skipped unless it is free and still has the given epoch. Returns the claimed shards with their
+   * new epochs.
    */
   claim(leaseId: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
@@ -549,30 +584,34 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /** Returns one page of the keys that have inbox rows, ordered by shard and key. */
   waiting(query: WaitingQuery): Promise<WaitingPage>;
   /**
-   * Parks the inbox rows of these keys, whose entities have halted, so that the frequent poll skips
-   * them. Returns the number of parked rows, which is at most `DURABLE.maxCleaned`.
+   * Marks the inbox rows of these keys as parked, which makes the frequent inbox poll skip them. It
+   * is used for entities that have halted. Returns the number of changed rows, which is at most
+   * `DURABLE.maxCleaned`.
    */
   park(kind: string, places: readonly InboxPosition[]): Promise<number>;
   /**
-   * Called on the sending store. Returns the batch that is being relayed to the kind, or null if
-   * there are no messages. Any node may safely retry this call.
+   * Returns the batch of messages that is being relayed to a kind in another store, or null if
+   * there are no messages. It is called on the sending store, and any node may safely retry it.
    *
-   * If the current batch is empty, or has the number `arrived`, the next inbox rows are first moved
-   * into a new batch. A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it
-   * also has at most `DURABLE.maxInboxBytes`. Its number is at least `now`, so that numbers keep
-   * growing after a restore.
+   * `arrived` is the number of the last batch that the other store has received. If that is the
+   * current batch, or if there is none, the next inbox rows are first moved into a new batch. A
+   * batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at most
+   * `DURABLE.maxInboxBytes`. Its number is at least `now`, so that numbers keep growing after a
+   * restore.
    *
    * Batches take their rows in key order, because no index orders a kind's rows by age. So that no
    * key starves, batches go in rounds: a round takes only the rows that existed at its start.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**
-   * Called on the receiving store. Inserts the rows into the inbox, unless a batch with this or a
-   * greater number has already arrived from that source. Any node may safely retry this call.
+   * Receives a batch that is relayed from another store. Inserts its rows into the inbox, unless a
+   * batch with this or a greater number has already arrived from that source. Any node may safely
+   * retry this call.
    */
   unpack(kind: string, source: string, batch: RelayBatch): Promise<void>;
   /**
-   * The history of the key's current generation, ordered by `seq`. Empty if no entity has the key.
+   * Returns a page of the history of the entity that now has this key, ordered by `seq`. The page
+   * is empty if no entity has the key.
    */
   history(query: HistoryQuery): Promise<readonly HistoryRow[]>;
   /** Sets the history retention of the kind. `clean` applies it even if no node serves the kind. */
@@ -598,7 +637,10 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    * adapter to `find` exists for backward compatibility; chartmesh itself does not call it.
    */
   list(query: EntityQuery): Promise<readonly EntityRow[]>;
-  /** The stored states of a kind. May include states without an entity. */
+  /**
+   * Lists the distinct values of the column `state` for a kind. The list may include states that no
+   * entity is in.
+   */
   states(kind: string): Promise<readonly string[]>;
   /** Counts the entities of a kind for operators. It scans a whole index, so cache the result. */
   count(kind: string): Promise<KindTotals>;

@@ -46,8 +46,8 @@ export async function checkEnvironment(
   if (environment === undefined) return;
   if (adopts) return void (await stored.replace(environment));
   let found = await stored.read();
-  // A guest or a command-line tool (`mustExist`) never stores its environment's name. If it were
-  // pointed at the wrong store, that name would lock out the store's own nodes.
+  // A client or a command-line tool (which passes `mustExist`) never stores its environment's name.
+  // If it were pointed at the wrong store, that name would lock out the store's own nodes.
   if (found === null && environment !== null && !mustExist) {
     await stored.add(environment);
     found = await stored.read();

@@ -1,7 +1,7 @@
 /**
- * The store operations for feeds. A feed's pending transitions (`step` in these names) are inbox
- * rows whose `kind` column holds the queue name, such as `orders/invoices`. A transition is deleted
- * from the inbox in the transaction of its handler.
+ * The store operations for change feeds. A feed's pending transitions are inbox rows whose `kind`
+ * column holds a queue name, such as `orders/invoices`. A transition is deleted from the inbox in
+ * the transaction of its handler. In the names in this file, "step" means a transition.
  */
 import type { Transaction } from './transaction.ts';
 
@@ -19,7 +19,10 @@ export interface FeedLag {
 export interface WaitingStep {
   readonly key: string;
   readonly id: number;
-  /** The failure note that `putBack` stored in the column `once`; null before the first failure. */
+  /**
+   * The retry state that `putBack` stored when the handler failed on this transition; null before
+   * the first failure. It is kept in the inbox column `once`.
+   */
   readonly note: string | null;
 }
 
@@ -58,10 +61,9 @@ export interface FeedTransaction {
   /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
-   * True once a handler's statement has timed out on a lock, unless it belongs to the transaction's
-   * first transition. Later transitions get a short lock timeout, to avoid deadlocks. The caller
-   * must roll the transition back with `putBack`, and run it in a transaction of its own. Only
-   * PostgreSQL sets this field.
+   * True if a handler's statement has hit the short lock timeout. That timeout applies to all but
+   * the first transition of a transaction, to avoid deadlocks. The caller must roll the transition
+   * back with `putBack`, and run it in a transaction of its own. Only PostgreSQL sets this field.
    */
   readonly hasConflict?: boolean;
   /**
@@ -80,11 +82,17 @@ export interface FeedTransaction {
    */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;
-  /** Rolls back the whole transaction. It never rejects, and does nothing after the end. */
+  /**
+   * Rolls back the whole transaction. It never rejects, and does nothing if the transaction has
+   * already ended.
+   */
   abandon(): Promise<void>;
 }
 
-/** Splits a queue name into kind and feed. Returns null for a plain entity kind. */
+/**
+ * Splits a queue name into kind and feed. Returns null if the name has no slash, which means that
+ * it names a kind and not a feed's queue.
+ */
 export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | null {
   const at = queue.indexOf('/');
   return at < 0 ? null : { kind: queue.slice(0, at), feed: queue.slice(at + 1) };

@@ -1,4 +1,7 @@
-/** Cuts a page of at most `limit` rows and `maxBytes` bytes. The first row may be of any size. */
+/**
+ * Returns the first rows that fit within `limit` rows and `maxBytes` bytes. The very first row is
+ * included even if it exceeds `maxBytes`.
+ */
 export function firstRows<Row extends { readonly bytes: number }>(
   candidates: Iterable<Row>,
   limit: number,

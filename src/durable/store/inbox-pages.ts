@@ -3,7 +3,10 @@ import { DURABLE } from '../../limits.ts';
 import type { InboxPosition, WaitingQuery } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
 
-/** Takes at most `limit` rows and `DURABLE.maxInboxBytes`. The first row may be of any size. */
+/**
+ * Returns the first rows that fit within `limit` rows and `DURABLE.maxInboxBytes`. The very first
+ * row is included even if it is larger.
+ */
 export function firstMessages<Row extends { readonly bytes: number }>(
   candidates: Iterable<Row>,
   limit: number,

@@ -34,7 +34,8 @@ export interface DeadLetterFilter {
 }
 
 /**
- * Selects dead letters to remove or resend. Without `key` and `places`, it selects the whole kind.
+ * Selects dead letters to remove or resend. `key` selects those of one entity, and `places` selects
+ * individual ones. Without either, all dead letters of the kind are selected.
  */
 export interface TakeDeadRequest {
   readonly kind: string;
@@ -62,7 +63,10 @@ export interface TakeDeadResult {
  */
 export const ONCE_FIELD = 'chartmesh_once';
 
-/** The cursor for the first page: it precedes all dead letters in newest-first order. */
+/**
+ * The cursor for the first page of dead letters. Pages are ordered newest first, and this position
+ * is newer than any real one.
+ */
 export const NEWEST: DeadLetterPosition = {
   at: Number.MAX_SAFE_INTEGER,
   id: Number.MAX_SAFE_INTEGER,
@@ -89,8 +93,8 @@ export interface StoreAddress {
 export interface TransactionRow extends Omit<PostedRow, 'callId' | 'until'> {
   readonly cluster: string;
   /**
-   * True if the kind is known to be in this store. If false, the insert requires that the store has
-   * shards of the kind.
+   * True if the caller knows that the kind's entities are in this store. If false, the insert
+   * checks that the store has shards of the kind, and fails otherwise.
    */
   readonly isSure: boolean;
 }

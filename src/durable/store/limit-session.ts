@@ -17,7 +17,10 @@ export interface LimitSwap {
   readonly body: Uint8Array;
 }
 
-/** Both operations create the table if it is missing, and may reject with `StoreSetupError`. */
+/**
+ * The operations on the rows of `limit()`. Both create their table if it is missing, and may reject
+ * with `StoreSetupError`.
+ */
 export interface LimitSession {
   readLimit(name: string): Promise<LimitRow>;
   /**
@@ -28,8 +31,8 @@ export interface LimitSession {
 }
 
 /**
- * Replaces the operations behind `limit()` in a custom store that was written for an earlier
- * release and lacks them. Each replacement rejects with an error that says what to add.
+ * Stand-ins for the operations behind `limit()`, for a custom store that was written for an earlier
+ * release and lacks them. Each rejects with an error that says what to add.
  */
 export function missingLimitSession(store: string): LimitSession {
   const problem = 'its sessions lack the operations of limit()';

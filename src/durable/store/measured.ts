@@ -9,7 +9,10 @@ import {
   type OperationName,
 } from './operations.ts';
 
-/** Receives the outcome of each call that affects health. Reads and writes pass their entity. */
+/**
+ * Receives the outcome of each store call that counts towards the store's health. For `read` and
+ * `write`, `entity` says which entity the call was for.
+ */
 export interface CallWatch {
   succeeded(operation: string, entity?: EntityName): void;
   failed(operation: string, error: unknown, entity?: EntityName): void;

@@ -23,14 +23,15 @@ interface Declaration<Args> {
   /** Whether the operation writes. SQLite takes the write lock only for those that do. */
   readonly access: 'read' | 'write';
   /**
-   * How calls of the operation are monitored.
-   * - `health`: they are timed, and lasting failures make the node report its store as failing.
-   * - `metrics`: they are only timed, because the caller handles or reports their failures.
-   * - `none`: used for the list of nodes, which has its own session and reports.
+   * How calls of the operation are monitored. With `health`, they are timed, and persistent
+   * failures make the node report its store as failing. With `metrics`, they are only timed,
+   * because the caller handles or reports their failures. `none` is for the list of nodes, which
+   * has its own session and reports its own failures.
    */
   readonly monitoring: 'health' | 'metrics' | 'none';
   /**
-   * Validates the arguments before anything is sent. `store` names the store in errors.
+   * Validates the arguments before anything is sent. `store` is the store's name, for error
+   * messages.
    *
    * @throws UnstorableTextError, StoreError
    */
@@ -71,7 +72,8 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   give: { access: 'write', monitoring: 'health' },
   mark: { access: 'write', monitoring: 'health' },
 
-  // Records. Each store checks and batches `read` and `write` itself.
+  // Entity records. `read` and `write` have no `check` here, because each store validates and
+  // batches them itself.
   read: { access: 'read', monitoring: 'health' },
   write: { access: 'write', monitoring: 'health' },
   due: {
@@ -121,7 +123,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   },
   dropSteps: { access: 'write', monitoring: 'metrics', check: kindFirst },
 
-  // Lists. `list` is an adapter to `find`, which checks the arguments.
+  // Lists of entities. `list` needs no `check`, because it calls `find`, which has one.
   list: { access: 'read', monitoring: 'metrics' },
   find: { access: 'read', monitoring: 'metrics', check: ([search]) => checkSearch(search) },
   scanShapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
@@ -165,7 +167,7 @@ export function methodsFor<Name extends OperationName, This>(
   return methods as Pick<StoreSession, Name>;
 }
 
-/** Makes the call on an object with methods of the same names, such as a session or its tables. */
+/** Calls the method `name` of `target` with `args`. The target is a session or its tables. */
 export function invoke<Name extends OperationName, Result>(
   target: Readonly<Record<Name, (...args: never) => Result>>,
   { name, args }: Call<Name>,

@@ -36,8 +36,9 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
 }
 
 /**
- * SQL that returns a row only if the index has at least `steps` entries to scan. For an index in
- * key order, the row holds the key of the last of those entries.
+ * Builds the query that finds where a scan of `steps` index entries would stop. It returns no row
+ * if the index has fewer entries. For an index in key order, the row holds the key of the last
+ * scanned entry.
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
@@ -61,7 +62,10 @@ export function lastKey(
     order by key ${direction(descending)} limit 1 offset ${to.number(steps - 1)}`;
 }
 
-/** SQL for the keys or the totals of a search, up to and including the key `reached`. */
+/**
+ * Builds the query for the result of a search: the matching keys, or their counts if `limit` is
+ * null. It scans up to and including the key `reached`.
+ */
 export function found(search: Search, reached: string | null, to: Dialect): string {
   const { along, limit } = search;
   const rows = `${source(search, reached, to)} and ${conditions(search, to).join(' and ')}`;
@@ -123,8 +127,8 @@ export function signaturesIn(
 }
 
 /**
- * SQL condition: the lease that wrote the signature note `f` has ended and owns no shard, so it
- * cannot write again.
+ * SQL condition on a row `f` that holds a `SignatureNote`: the lease that wrote the note has ended
+ * and owns no shard, so it cannot write again.
  */
 export function isGone(cluster: string): string {
   return `(f.key not in (

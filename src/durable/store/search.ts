@@ -5,8 +5,9 @@
 
 /**
  * The indexed values of an entity, by index name. Each is JSON, or null if the index function
- * returned no value. The kind's sorts are stored as entries of the same object
- * (`sorted-fields.ts`). The entry `NAMES` lists all names in order, joined by commas.
+ * returned no value. The object also has an entry for each sort of the kind (see
+ * `sorted-fields.ts`). The entry with the key `NAMES` lists the names of the other entries in
+ * order, joined by commas.
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
@@ -34,8 +35,8 @@ export interface FieldChanges {
 }
 
 /**
- * A combination of stored state, machine version and storage format. A state filter matches either
- * all entities of one group or none.
+ * A group of entities with the same stored state, machine version and storage format. A filter on
+ * the state matches either all entities of a group or none.
  */
 export interface StateGroup {
   readonly state: string;
@@ -50,14 +51,15 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 
 /**
  * The filters of a search. They list the states to exclude, not those to include. The node builds
- * that list from the states in use beforehand. An entity that then enters a state not in use before
- * is therefore not missed.
+ * the list before the search, from the states that are in use at that time. With a list of states
+ * to include, it would miss an entity that meanwhile enters a state not used before.
  */
 export interface Conditions {
   readonly kind: string;
   readonly skippedStates: readonly string[];
   /**
-   * State groups to exclude, as `stateGroupId` values, for states that match in only some versions.
+   * Groups of entities to exclude, each given by its `stateGroupId` (version and state). This is
+   * for states that match the filter in only some machine versions.
    */
   readonly skippedSorts: readonly string[];
   readonly fields: readonly FieldValue[];
@@ -154,29 +156,31 @@ export interface Found {
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (StateGroup & { readonly count: number })[];
   /**
-   * The key at which the scan stopped because it had read `steps` entries; null if the index ended
-   * first. An index that cannot be read in pages is not scanned at all if it has `steps` entries or
-   * more, and `reached` then equals `after`.
+   * The key at which the scan stopped because it had read `steps` entries; null if it reached the
+   * end of the index. The indexes `states` and `halted` cannot be read in pages. If such an index
+   * has `steps` entries or more, it is not scanned at all, and `reached` equals `after`.
    */
   readonly reached: string | null;
 }
 
 /**
- * The schema signature of a record (`shape` in the store interface): its version and the names of
- * its indexed fields, as in `2:customer,seats`. A record of format 1 has a signature like `2-`.
+ * Returns the schema signature of a record: its machine version and the names of its indexed
+ * fields, as in `2:customer,seats`. A record of storage format 1 has no indexed fields, and a
+ * signature like `2-`. The store interface calls a signature a `shape`.
  */
 export function schemaSignature({ version, status, fields }: Columns): string {
   return status === null ? `${version}-` : `${version}:${fields?.[NAMES] ?? ''}`;
 }
 
 /**
- * A note in the store that the kind may have records with this version and these index names
- * (`shape`). It is stored as a row of `chartmesh_field` without a field name.
+ * A stored note that the kind may have records with a given schema signature (`shape`): a machine
+ * version and a list of index names. It is a row of `chartmesh_field` with an empty field name.
  */
 export interface SignatureNote {
   readonly shape: string;
   /**
-   * The id of the lease that wrote such a record, as a string. Empty if a scan found the record.
+   * The id of the lease that wrote a record with this signature, as a string. It is empty if the
+   * note comes from a scan of the records.
    */
   readonly writer: string;
 }
@@ -188,14 +192,17 @@ export interface SignatureNotes {
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
-   * True if a node of storage format 1 may still own a shard of the kind. Such a node writes
-   * records without notes, so the notes may be incomplete.
+   * True if a node of storage format 1 may still own a shard of the kind. Such a node does not note
+   * the signatures of the records that it writes, so `notes` may be incomplete.
    */
   readonly isOpen: boolean;
 }
 
 export interface SignatureScan {
-  /** Each schema signature among the scanned records, with the first key that has it. */
+  /**
+   * Each schema signature (machine version and index names) among the scanned records, with the
+   * first key that has it.
+   */
   readonly shapes: readonly { readonly shape: string; readonly key: string }[];
   /**
    * The key at which the scan stopped because it had read `steps` records; null if it reached the
@@ -212,10 +219,16 @@ export function fieldsIn(json: string | null | undefined): Pick<Columns, 'fields
 export interface Searches {
   /** Runs one search. All rows of one call come from one snapshot. */
   find(search: AnySearch): Promise<Found>;
-  /** Reads the schema signatures of at most `steps` records that follow the key `after`. */
+  /**
+   * Reads the schema signatures (machine version and index names) of at most `steps` records that
+   * follow the key `after`.
+   */
   scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan>;
   shapes(kind: string): Promise<SignatureNotes>;
-  /** Adds and removes signature notes in one transaction. No note may be in both lists. */
+  /**
+   * Adds and removes notes on the kind's schema signatures, in one transaction. No note may be in
+   * both lists.
+   */
   noteShapes(
     kind: string,
     added: readonly SignatureNote[],

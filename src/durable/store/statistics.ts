@@ -14,13 +14,22 @@ export interface HaltedGroup {
 
 export interface TroubleQuery {
   readonly kind: string;
-  /** A delay that was due before this wall-clock time (ms) counts as late. */
+  /**
+   * An entity's timer (a delayed event) counts as late if it was due before this wall-clock time in
+   * ms.
+   */
   readonly dueBefore: number;
   /** A message that entered the inbox before this wall-clock time (ms) counts as late. */
   readonly sentBefore: number;
-  /** Caps the number of entities that `groups` covers, and the count in `late`. */
+  /**
+   * The maximum number of halted entities to sort into `groups`, and also the upper limit of the
+   * count `late`.
+   */
   readonly maxRows: number;
-  /** Maximum number of messages to examine. Parked messages are examined last. */
+  /**
+   * Maximum number of inbox messages to examine. Parked messages, which wait for a halted entity,
+   * are examined last.
+   */
   readonly maxMessages: number;
   readonly maxGroups: number;
 }
@@ -29,17 +38,24 @@ export interface KindTrouble {
   /** The number of halted entities, excluding unreadable ones. */
   readonly halted: number;
   readonly unreadable: number;
-  /** The groups, largest first. They cover the entities that have been in their state longest. */
+  /**
+   * The halted and unreadable entities, grouped by error message, largest group first. If there are
+   * more than `maxRows` such entities, the groups cover those that have been in their state
+   * longest.
+   */
   readonly groups: readonly HaltedGroup[];
   readonly deadLetters: number;
   /**
-   * The number of keys with a late delay or message. Halted and unreadable entities are excluded,
-   * as are the delays of finished entities. The count includes this kind's messages that plain SQL
-   * addressed to a cluster without shards in this store, because no other count would show them.
+   * The number of keys with an overdue timer or inbox message. Halted and unreadable entities are
+   * excluded, as are the timers of finished entities.
+   *
+   * The count includes this kind's messages that plain SQL addressed to a cluster without shards in
+   * this store, such as a misspelled one. No other count would show them.
    */
   readonly late: number;
   /**
-   * The earliest time at which a late delay was due or a late message sent; null if none is late.
+   * The earliest time at which an overdue timer was due or an overdue message was sent; null if
+   * nothing is overdue.
    */
   readonly lateSince: number | null;
 }
@@ -49,7 +65,10 @@ export interface StuckQuery {
   readonly states: readonly string[];
   /** Only entities that entered their state before this wall-clock time in ms. */
   readonly before: number;
-  /** Excludes entities that are due after this wall-clock time in ms; null excludes none. */
+  /**
+   * An entity does not count as stuck if it is scheduled to run after this wall-clock time in ms.
+   * Null turns this exception off.
+   */
   readonly plannedAfter: number | null;
   /** Maximum number of entities to examine. */
   readonly maxRows: number;
@@ -57,8 +76,9 @@ export interface StuckQuery {
 
 export interface StuckCount {
   /**
-   * The number of matching entities. It excludes those that are halted, unreadable, finished or
-   * waiting for a permit, and those whose running work has made progress since `before`.
+   * The number of stuck entities. It excludes those that are halted, unreadable or finished. It
+   * also excludes those that wait for a concurrency permit, and those whose running work has made
+   * progress since `before`.
    */
   readonly count: number;
   /** True if the query stopped at `maxRows`, so `count` may be too low. */
@@ -88,11 +108,15 @@ export interface Statistics {
   trouble(query: TroubleQuery): Promise<KindTrouble>;
   /** Counts stuck entities: those that have been in one of the given states for too long. */
   stays(query: StuckQuery): Promise<StuckCount>;
-  /** Counts records of older versions. No index covers versions, so this pages through the kind. */
+  /**
+   * Counts the records that an older machine version wrote. No index covers versions, so each call
+   * reads one page of the kind's records.
+   */
   versions(query: VersionQuery): Promise<VersionPage>;
 }
 
 /**
- * The smallest `due` that is the time of a delay. Lower values mark records with unfinished work.
+ * The smallest value in the column `due` that is a real time, at which a timer fires. Lower values
+ * are markers for records with unfinished work.
  */
 export const FIRST_DELAY = 2;

@@ -1,5 +1,6 @@
 /**
- * Limits on strings and numbers. All stores enforce the same, so an application can switch stores.
+ * The store's limits on strings and numbers. All stores enforce the same limits, so that an
+ * application can switch stores.
  */
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
@@ -27,8 +28,8 @@ const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
 const MAX_INTEGER = Number.MAX_SAFE_INTEGER;
 const MAX_INT32 = 2_147_483_647;
 /**
- * The maximum size of a request id. It is one byte more than that of a key, because the id is the
- * user's idempotency key with the prefix `=`.
+ * The maximum size of a request id, in bytes. An id may be the application's idempotency key with
+ * the prefix `=`, so it needs one byte more than a key.
  */
 const maxIdBytes = maxKeyBytes + 1;
 
@@ -164,9 +165,9 @@ export function checkPosted(row: PostedRow, store: string): void {
 }
 
 /**
- * Validates and normalizes a write. Times become whole ms, receipts with duplicate ids are dropped,
- * and error messages are sanitized so that every store accepts them. `store` names the store in
- * errors.
+ * Validates and normalizes a write. Times are rounded to whole ms, only the last stored reply for
+ * each id is kept, and error messages are sanitized so that every store accepts them. `store` names
+ * the store in errors.
  *
  * @throws UnstorableTextError, StoreError
  */
@@ -312,8 +313,8 @@ function sanitize(text: string): string {
 }
 
 /**
- * Truncates the `state` column, which many parallel states can make long. Lists show the truncated
- * value; the record keeps the full state.
+ * Truncates a value for the `state` column. A machine with many parallel states can make it too
+ * long. Lists show the truncated value; the record keeps the full state.
  */
 function truncateState(state: string): string {
   if (state.length * 3 <= maxStateBytes || Buffer.byteLength(state) <= maxStateBytes) return state;
@@ -334,7 +335,8 @@ function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRo
     checkInteger('id of a message', id, store);
     return {
       id,
-      // Clamp at 0: the time is part of the dead letter's id, which has no sign.
+      // Clamp at 0: the time becomes part of the dead letter's id, whose format allows no minus
+      // sign.
       at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
       reason: sanitize(reason),
       error: sanitize(error.slice(0, DURABLE.maxErrorLength)),

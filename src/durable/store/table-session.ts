@@ -9,7 +9,10 @@ export type Tables = {
   [Name in Operation]: (...args: ArgumentsOf<Name>) => Awaited<ReturnType<StoreSession[Name]>>;
 };
 
-/** A session on `Tables`. A subclass decides when a statement runs. */
+/**
+ * A store session whose operations run synchronously on `Tables` in this process. A subclass
+ * decides when each operation runs.
+ */
 export abstract class TableSession extends CheckedSession {
   /** Runs the work as one transaction. `limitMs` overrides the default statement timeout. */
   protected abstract run<Answer>(

@@ -35,7 +35,10 @@ import type { Fields } from '../store/search.ts';
 import { InertReferences, NO_NODE_ID } from './inert-references.ts';
 import type { Verdict } from './report.ts';
 
-/** The result of a dry run for one entity, with its next record under the current machine. */
+/**
+ * The result of a dry run for one entity. It includes the record that the current machine would
+ * write.
+ */
 export interface DryRunResult extends Verdict {
   /** The record to write, and the entity's generation id. Null if the entity is incompatible. */
   readonly next: { readonly written: Written; readonly life: string } | null;
@@ -89,7 +92,10 @@ export class DryRun {
     }
   }
 
-  /** Whether the record was written without one of the kind's indexes or sorts. */
+  /**
+   * Whether a record's stored index values (`fields`) lack an entry for one of the kind's indexes
+   * or sorts.
+   */
   lacks(fields: Fields = {}): boolean {
     return fieldNames(this.#kind).some((name) => !Object.hasOwn(fields, name));
   }
@@ -132,9 +138,10 @@ export class DryRun {
       );
       return fitted;
     };
-    // Always log transitions, as if the kind had a feed. A child that a migration starts may send
-    // to its parent, and the entity's row may name a feed that must get the resulting transition.
-    // Redact every field in the history, because only running nodes know which fields are secret.
+    // Always log transitions, as if the kind had a feed. A migration can cause a transition, by
+    // starting a child actor that sends to its parent. If the entity's row names a feed, that feed
+    // must get the transition. Redact every field in the history, because only running nodes know
+    // which fields are secret.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -146,8 +153,8 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Clear any error left by an earlier record, whose migration used an actor reference and
-    // failed.
+    // Clear any error that is left from the previous record. It is set when a migration tries to
+    // use an actor reference, which is not possible without a node.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, fit });
     try {
@@ -178,8 +185,9 @@ export class DryRun {
 }
 
 /**
- * The context fields that have a value in a new entity. A kind without an `input` function gets
- * `{}` as input, which many machines accept. Empty if the context cannot be computed that way.
+ * Returns the names of the context fields that have a value in a new entity. If the kind has no
+ * `input` function, the context is computed from the input `{}`, which many machines accept. The
+ * list is empty if computing the context throws.
  */
 function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
   try {

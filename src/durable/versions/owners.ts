@@ -37,7 +37,8 @@ export class Owners {
   }
 
   /**
-   * Reloads the shard owners, and waits until the leases of incompatible nodes have expired.
+   * Reloads the shard owners. If an incompatible node has a lease, this waits to see whether the
+   * node is dead (the lease expires) or running (the lease is renewed).
    *
    * @throws EntityError if a running node could not read the new records; StoreError
    */
@@ -66,12 +67,14 @@ export class Owners {
 
   #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
-    // The stored `version` is a rank: the machine version, scaled so that it also shows the node's
-    // storage format (see `ranks.ts`). A node with rank 0 takes no shards of the kind.
+    // The lease's `version` field holds a rank: one number that encodes both the machine version
+    // and the node's storage format (see `ranks.ts`). A node with rank 0 takes no shards of the
+    // kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A node of storage format 1 also blocks the migration if it no longer serves this kind but
-    // still owns shards of it. The migration writes under the owner's lease, and the first write
-    // would mark all shards of that lease as format 2, including those of other kinds.
+    // A node of storage format 1 blocks the migration if it serves this kind. It also does so if it
+    // merely still owns shards of the kind. That is because the migration writes under the owner's
+    // lease. Its first write would mark all shards of that lease as format 2, including those of
+    // other kinds.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -20,18 +20,21 @@ interface Counted<TReason> {
 }
 
 /**
- * A group of entities that will halt. With the reason `not_started`, they do not halt, but continue
- * without the work that the new machine version would start.
+ * A group of entities that will halt under the new machine version. The exception is the reason
+ * `not_started`: those entities continue, but without the work that the new version would start.
  */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 
-/** Entities that will continue, but perhaps not as intended. */
+/**
+ * A group of entities that will keep running under the new machine version, but perhaps not as
+ * intended.
+ */
 export type Warning = Counted<WarningReason>;
 
 export interface Report {
   /**
-   * True unless the report has `otherClusters`, or a finding with a reason other than
-   * `not_started`.
+   * True if the check has passed. It is false if any entity would halt (any finding except
+   * `not_started`), or if `otherClusters` is set.
    */
   readonly ok: boolean;
   readonly total: number;
@@ -40,8 +43,8 @@ export interface Report {
   /** The number of outdated entities that `migrateAll` has rewritten. */
   readonly migrated: number;
   /**
-   * Findings that halt entities come first. Findings of equal severity are ordered by count,
-   * highest first.
+   * The groups of incompatible entities. Those that would halt come first. Groups of equal severity
+   * are ordered by count, highest first.
    */
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
@@ -65,8 +68,9 @@ const MAX_KEYS = 10;
 /** Maximum number of states that the summary of one finding lists. */
 const MAX_STATES = 5;
 /**
- * Maximum number of groups of findings, since a migration may generate a different name for each
- * entity. Further findings are merged into one group per reason.
+ * Maximum number of groups in a report. Entities are grouped by the name of the affected state or
+ * actor, and a migration may generate a different name for each entity. Beyond this limit, they are
+ * merged into one group per reason.
  */
 const MAX_NAMES = 1_000;
 const OTHERS = { name: '…', ofMany: 'have further findings of this sort', inside: [], state: null };
@@ -91,7 +95,8 @@ export class Tally {
     if (isOutdated) this.#progress.outdated += 1;
     if (isMigrated) this.#progress.migrated += 1;
     const groups = new Set<Group>();
-    // If the entity halts, its other incompatibilities do not matter.
+    // If any incompatibility halts the entity, count only the halting ones. The others then do not
+    // matter.
     for (const misfit of misfits.some(halts) ? misfits.filter(halts) : misfits) {
       const group = this.#groupOf(misfit);
       if (group.states.size <= MAX_STATES) group.states.add(misfit.state || null);
@@ -136,7 +141,10 @@ function counted({ first, keys, states, count }: Group): Counted<Placed['reason'
   return { reason, name, count, keys, text, remedy };
 }
 
-/** Converts a plural message to the singular. Each plural message starts with its verb. */
+/**
+ * Converts a message about several entities to the singular, such as "wait for" to "waits for".
+ * Each such message starts with its verb.
+ */
 function inSingular(text: string): string {
   const irregular: Record<string, string> = {
     are: 'is',

@@ -18,15 +18,16 @@ import { Owners } from './owners.ts';
 import type { Verdict } from './report.ts';
 
 /**
- * Maximum number of retries for one page of entities. With backoff, they last longer than a
- * hand-over of shards or a restart of the store.
+ * Maximum number of retries for one page of entities. With their backoff, these retries together
+ * outlast a hand-over of shards or a restart of the store.
  */
 const MAX_ROUNDS = 20;
 /** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
 /**
- * The owner polls for due entities once a minute, and looks two minutes ahead. So it may miss a new
- * due time within this period, and the entity is woken with a message instead.
+ * If a migration makes an entity due within this time, the entity is woken with a message. Its
+ * owner might otherwise miss the new due time, because it polls only once a minute, for the
+ * entities that are due in the next two minutes.
  */
 const UNSEEN_MS = 120_000;
 
@@ -61,7 +62,7 @@ export class Rewriter {
   }
 
   /**
-   * Checks that no running node would be unable to read the migrated records.
+   * Checks that all running nodes of the kind will be able to read the migrated records.
    *
    * @throws EntityError while a node serves another version; StoreError
    */
@@ -131,8 +132,8 @@ export class Rewriter {
     const { written, life } = next;
     const { due, receipts } = written;
     const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
-    // To wake the entity, send it a reply to a request that does not exist, which it ignores. Nodes
-    // notice a message sooner than a new due time.
+    // Wake the entity with a harmless message, because nodes notice a message sooner than a new due
+    // time. The message is a reply to a request that does not exist, so the entity ignores it.
     const nobody = { kind: kind.name, key, life: '-', id: '-' };
     const isSoon = isNews && due < clock.wallNow() + UNSEEN_MS;
     const messages = [

@@ -36,10 +36,10 @@ export class DeadLetters {
   readonly #indexes = [this.#byAddressee, this.#oldestFirst, this.#newestOfKind];
 
   /**
-   * Stores a refused message as a dead letter. Its deduplication id is kept only if it is the
-   * user's idempotency key. A message from a node of storage format 1 has an internal id instead.
-   * The entity has stored its refusal under that id, and would repeat it if the message were
-   * resent.
+   * Stores a refused message as a dead letter. Its deduplication id (`once`) is kept only if it is
+   * the application's idempotency key. Nodes of storage format 1 put an internal id there. The
+   * entity has stored its refusal under that id, so a resent message with the id would just be
+   * refused again.
    */
   add({ kind, key, once, body, event, bytes }: Message, refusal: RefusedRow): void {
     const kept = body === null || once?.startsWith('=') ? once : null;

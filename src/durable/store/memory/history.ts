@@ -56,7 +56,8 @@ export class History {
   }
 
   /**
-   * Removes the history of all generations of a key except `spared`. Returns the number of rows.
+   * Deletes up to `limit` history rows of a key, and returns how many it deleted. It keeps the rows
+   * of the generation `spared`. (A key gets a new generation when its entity is created again.)
    */
   erase(kind: string, key: string, spared: number | null, limit: number): number {
     const between = (first: number, last: number, most: number) => {

@@ -42,8 +42,8 @@ export class Inbox {
   /** The number of the latest batch received, by kind and source store. */
   readonly #arrived = new ByKind<string, number>();
   /**
-   * By kind: the highest row id of the current round of relay batches. A round takes only the rows
-   * that existed at its start (see `StoreSession.pack`).
+   * Messages are relayed in rounds, each of which takes only the rows that existed at its start
+   * (see `StoreSession.pack`). This map holds the highest row id of the current round, by kind.
    */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
@@ -85,8 +85,8 @@ export class Inbox {
   }
 
   /**
-   * Marks a feed's transition as failed, so that the regular scan skips it, and stores its retry
-   * note.
+   * Marks a feed's transition as failed, so that the regular scan skips it. `note` is its retry
+   * state, which is stored with it.
    */
   hold(kind: string, key: string, id: number, note: string): void {
     const message = this.find(kind, key, id);

@@ -21,7 +21,7 @@ export interface CommittedStatement {
   readonly values: readonly unknown[];
 }
 
-/** An open transaction, as the store knows it. */
+/** An open transaction, as the holder of row locks. */
 interface Holder {
   /** When the store aborts the transaction as idle, by the store's clock. */
   until: number;
@@ -29,7 +29,7 @@ interface Holder {
 
 interface Taken {
   readonly step: WaitingStep;
-  /** The failure note if the transition was put back; otherwise null. */
+  /** The retry state to store if the handler failed on this transition; null if it did not fail. */
   note: string | null;
   statements: CommittedStatement[];
   posts: TransactionRow[];

@@ -27,8 +27,9 @@ import type { Row } from './row.ts';
 
 export interface SearchedTables {
   /**
-   * The rows of a kind. The tombstones of deleted entities are included, because a database counts
-   * them against the number of index entries that a search may read.
+   * Returns the rows of a kind, including the tombstones of deleted entities. A search may read
+   * only a limited number of index entries, and in a real database tombstones count towards that
+   * limit.
    */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
@@ -46,7 +47,10 @@ export class MemorySearches {
     this.#tables = tables;
   }
 
-  /** Updates the field index and the signature notes. Call it after the record has been stored. */
+  /**
+   * Updates the field index, and the notes on which versions and index names the kind's records
+   * have (`SignatureNote`). Call it after the record has been stored.
+   */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) {
       const keys = this.#keys.get(idOf(kind, row));

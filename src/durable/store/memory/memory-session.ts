@@ -23,12 +23,13 @@ export type StatementName = 'open' | 'feed' | 'exchange' | Operation;
 /** A fault to inject into a statement. Without one, a statement succeeds and takes no time. */
 export interface StatementFate {
   /**
-   * `refused`: the store is unavailable. `request`: the statement is lost. `reply`: the statement
-   * is executed, but its reply is lost.
+   * How the statement fails. With `refused`, the store is unavailable. With `request`, the
+   * statement never arrives. With `reply`, it is executed, but its reply is lost.
    */
   readonly lost?: 'refused' | 'request' | 'reply';
   /**
-   * The delay before the statement takes effect, which it does even if the caller has timed out.
+   * The delay before the statement is executed. It is executed even if the caller has timed out by
+   * then.
    */
   readonly delayMs?: number;
   /** The delay between the execution of the statement and the arrival of its reply. */

@@ -240,8 +240,8 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // If this row was dropped from the full page, the shard's later rows would be dropped as
-        // well.
+        // The page is full, and this row was too late to stay in it. The shard's remaining rows are
+        // later still, so skip them.
         if (page.size > limit && page.pop() === row) break;
       }
     }
@@ -317,7 +317,9 @@ export class MemoryTables implements Tables {
     return born === null ? [] : this.#history.read(query, born);
   }
 
-  /** The current generation of the key; null if the key has no entity. */
+  /**
+   * Returns the generation id (`born`) of the entity that now has this key; null if there is none.
+   */
   #generationOf(kind: string, key: string): number | null {
     const row = this.#entities.get(kind, key);
     return row?.length === null ? null : (row?.columns.born ?? null);

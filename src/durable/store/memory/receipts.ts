@@ -50,9 +50,9 @@ export class ReceiptTable {
   }
 
   /**
-   * Erases the replies in an entity's receipts, but keeps their ids. It affects the receipts of
-   * generation `born` and those without a generation, or all receipts if `born` is null. Returns
-   * how many were emptied.
+   * Erases the replies in an entity's receipts, but keeps their ids. `born` identifies one
+   * generation of the entity's key: only its receipts, and those without a generation, are
+   * affected. If `born` is null, all receipts are affected. Returns how many were emptied.
    */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;

@@ -1,4 +1,7 @@
-/** Longer chunks are split, so that an insert or delete moves at most this many values. */
+/**
+ * The maximum number of values in a chunk of a `SortedSet`. Longer chunks are split, so that an
+ * insert or delete moves at most this many values.
+ */
 const MAX_CHUNK = 256;
 
 /**

@@ -68,7 +68,7 @@ where state = 'active' and wait_event_type is distinct from 'Client'`;
 
 /**
  * The server's `statement_timeout` as a fraction of the client-side timeout. The server must time
- * out first, because only its error proves that the statement changed nothing.
+ * out first, because only an error from the server proves that the statement changed nothing.
  */
 const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutMs;
 
@@ -78,20 +78,23 @@ const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutM
  *
  * The `max` limit also covers backends on the server. A commit that waits for a synchronous standby
  * keeps running after its timeout, and after its connection has closed. So a statement that timed
- * out counts against the limit for as long as the server runs it. It is never cancelled, because
- * that would expose a commit which the standby does not have.
+ * out counts against the limit for as long as the server runs it. It is never cancelled: cancelling
+ * the wait would make a commit visible that the standby does not have.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
   readonly #searchPath: string | null;
   readonly #open = new Set<Connection>();
   #idle: Connection[] = [];
-  /** The identifying SQL comments of connections that closed before a statement's reply arrived. */
+  /**
+   * The connections that closed before a statement's reply arrived, each identified by the SQL
+   * comment that it put before its statements. The server may still be running those statements.
+   */
   readonly #abandoned = new Set<string>();
   /**
-   * Set when statements that timed out, but still run on the server, have used up the connection
-   * limit. Before the time `until`, connection attempts fail with `error` without contacting the
-   * server.
+   * Set when the connection limit is used up by statements that have timed out here but still run
+   * on the server. Until the time `until`, connection attempts fail with `error` without contacting
+   * the server.
    */
   #saturated: { readonly error: StoreError; readonly until: number } | null = null;
   /** Calls waiting for a slot, in FIFO order. A call that finishes passes its slot to the next. */
@@ -107,8 +110,8 @@ export class Connections {
 
   /**
    * Runs a statement. Until `limitMs` has passed, it retries after a deadlock, a serialization
-   * failure or a lost prepared statement. With `isFrequent` the statement is prepared, so its plan
-   * must not depend on its parameter values.
+   * failure or a lost prepared statement. `isFrequent` makes it a prepared statement. Set it only
+   * if one query plan suits all parameter values.
    *
    * @throws StoreError
    */
@@ -377,8 +380,9 @@ export class Connections {
   }
 
   /**
-   * Adds a new connection to the pool, unless the statements that are still `running` from closed
-   * connections use up the limit.
+   * Adds a new connection to the pool, or throws if that would exceed the connection limit.
+   * `running` lists the statements that the server still runs for closed connections. They count
+   * towards the limit.
    *
    * @throws StoreError
    */

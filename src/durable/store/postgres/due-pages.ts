@@ -31,8 +31,8 @@ order by d.due, d.kind, d.shard, d.key limit $7::integer`;
 
 /**
  * Reads the first $6 entities with the due time $5. In each shard, it starts after the key that $4
- * gives for that shard. The nested loop keeps the order of the keys, and stops at the shard that
- * fills the page.
+ * gives for that shard. The lateral join runs as a nested loop, so it returns the keys in order,
+ * and reads no more shards once the page is full.
  */
 const SIMULTANEOUS = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) with ordinality s (kind, shard, key, n)
@@ -45,8 +45,8 @@ cross join lateral (
 order by s.n limit $6::integer`;
 
 /**
- * The first statement reads from each shard the page size divided by the number of shards, times
- * this factor, plus `SPARE_ROWS`. That usually makes a second statement unnecessary.
+ * The number of rows that the first statement reads from each shard is `SPARE_FACTOR * pageSize /
+ * shardCount + SPARE_ROWS`. The surplus usually makes a second statement unnecessary.
  */
 const SPARE_FACTOR = 1.5;
 const SPARE_ROWS = 8;
@@ -56,7 +56,10 @@ const SPARE_ROWS = 8;
  */
 const GROWTH = 4;
 
-/** A position in the order. Without `entity`, it is before all entities with this due time. */
+/**
+ * A position in the list of due entities. Without `entity`, it lies before all entities with this
+ * due time.
+ */
 interface Cursor {
   readonly due: number;
   readonly entity?: DueEntity;
@@ -73,7 +76,7 @@ export async function readDue(
   const shards = given.toSorted(byShard);
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
-  // This loop ends in its second round at the latest, unless entities change between statements.
+  // The loop runs at most twice, unless entities change between its statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));
@@ -109,8 +112,8 @@ interface Share extends ShardName {
 }
 
 /**
- * The first `limit` entities that are due later than `after`. If the result is full, it may hold
- * only an arbitrary subset of the entities with its last due time.
+ * Reads the first `limit` entities that are due later than `after`. If the limit cuts through a
+ * group of entities with the same due time, it is arbitrary which of them are included.
  */
 async function earliest(
   run: Run,
@@ -142,8 +145,8 @@ async function earliest(
 }
 
 /**
- * Groups shards by kind and by the number of rows to read, so that the statement names a kind once
- * and not 256 times.
+ * Groups shards by kind and by the number of rows to read, so that the parameters contain a kind's
+ * name once per group, and not once per shard.
  */
 function groupsOf(shares: readonly Share[]): readonly Buffer[] {
   const byGroup = new Map<string, Omit<Share, 'shard'> & { readonly shards: number[] }>();

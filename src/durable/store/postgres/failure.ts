@@ -25,7 +25,8 @@ const REASONS: Readonly<Record<string, StoreErrorReason>> = {
 export function stateOf(error: unknown): string | null {
   if (!(error instanceof Error) || !('code' in error)) return null;
   const { code } = error;
-  // The pattern excludes Node.js error codes, which are longer or have no digit (`EPIPE`).
+  // Node.js errors have a `code` too. The pattern excludes those codes, which are longer than five
+  // characters or have no digit (`EPIPE`).
   return typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : null;
 }
 
@@ -45,7 +46,8 @@ export function isUnprepared(error: unknown): boolean {
  * unknown.
  */
 export function failureOf(error: unknown): StoreError {
-  // Check the severity first: a proxy may close the connection with a SQLSTATE of its own.
+  // Check the severity before the SQLSTATE: a proxy that closes the connection may report any
+  // SQLSTATE.
   const reason = isFatal(error) ? 'connection_lost' : reasonOf(stateOf(error));
   const outcome = reason === 'connection_lost' ? 'unknown' : 'undone';
   return new StoreError(NAME, reason, outcome, { cause: error });

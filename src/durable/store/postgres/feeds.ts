@@ -47,9 +47,9 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 
 /**
  * Removes a feed's name from the column `feeds` in one page of entities. $3 is the feed, $4 the
- * last key of the previous page, and $5 the new compare-and-swap tag. The update misses any row
- * that the entity's owner writes concurrently. The statement then returns $4, so that the caller
- * retries the page.
+ * last key of the previous page, and $5 the new compare-and-swap tag. The statement returns the
+ * last key of the page. If the entity's owner writes a row concurrently, the update misses that
+ * row. The statement then returns $4 again, so that the caller retries the page.
  */
 export const END_FEED = `
 with page as (
@@ -193,8 +193,9 @@ export class PostgresFeedTransaction implements FeedTransaction {
 
   /**
    * Commits. The `select` turns `synchronous_commit` on, so that the commit waits for the disk. It
-   * runs last, so that neither the server's settings nor the handler can override it. It also
-   * raises an error in an aborted transaction, which `commit` alone would roll back silently.
+   * runs last, so that neither the server's configuration nor the handler can override that
+   * setting. The `select` also fails if the transaction was aborted, whereas `commit` alone would
+   * roll back silently.
    */
   async commit(): Promise<void> {
     // Restore the full lock timeout, which deferred constraints may need during the commit.

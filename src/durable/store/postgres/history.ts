@@ -1,7 +1,7 @@
 /**
  * SQL for entity histories, following the conventions in `sql.ts`. The `revision` column holds the
- * `seq` of a transition. A row with an empty `kind` is a retention setting instead: its `key` names
- * a kind, and `at` holds that kind's `keepMs`.
+ * `seq` of a transition. The table also stores each kind's retention period, in a row with an empty
+ * `kind`. There, `key` is the kind's name and `at` is its `keepMs`.
  */
 import { DURABLE } from '../../../limits.ts';
 import { direction } from '../search-sql.ts';
@@ -11,7 +11,7 @@ const { maxCleaned } = DURABLE;
 
 /**
  * Reads one page of history. $4 to $7 are `after`, `since`, `limit` and `maxBytes`. `octet_length`
- * does not load the value, so rows beyond the byte limit cost little.
+ * gets a body's size without loading it, so rows beyond the byte limit cost little.
  */
 export const readHistory = (descending = false) => `
 select revision, at, encode(body, 'base64') from (

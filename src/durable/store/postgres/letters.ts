@@ -87,7 +87,8 @@ export async function deadLetters(
     from chartmesh_dead where ctid = any (${first})`,
     [kind, ...values, `${after.at}`, `${after.id}`, `${limit}`],
   );
-  // Sort here: with `order by`, the planner would scan an index of the whole table to avoid a sort.
+  // Sort in JavaScript. With an `order by` in the query, the planner would scan an index of the
+  // whole table to avoid sorting.
   return rows.map(parseDeadLetter).sort((a, b) => b.at - a.at || b.id - a.id);
 }
 

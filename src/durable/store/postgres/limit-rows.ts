@@ -19,8 +19,9 @@ const READ = `
 select ${ROW} from (select) one left join chartmesh_limit on cluster = $1 and name = $2`;
 
 /**
- * The compare-and-swap of a limit's row. If the tag differs, it rewrites the row with its old
- * values, because `returning` gives the newest version only of a row that was updated.
+ * The compare-and-swap of a limit's row. If the stored `tag` is not the expected one ($3), the
+ * statement rewrites the row with its old values. The caller needs the current row either way, and
+ * `returning` yields only rows that were updated.
  */
 const SWAP = `
 insert into chartmesh_limit as l (cluster, name, tag, body)

@@ -17,9 +17,9 @@ const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
  * Sends packets, notifies their receivers, and receives this process's packets, in one round trip.
  * The commit does not wait for the disk.
  *
- * The lower bound on `at` skips old dead rows. A cursor on a sequence cannot do that job, because
- * it would miss rows that commit late. NOTIFY makes the commit take a server-wide lock, and the
- * lock timeout bounds that wait.
+ * The lower bound on the time `at` lets the index scan skip old deleted rows that vacuum has not
+ * yet removed. A cursor on a serial id would not work, because it would miss rows that commit late.
+ * NOTIFY makes the commit take a server-wide lock, and the lock timeout bounds that wait.
  */
 const EXCHANGE = `
 with sent as (
@@ -50,7 +50,10 @@ export class PostgresMailbox implements Mailbox {
   readonly #clock: Clock;
   /** The time of the last exchange, by the clock of the server. */
   #readAt = 0;
-  /** When to delete old packets next. It stays infinite on a guest, which never does that. */
+  /**
+   * The time at which to delete old packets next. It stays infinite on a guest (a client of the
+   * cluster), which leaves that to the nodes.
+   */
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #notifyFromMs = Number.NEGATIVE_INFINITY;
 

@@ -1,6 +1,6 @@
 /**
- * Detects what was left behind when the tables were moved to another server or schema: the inbox's
- * sequence, or a trigger's function.
+ * Detects database objects that were left behind when the tables were moved to another server or
+ * schema: the value of the inbox's id sequence, or a trigger's function.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -17,8 +17,8 @@ order by id desc limit 1`;
 
 /**
  * Builds a script that inserts an inbox row to get the next id, and rolls the insert back. The
- * script returns a row if that id is higher than `highest`. Reading the sequence directly would
- * need a privilege that the nodes' role lacks.
+ * script returns a row only if that id is higher than `highest`. Reading the sequence directly
+ * would need a privilege that the nodes' role lacks.
  */
 const drawId = (table: string, highest: string) => `
 begin;
@@ -30,8 +30,8 @@ with drawn as (
 rollback`;
 
 /**
- * The SQLSTATEs for a role or connection that may not insert. Such a node cannot put messages out
- * of order, so the check of the sequence is skipped.
+ * The SQLSTATEs for a role or connection that may not insert. The check of the inbox's id sequence
+ * is then skipped: a node that inserts no messages cannot put them out of order.
  */
 const CANNOT_INSERT = ['42501', '25006'];
 

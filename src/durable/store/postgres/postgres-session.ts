@@ -137,8 +137,8 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly #searches: PostgresSearches;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
   /**
-   * Tail of the queue of potentially slow statements. They run one at a time, so that they occupy
-   * at most one connection.
+   * The last promise in the chain of potentially slow statements. They run one at a time, so that
+   * they occupy at most one connection.
    */
   #slow: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
@@ -481,8 +481,9 @@ class Statements implements Omit<StoreSession, 'list'> {
 
   /**
    * Checks again that the store belongs to this node's environment, since a restore may replace the
-   * tables under a running node. A restore removes the node's lease, so a check before each `join`
-   * covers the entities. Feeds need no lease, so each feed transaction needs its own check.
+   * tables under a running node. For entities, a check before each `join` is enough: a restore
+   * removes the node's lease, so the node must join again. Feeds run without a lease, so each feed
+   * transaction needs its own check.
    */
   async #checkEnvironment(connections: Connections): Promise<void> {
     if (!this.#options.environment) return;

@@ -23,7 +23,10 @@ export interface PostgresStoreOptions {
   readonly schema?: string;
 }
 
-/** One connection for reads and two for writes. Infrequent statements share them. */
+/**
+ * The number of connections for entity records: one for reads and two for writes. Infrequent
+ * statements use the same connections.
+ */
 const RECORD_CONNECTIONS = 3;
 /** PostgreSQL truncates longer identifiers, so two different names could mean the same schema. */
 const MAX_NAME_BYTES = 63;

@@ -1,5 +1,6 @@
 /**
- * The prepared statement cache of one connection. Planning a write takes longer than running it.
+ * The prepared statement cache of one connection. It pays off because PostgreSQL takes longer to
+ * plan one of the store's writes than to run it.
  */
 
 /**

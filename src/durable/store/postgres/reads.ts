@@ -33,7 +33,7 @@ export class Reads {
   readonly #medium: BatchQueue<Attempt, Found>;
   readonly #large: BatchQueue<Attempt, Found>;
 
-  /** Large reads use `runSlow`, which occupies only one connection and leaves the others free. */
+  /** `runSlow` runs the large reads. It occupies only one connection, so the others stay free. */
   constructor(cluster: string, clock: Clock, run: Run, runSlow: Run) {
     const queue = (size: number, by: Run, budgetOf: (attempts: readonly Attempt[]) => number) =>
       new BatchQueue<Attempt, Found>({
@@ -74,10 +74,10 @@ const RECEIPT = '1';
 const MESSAGE = '2';
 
 /**
- * A result row holds one part of a read: a record, a receipt or a message. It starts with the
- * request's number, the type of the part, its size in bytes, and whether it fits the budget. This
- * many columns follow. They are cast to text and padded with nulls, so that `union all` can combine
- * the parts.
+ * The number of data columns in a result row. A row holds one part of a read: a record, a receipt
+ * (stored reply) or a message. Four columns precede the data: the request's number, the type of the
+ * part, its size in bytes, and whether it fits the byte budget. The data columns are cast to text
+ * and padded with nulls, so that `union all` can combine the parts.
  */
 const WIDTH = 5;
 

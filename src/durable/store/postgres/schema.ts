@@ -3,13 +3,18 @@ export const POSTGRES_FORMAT = 2;
 
 /** The setup script. `sql/postgres.sql` is a copy for operators; a test keeps the two equal. */
 export const POSTGRES_SCHEMA = `\
--- The tables of chartmesh/durable. A node runs this file by itself when its role may. Otherwise run
--- it as the owner of the tables: it creates them in the first schema of the \`search_path\`, or
--- upgrades those of format 1, also under load. It is one statement, does nothing the second time,
--- and has to be repeated when it ends with a lock timeout.
+-- The tables of chartmesh/durable. A node runs this file itself if its role has the privileges.
+-- Otherwise run it as the owner of the tables. It creates them in the first schema of the
+-- \`search_path\`, or upgrades tables of storage format 1, which is safe while nodes are running.
+-- The file is one statement, and a second run does nothing. If it fails with a lock timeout, run it
+-- again.
 --
--- The role of the nodes needs the rights to select, insert, update and delete. In an upgrade the new
--- tables get the owner and the rights of chartmesh_entity. Times are milliseconds since 1970.
+-- The nodes' role needs the privileges select, insert, update and delete. In an upgrade, the new
+-- tables get the owner and the privileges of chartmesh_entity.
+--
+-- In all tables, \`kind\` is an entity type, and \`key\` identifies an entity of that type.
+-- \`born\` is the entity's generation id, which distinguishes it from earlier, deleted entities
+-- with the same key. Times are milliseconds since the Unix epoch.
 do $chartmesh$
 declare
   old_path    constant text := current_setting('search_path');
@@ -19,7 +24,7 @@ declare
   added       text;
   granted     record;
 begin
-  -- Nodes that start at the same moment take turns. The number is arbitrary.
+  -- An advisory lock serializes nodes that start at the same moment. Its key is arbitrary.
   set local lock_timeout = '3s';
   perform pg_advisory_xact_lock(7163371535211130213);
 
@@ -34,12 +39,14 @@ begin
   end if;
 
   if is_upgrade then
-    -- The new tables belong beside the old ones, which need not lie in the first schema.
+    -- Create the new tables in the schema of the old ones, which may not be first in the path.
     perform set_config('search_path', entity.relnamespace::regnamespace::text, true);
   else
-    -- The tables of format 1. Format 2 adds columns to them at the end of this file.
+    -- The tables of storage format 1. The end of this file adds the columns of format 2 to them.
 
-    -- One row for each running node; \`beat\` grows every second.
+    -- The leases of the nodes. \`life\` is the lease id, and \`name\` the id of the node that holds
+    -- it. \`beat\` counts the renewals, normally one per second. \`gone\` is true once the lease
+    -- has ended. \`serves\` lists the kinds that the node serves.
     create table if not exists chartmesh_life (
       cluster text collate "C" not null,
       life    bigint not null,
@@ -50,7 +57,8 @@ begin
       primary key (cluster, life)
     ) with (fillfactor = 50);
 
-    -- Which node runs the entities of a shard; \`epoch\` counts the owners.
+    -- The owner of each shard, which runs the shard's entities. \`life\` is the owner's lease id.
+    -- \`epoch\` is a fencing token, which increases with each change of owner.
     create table if not exists chartmesh_shard (
       cluster text collate "C" not null,
       kind    text collate "C" not null,
@@ -60,8 +68,10 @@ begin
       primary key (cluster, kind, shard)
     ) with (fillfactor = 50);
 
-    -- One row for each entity. For an hour after the entity was forgotten, \`state\` is 'forgotten'
-    -- and \`body\` is null.
+    -- One row for each entity. \`body\` is its encoded state, and \`due\` the time at which it must
+    -- run next. \`tag\` is a compare-and-swap token: each write sets a new one, and succeeds only
+    -- if the row still has the one that the writer last saw. A deleted entity remains for an hour
+    -- as a tombstone, whose \`state\` is 'forgotten' and whose \`body\` is null.
     create table chartmesh_entity (
       cluster text collate "C" not null,
       kind    text collate "C" not null,
@@ -78,15 +88,18 @@ begin
     ) with (fillfactor = 85);
     create index chartmesh_entity_due
       on chartmesh_entity (cluster, kind, shard, due) where due is not null;
-    -- Not by \`body\`: each write would then have to change all indexes.
+    -- This index finds tombstones. Its condition is not \`body is null\`, because an index that
+    -- refers to \`body\` would prevent HOT updates: each write would then change all indexes.
     create index chartmesh_entity_forgotten
       on chartmesh_entity (cluster, since) where state = 'forgotten';
-    -- For lists and counts.
+    -- The next two indexes serve the queries that list and count entities.
     create index chartmesh_entity_state on chartmesh_entity (cluster, kind, state, since);
     create index chartmesh_entity_halted
       on chartmesh_entity (cluster, kind, since) where halted is not null;
 
-    -- Answers to events that run once, until an hour after \`until\`.
+    -- The stored replies that deduplicate retried events. \`id\` holds the idempotency key, and
+    -- \`answer\` the reply. \`print\` is a hash of the event's payload, used to refuse a different
+    -- event with the same key. A row expires at \`until\`, and is deleted an hour later.
     create table if not exists chartmesh_once (
       cluster text collate "C" not null,
       kind    text collate "C" not null,
@@ -99,13 +112,15 @@ begin
     );
     create index if not exists chartmesh_once_until on chartmesh_once (cluster, until);
 
-    -- The oldest format whose nodes may start on these tables. Format 2 leaves it at 1.
+    -- The oldest storage format that a node may have in order to start on these tables. The upgrade
+    -- to format 2 leaves it at 1.
     create table if not exists chartmesh_format (format integer primary key);
     insert into chartmesh_format (format) values (1) on conflict do nothing;
   end if;
 
-  -- Tells stores apart, since two pools may lead to the same tables. The values are the defaults of
-  -- their columns, so that a node can put the row back after the table was emptied.
+  -- One row with the store's id, by which nodes detect whether two connection pools lead to the
+  -- same tables. The row's values are also saved as column defaults, so that a node can restore the
+  -- row after the table was emptied.
   create table if not exists chartmesh_store (
     one      boolean primary key default true check (one),
     id       text not null,
@@ -116,38 +131,43 @@ begin
     gen_random_uuid(), is_upgrade);
   insert into chartmesh_store default values on conflict do nothing;
 
-  -- The messages that wait for an entity. Only \`id\` is unique: with a further unique index, an open
-  -- transaction of the application could hold up the writes of nodes.
+  -- The messages that wait for an entity. Only \`id\` has a unique index. With a second one, an
+  -- open transaction of the application could block the nodes' inserts of the same value.
   create table if not exists chartmesh_inbox (
     cluster text collate "C" not null,
     kind    text collate "C" not null,
     key     text collate "C" not null check (octet_length(key) between 1 and 1024),
-    -- The order of the messages. With a larger cache each connection would count for itself.
+    -- \`id\` orders the messages. With a larger cache, each connection would reserve its own range
+    -- of ids, and a later message could get a lower id.
     id      bigint generated always as identity (cache 1) primary key,
-    -- Only the poll looks at \`shard\` and \`parked\`. -1: the writer did not know the shard.
+    -- Only the nodes' inbox poll uses \`shard\` and \`parked\`. \`shard\` is -1 if the writer did
+    -- not know it. The frequent poll skips parked rows, such as those of a halted entity.
     shard   integer not null default -1 check (shard >= -1),
     parked  boolean not null default false,
     at      bigint not null default floor(extract(epoch from statement_timestamp()) * 1000),
-    -- The receiver skips the row when chartmesh_once has this id.
+    -- The idempotency key. The receiver skips the message if chartmesh_once has a reply for it.
     once    text collate "C" check (octet_length(once) <= 1025),
-    -- A node writes \`body\`, and plain SQL writes \`event\`.
+    -- A node stores the encoded message in \`body\`. An insert with plain SQL sets \`event\`
+    -- instead.
     body    bytea,
     event   jsonb,
     bytes   integer not null generated always as (
       coalesce(octet_length(body), 0) + coalesce(octet_length(event::text), 0)) stored,
     check (body is not null or jsonb_typeof(event -> 'type') is not distinct from 'string')
   ) with (
-    -- A queue is mostly dead rows. Shortening its file would lock it.
+    -- Most rows of a queue are dead, so vacuum it often. Truncating its file would lock it.
     autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000,
     vacuum_index_cleanup = on, vacuum_truncate = off
   );
-  -- Both conditions are always true. A statement names one of them, and so chooses its index.
+  -- The \`where\` conditions of these two indexes are always true. A query includes one of the
+  -- conditions, so that the planner can use only that index.
   create index if not exists chartmesh_inbox_key
     on chartmesh_inbox (cluster, kind, key, id) where key <> '';
   create index if not exists chartmesh_inbox_poll
     on chartmesh_inbox (cluster, kind, parked, shard, key) where shard >= -1;
 
-  -- Refused messages, whole. \`born\` is 0 when there was no entity.
+  -- Dead letters: the messages that an entity has refused, with their full content. \`born\` is the
+  -- entity's generation id, or 0 if the entity did not exist.
   create table if not exists chartmesh_dead (
     cluster text collate "C" not null,
     kind    text collate "C" not null,
@@ -163,7 +183,7 @@ begin
   );
   create index if not exists chartmesh_dead_at on chartmesh_dead (cluster, kind, at, id);
 
-  -- One row for each step of an entity whose kind keeps a history.
+  -- One row for each transition of an entity whose kind has the option \`history\`.
   create table if not exists chartmesh_history (
     cluster  text collate "C" not null,
     kind     text collate "C" not null,
@@ -176,7 +196,7 @@ begin
   );
   create index if not exists chartmesh_history_at on chartmesh_history (cluster, kind, at);
 
-  -- One row for each indexed field of an entity. The bytes of \`value\` give its order.
+  -- One row for each indexed field of an entity. \`value\` is encoded so that it sorts bytewise.
   create table if not exists chartmesh_field (
     cluster text collate "C" not null,
     kind    text collate "C" not null,
@@ -186,8 +206,9 @@ begin
     primary key (cluster, kind, field, value, key)
   );
 
-  -- Forgotten entities with more history, dead letters or answers than one statement erases. The
-  -- answers up to the id \`emptied\` are done.
+  -- Cleanup jobs for deleted entities that have more history rows or stored replies than one
+  -- statement erases. \`emptied\` is a cursor: the replies in chartmesh_once up to this id have
+  -- been erased.
   create table if not exists chartmesh_erase (
     cluster text collate "C" not null,
     kind    text collate "C" not null,
@@ -197,9 +218,10 @@ begin
     primary key (cluster, kind, key, born)
   );
 
-  -- For a kind in another store. In the sending store \`source\` is '', and \`cargo\` holds the batch
-  -- that is on its way. In the receiving store \`source\` is the origin of the batches, and \`batch\` is
-  -- the last number that has arrived from there.
+  -- Tracks the messages that are forwarded in batches to a kind in another store. In the sending
+  -- store, \`source\` is '', \`cargo\` holds the messages of the batch in flight, and \`batch\` is
+  -- its number. In the receiving store, \`source\` identifies the sending store, and \`batch\` is
+  -- the last number received from it, which deduplicates retries.
   create table if not exists chartmesh_relay (
     cluster text collate "C" not null,
     kind    text collate "C" not null,
@@ -209,8 +231,9 @@ begin
     primary key (cluster, kind, source)
   );
 
-  -- The nodes that find each other through the store: addresses and ranks, and no secret. Each
-  -- renews \`seen\` every second. A row proves nothing, since nodes prove themselves to each other.
+  -- The list through which nodes discover each other. It holds their addresses and the values that
+  -- decide which node joins which, but no secret. Each node updates \`seen\` every second. A row
+  -- grants no access, because nodes authenticate each other when they connect.
   create table if not exists chartmesh_node (
     cluster text collate "C" not null,
     uid     text collate "C" not null,
@@ -240,35 +263,38 @@ begin
         execute format('grant %s on %I to %s', granted.privilege_type, added,
           case granted.grantee when 0 then 'public' else granted.grantee::regrole::text end);
       end loop;
-      -- Whoever has hidden the entities does not want their messages to be seen.
+      -- If row-level security protects the entities, it must also protect their messages.
       if entity.relrowsecurity then
         execute format('alter table %I enable row level security', added);
       end if;
     end loop;
   end if;
 
-  -- This lock holds up no node, and is awaited for long enough that autovacuum gives way.
+  -- Wait for autovacuum first. This lock blocks no node, and its timeout is long enough for the
+  -- server to cancel a conflicting autovacuum.
   lock table chartmesh_shard, chartmesh_entity, chartmesh_once in share update exclusive mode;
-  -- Nodes do wait behind the locks below, which are taken in the order of their statements. No row
-  -- is rewritten, and no index is built.
+  -- The \`alter table\` locks below do block nodes, so their timeout is short. They are taken in
+  -- the same order as in the nodes' statements. No row is rewritten, and no index is built.
   set local lock_timeout = '200ms';
 
-  -- A node of format 2 sets \`marked\` to the epoch. A node of format 1 raises the epoch alone, so the
-  -- trigger never lets it have such a shard again. A constraint would fail its whole claim, with the
-  -- shards of other kinds.
+  -- Keeps nodes of storage format 1 from taking a shard that a format 2 node has owned. A format 2
+  -- node sets \`marked\` to the new epoch when it takes a shard. A format 1 node raises only
+  -- \`epoch\`, so the trigger skips its update of a marked shard. A constraint would instead fail
+  -- that node's whole statement, which may also claim shards of other kinds.
   alter table chartmesh_shard add column if not exists marked bigint;
   create or replace trigger chartmesh_format_2 before update on chartmesh_shard for each row
     when (old.marked is not null and new.marked is distinct from new.epoch)
     execute function chartmesh_skip();
 
-  -- A record of format 1 has the defaults. None of these has an index, so updates stay cheap.
+  -- Rows of storage format 1 have the defaults in these columns. None of the columns is indexed, so
+  -- updates stay cheap.
   alter table chartmesh_entity
-    add column if not exists born     bigint, -- tells the entity from earlier ones with its key
-    add column if not exists revision bigint, -- grows within one \`born\`
+    add column if not exists born     bigint, -- the generation id (see the top of this file)
+    add column if not exists revision bigint, -- a counter that grows within one generation
     add column if not exists status   text,   -- active, done, halted or unreadable
-    add column if not exists fields   jsonb,  -- what chartmesh_field has of this entity
-    add column if not exists feeds    text,   -- the feeds that have begun for it
-    -- Processes that have begun its unfinished work.
+    add column if not exists fields   jsonb,  -- the entity's values in chartmesh_field
+    add column if not exists feeds    text,   -- the change feeds that receive its transitions
+    -- For crash-loop detection: how many processes have started the entity's unfinished work.
     add column if not exists attempts integer not null default 0;
   alter table chartmesh_once add column if not exists born bigint;
 

@@ -16,7 +16,10 @@ import type { Parameter, Row } from './statement.ts';
 
 type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[]>;
 
-/** The `order by` column that makes the planner use each index; `statement.ts` explains why. */
+/**
+ * For each index, the `order by` column that makes the planner choose it. This works because
+ * `statement.ts` disables sorts and sequential scans.
+ */
 const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
 
 /**
@@ -24,7 +27,8 @@ const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
  * conditions from making the planner choose another index.
  */
 const along = (index: keyof typeof ORDERS, condition: string, descending = false) => {
-  // Use `between`: with `=`, the planner would drop the `order by` and could pick any index.
+  // Replace `=` with `between`. With `=`, the planner would see that the key is constant, ignore
+  // the `order by` on it, and could pick any index.
   const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
   const order = `${ORDERS[index]} ${sql.direction(descending)}`;
   return `(select * from chartmesh_entity e where ${ranged} order by ${order} offset 0) e`;

@@ -75,7 +75,10 @@ with ended as (
 select exists (select from ended)
   or not exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)`;
 
-/** Reads the shard map. Shards that differ only in their number share a row, to save traffic. */
+/**
+ * Reads the owners of all shards. Shards with the same kind, epoch and owner are combined into one
+ * row, to save network traffic.
+ */
 export const SHARDS = `
 select s.kind, json_agg(s.shard), s.epoch, s.life, l.life is null, s.marked is not null
 from chartmesh_shard s
@@ -181,9 +184,10 @@ export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a relay batch: a string that distinguishes these tables from any copy of
- * them, even a copy of the whole server. The origin changes when the server restarts. That is
- * harmless: the receiving store just gets one more row in `chartmesh_relay` for the kind.
+ * SQL for the origin of a batch that is relayed to another store. The origin is a string that
+ * distinguishes these tables from any copy of them, even a copy of the whole server. It changes
+ * when the server restarts. That is harmless: the receiving store just gets one more row in
+ * `chartmesh_relay` for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
@@ -191,8 +195,9 @@ const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.
 /**
  * Moves the next inbox rows into a relay batch for another store. $3 is the number of the last
  * batch that has arrived there, $4 the minimum number for the next batch, and $5 the store id. The
- * batch is stored in the `cargo` column. It includes the highest inbox id that the current round of
- * batches may take (see `StoreSession.pack`).
+ * batch is stored in the `cargo` column. Batches go in rounds, and a round takes only the rows that
+ * existed at its start. So the batch also records the highest inbox id of its round (see
+ * `StoreSession.pack`).
  */
 export const CREATE_BATCH = `
 with relay as (
@@ -255,9 +260,9 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state; the row with a null state counts the halted ones. The state index
- * suffices, except for the state `forgotten`. That is the state of deleted entities, but a machine
- * may use the same name, so `body` must be checked.
+ * Counts entities per state; the row with a null state counts the halted ones. The counts come from
+ * the index on `state` alone, except for the state `forgotten`. Deleted entities have that state,
+ * but so may a live one whose machine uses the name, so `body` must be checked.
  */
 export const COUNT = `
 select state, count(*), min(since) from chartmesh_entity
@@ -270,7 +275,8 @@ select null, count(*), null from chartmesh_entity
 where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 
 /**
- * Deletes expired rows. $2 is the cutoff for deleted entities and receipts, $3 for dead letters.
+ * Deletes expired rows. $2 is the cutoff time for the tombstones of deleted entities and for
+ * receipts (stored replies). $3 is the cutoff time for dead letters.
  */
 export const CLEAN = `
 with recursive forgotten as (
@@ -309,10 +315,13 @@ select (select count(*) from forgotten) + (select count(*) from answers)
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 
 /**
- * Builds the CTEs that empty the receipts and delete the history of the entities in the CTE `job`,
- * at most `maxCleaned` rows per table and entity. `limit` bounds the rows of all entities together,
- * `isOwn` is the condition on the generation (`born`), and `spared` is an extra condition on
- * receipts. The CTE `erased` has one row, naming the entity, for each affected row.
+ * Builds the CTEs that erase the data of the deleted entities listed in the CTE `job`. They blank
+ * the stored replies and delete the history, at most `maxCleaned` rows per table and entity. The
+ * CTE `erased` has one row, naming the entity, for each affected row.
+ *
+ * `limit` bounds the rows of all entities together. `isOwn` is the SQL condition that a row belongs
+ * to the deleted entity, by its generation id (`born`). `spared` is an extra condition that a
+ * stored reply must meet to be erased.
  */
 export function erasing(limit: string, isOwn: string, spared = ''): string {
   // Each `order by` matches an index, so that the planner uses that index.
@@ -339,8 +348,8 @@ export function erasing(limit: string, isOwn: string, spared = ''): string {
 
 /**
  * Erases the history and stored replies that the deletion of an entity has left behind. Each job is
- * a row of `chartmesh_erase`. If neither table yields `maxCleaned` rows, nothing is left, and the
- * jobs are deleted.
+ * a row of `chartmesh_erase`. If fewer than `maxCleaned` rows are found in each of the two tables,
+ * nothing is left to erase, and the jobs are deleted.
  */
 export const ERASE = `
 with job as (

@@ -68,8 +68,9 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
 
 /**
  * The settings for prepared statements, which add a forced generic plan. Otherwise the server would
- * replan every small batch, because it overestimates the length of an unknown array. `SETTINGS`
- * fixes the choice of index, so a plan made for an empty table is right for a full one.
+ * replan every small batch, because it overestimates the length of an unknown array. Keeping a plan
+ * is safe: `SETTINGS` forces the choice of index, so a plan made for an empty table is also right
+ * for a full one.
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 

@@ -28,8 +28,8 @@ select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s 
 ) d limit $4::integer`;
 
 /**
- * Lists the clusters whose inbox messages are counted. Besides this cluster, these are all clusters
- * without shards: they have no node that could report their messages.
+ * Lists the clusters whose overdue inbox messages this node reports: its own, and every cluster
+ * that has no shards. Such a cluster has no node that could report its messages.
  */
 const CLUSTERS = `
 with recursive found (name) as (

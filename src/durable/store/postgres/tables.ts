@@ -31,7 +31,10 @@ select nspname, exists (
 from pg_class c join pg_namespace n on n.oid = relnamespace
 where relname = 'chartmesh_entity' and pg_table_is_visible(c.oid)`;
 
-/** Finds a table that appears empty to this role because no row-level security policy covers it. */
+/**
+ * Finds a store table that has row-level security but no policy for this role. Such a table would
+ * appear empty.
+ */
 const HIDDEN = `
 select relname from pg_class c
 where relname ~

@@ -7,8 +7,8 @@ import { fieldsOf } from '../../../fields.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * Caches one adapter per transaction. Posts keep their order only if they are given the same `tx`
- * object.
+ * Caches one adapter per transaction. Calls of `post` keep their order only if they are given the
+ * same `tx` object.
  */
 const adapters = new WeakMap<object, Transaction>();
 

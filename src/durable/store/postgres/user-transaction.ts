@@ -28,9 +28,10 @@ where n.nspname = $2::name and c.relname in ('chartmesh_inbox', 'chartmesh_store
 
 /**
  * Builds the insert. Table names are schema-qualified, because the application's `search_path` may
- * point anywhere. `$9` is `fail` if the caller cannot read the `problem` column; a problem then
- * inserts a null cluster, which makes the statement fail. All parameters are strings, which every
- * driver passes on unchanged.
+ * point anywhere. All parameters are strings, which every driver passes on unchanged.
+ *
+ * The statement returns any problem in the column `problem`. If the caller cannot read results, it
+ * passes `fail` as `$9`. On a problem, the statement then fails by inserting a null cluster.
  */
 const insert = (schema: string, isSure: boolean) => `
 with checked as (
@@ -55,7 +56,10 @@ const shardOfKind = (schema: string) =>
 /** SQLSTATEs for a not-null violation, a missing table and a missing schema. */
 const REFUSED = ['23502', '42P01', '3F000'];
 
-/** Marks the open transaction, so that a later insert with `isMarked` succeeds only within it. */
+/**
+ * Sets a transaction-local marker. A later insert with `isMarked` checks it, and so succeeds only
+ * within this same transaction.
+ */
 export async function markTransaction(tx: Transaction): Promise<void> {
   await tx.query(`select ${MARK}`);
 }

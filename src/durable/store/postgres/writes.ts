@@ -1,8 +1,9 @@
 /**
  * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard's
- * owner is read without a lock and may be stale, so the final check is the compare-and-swap on the
- * record's tag (write id). The CTE `stored` lists the tags of the writes that passed this check.
- * Every other part of a write applies only if the write's tag is listed there.
+ * owner is read without a lock and may be stale. The decisive check is therefore a compare-and-swap
+ * on the record's `tag`, a number that identifies its latest write. The CTE `stored` lists the tags
+ * of the writes that passed this check. The other parts of a write (messages, history and so on)
+ * apply only if its tag is listed there.
  */
 import { DURABLE } from '../../../limits.ts';
 import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
@@ -43,9 +44,9 @@ updated as (
 ), stored as (select tag from updated union all select tag from inserted)`;
 
 /**
- * SQL condition on a write `w`: the inbox rows that it consumes still exist. Empty if no write of
- * the batch consumes any. Times are compared as `float8`, because plain SQL may have inserted one
- * that a JavaScript number cannot hold exactly.
+ * SQL condition on a write `w`: the inbox rows that it consumes still exist. Returns an empty
+ * string if no write of the batch consumes any. Insert times are compared as `float8`, because a
+ * row inserted with plain SQL may have a time that a JavaScript number cannot hold exactly.
  */
 function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
   const rows = writes.flatMap((write) => (write.consumed ?? []).map((row) => ({ write, row })));
@@ -283,7 +284,10 @@ const PARTS = [
   ...fieldParts(IS_STORED),
 ];
 
-/** Builds the statement, which returns the tags of the records that were stored. */
+/**
+ * Builds the statement for a batch of writes. It returns the compare-and-swap tags of the records
+ * that were stored.
+ */
 export function writeStatement(cluster: string, requests: readonly WriteRequest[]) {
   // Sort by key, so that all processes lock rows in the same order and cannot deadlock.
   const sorted = [...requests].sort((a, b) => (a.key < b.key ? -1 : Number(a.key > b.key)));

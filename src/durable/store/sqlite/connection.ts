@@ -2,7 +2,10 @@ import { isAnyArrayBuffer } from 'node:util/types';
 import { LRUCache } from 'lru-cache';
 import type { Driver, SqliteDatabase, SqliteStatement, SqliteValues } from './driver.ts';
 
-/** An empty blob. On Node.js 22, `node:sqlite` binds an array with no backing memory as null. */
+/**
+ * An empty blob that is backed by memory. On Node.js 22, `node:sqlite` would bind a plain empty
+ * `Uint8Array` as null.
+ */
 const NO_BYTES = new Uint8Array(1).subarray(1);
 
 /**
@@ -17,7 +20,10 @@ export function blobOf(bytes: Uint8Array | null): Uint8Array | null {
 
 /** Wraps a database to hide the differences between drivers, and caches prepared statements. */
 export class Connection {
-  /** The schema name of the database file. Only pragmas and `create` statements need it. */
+  /**
+   * The name by which SQL refers to the database file on this connection, such as `main`. Only
+   * pragmas and `create` statements need it.
+   */
   readonly schema: string;
   /**
    * True if the application opened the database. The application then shares the connection with

@@ -9,7 +9,10 @@ export interface SqliteStatement {
   all(values: SqliteValues): readonly unknown[];
   /** `better-sqlite3` sets this to false if the statement returns no rows; `all()` then throws. */
   readonly reader?: boolean;
-  /** Only `node:sqlite` has these two setters. They override options of the database. */
+  /**
+   * Only `node:sqlite` has these two setters. The store uses them to override options that the
+   * application may have set on the database.
+   */
   setAllowBareNamedParameters?(isAllowed: boolean): unknown;
   setReturnArrays?(isEnabled: boolean): unknown;
 }

@@ -4,9 +4,10 @@ import type { Connection } from './connection.ts';
 
 /**
  * Detects that the open database no longer matches the files on disk. SQLite keeps using files that
- * were deleted or replaced, and whatever it writes to them is lost at the next start. A second copy
- * of the SQLite library in the process does not see the first copy's locks, so it may delete the
- * write-ahead log or overwrite commits.
+ * were deleted or replaced, and whatever it writes to them is lost at the next start.
+ *
+ * A second copy of the SQLite library in the same process can also cause such damage. It does not
+ * see the first copy's locks, so it may delete the write-ahead log or overwrite commits.
  */
 export class FileWatch {
   readonly #connection: Connection;

@@ -14,7 +14,8 @@ const NAME = 'sqlite';
 export function pathOf(file: unknown): string {
   if (file instanceof URL) return pathOfUrl(file.href, file);
   if (typeof file !== 'string' || file === '' || file.includes('\0')) throw invalid(file);
-  // An in-memory database is private to one connection, and each node opens its own.
+  // Refuse `:memory:`. An in-memory database is private to one connection, and each node opens its
+  // own connection.
   if (file === ':memory:') {
     const problem = 'nodes cannot share a database in memory';
     throw new StoreSetupError(NAME, 'invalid', problem, 'Use memoryStore(), or name a file.');

@@ -118,14 +118,16 @@ create table ${schema}.chartmesh_erase (
   cluster text not null, kind text not null, key text not null, born integer not null,
   primary key (cluster, kind, key, born)
 ) without rowid;
--- In the sending store source is '', and cargo holds the batch that is on its way. In the receiving
--- store source is the origin of the batches, and batch is the last number that has arrived.
+-- Tracks the messages that are forwarded in batches to another store. In the sending store, source
+-- is '', and cargo holds the batch in flight. In the receiving store, source identifies the sending
+-- store, and batch is the last batch number received from it.
 create table ${schema}.chartmesh_relay (
   cluster text not null, kind text not null, source text not null, batch integer not null,
   cargo text, primary key (cluster, kind, source)
 );
--- A node of format 2 sets marked to the new epoch when it takes a shard. A node of format 1 raises
--- only the epoch, so the trigger skips its update of a marked shard.
+-- Keeps nodes of storage format 1 from taking a shard that a format 2 node has owned. A format 2
+-- node sets marked to the new epoch when it takes a shard. A format 1 node raises only the epoch,
+-- so the trigger skips its update of a marked shard.
 alter table chartmesh_shard add column marked integer;
 create trigger ${schema}.chartmesh_format_2 before update on chartmesh_shard
   when old.marked is not null and new.marked is not new.epoch

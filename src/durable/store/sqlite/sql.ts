@@ -127,7 +127,10 @@ from chartmesh_inbox`;
 
 export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
 
-/** Here and below, a unary `+` stops the planner from using an index that would require a sort. */
+/**
+ * In this query and the next, a unary `+` on a column stops the planner from using an index on it.
+ * That index would require a sort.
+ */
 export const SIZES_OF_KIND = `
 ${SIZES} where cluster = :cluster and kind = :kind and +id <= :lastId order by key, id limit :limit`;
 
@@ -209,8 +212,9 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state. The state index suffices, except for the state `forgotten`. That is
- * the state of deleted entities, but a machine may use the same name, so `body` must be checked.
+ * Counts entities per state. The counts come from the index on `state` alone, except for the state
+ * `forgotten`. Deleted entities have that state, but so may a live one whose machine uses the name,
+ * so `body` must be checked.
  */
 export const COUNT = `
 select state, count(*) as count, min(since) as since from chartmesh_entity
@@ -235,7 +239,10 @@ export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 
-/** SQL condition: the row belongs to generation `:born`. A null on either side always matches. */
+/**
+ * SQL condition: the row belongs to the entity with the generation id `:born`. The condition is
+ * also true if the row's `born` or the parameter is null.
+ */
 const IS_OWN = 'coalesce(born = :born, true)';
 
 /**

@@ -1,7 +1,7 @@
 /**
- * The entity histories of one cluster. The `revision` column holds the `seq` of a transition. A row
- * with an empty `kind` is a retention setting instead: its `key` names a kind, and `at` holds that
- * kind's `keepMs`.
+ * The entity histories of one cluster. The `revision` column holds the `seq` of a transition. The
+ * table also stores each kind's retention period, in a row with an empty `kind`. There, `key` is
+ * the kind's name and `at` is its `keepMs`.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';

@@ -19,8 +19,8 @@ type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
   /**
-   * The highest inbox id that existed when the current round of batches began. A round takes only
-   * rows up to that id (see `StoreSession.pack`).
+   * Messages are relayed in rounds, each of which takes only the rows that existed at its start
+   * (see `StoreSession.pack`). This is the highest inbox id of the batch's round.
    */
   readonly lastId?: number;
 };
@@ -33,7 +33,9 @@ export class SqliteInbox {
   readonly #statements: Statements;
   readonly #origin: string;
 
-  /** `origin` identifies this session as the source of the relay batches that it creates. */
+  /**
+   * `origin` identifies this session in the batches of messages that it relays to another store.
+   */
   constructor(statements: Statements, origin: string) {
     this.#statements = statements;
     this.#origin = origin;
@@ -60,7 +62,7 @@ export class SqliteInbox {
     return { inbox: this.#statements.all<InboxRow>(sql.READ_INBOX, values), hasMore };
   }
 
-  /** Whether all rows that the write consumes still exist. */
+  /** Whether all inbox rows from which the write was computed (`consumed`) still exist. */
   hasConsumed({ kind, key, consumed = [] }: WriteRequest): boolean {
     return consumed.every(
       ({ id, at }) => this.#statements.all(sql.HAS_MESSAGE, { kind, key, id, at }).length > 0,
@@ -137,8 +139,9 @@ export class SqliteInbox {
   }
 
   /**
-   * Returns the ids and sizes of the kind's next inbox rows with ids up to `lastId`. If none
-   * remain, it starts a new round, which extends to the newest row.
+   * Returns the ids and sizes of the kind's next inbox rows to relay. Rows are relayed in rounds,
+   * and `lastId` is the highest id of the current round. If no row of that round remains, a new
+   * round starts, which extends to the newest row.
    */
   #round(kind: string, lastId: number | undefined) {
     const upTo = (id: number) => {
@@ -158,7 +161,10 @@ export class SqliteInbox {
   }
 }
 
-/** Serializes a relay batch for the `cargo` column: JSON, with each body in base64. */
+/**
+ * Serializes a batch of messages for another store: JSON, with each body in base64. Until the batch
+ * has arrived, it is stored in the column `cargo` of chartmesh_relay.
+ */
 function serializeBatch(rows: readonly RelayRow[], origin: string, lastId: number): string {
   const base64Of = (body: Uint8Array | null) => body && Buffer.from(body).toString('base64');
   return JSON.stringify(rows.map((row) => ({ ...row, body: base64Of(row.body), origin, lastId })));

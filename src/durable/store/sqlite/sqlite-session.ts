@@ -103,8 +103,8 @@ export class SqliteSession extends TableSession {
   }
 
   /**
-   * Checkpoints the WAL into the database file. On close, SQLite does so only for the last
-   * connection to the file.
+   * Checkpoints the WAL into the database file. SQLite does that by itself only when the last
+   * connection to the file is closed.
    */
   #checkpoint(): void {
     try {

@@ -77,9 +77,9 @@ export class SqliteTables implements Tables {
   /** `id` is the store id, from the table chartmesh_store. */
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
-    // The relay batches of each session get a random origin, so that a receiving store does not
-    // confuse them with batches from a copy of this file. No fixed value could identify the file:
-    // on machines cloned from one image, even the inode is the same.
+    // Each session marks the batches that it relays to another store with a random origin, so that
+    // the receiving store does not confuse them with batches from a copy of this file. No fixed
+    // value could identify the file: on machines cloned from one image, even the inode is the same.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);
@@ -250,7 +250,8 @@ export class SqliteTables implements Tables {
   ): readonly DueEntity[] {
     let page: readonly Due[] = [];
     for (const { kind, shard } of shards) {
-      // Once the page is full, query the remaining shards only for rows that sort before its end.
+      // Once the page is full, query the remaining shards only for rows that sort before the page's
+      // last row.
       const last = page[limit - 1];
       const found = this.#statements.all<Pick<Due, 'key' | 'due'>>(sql.DUE, {
         kind,
@@ -396,7 +397,10 @@ export class SqliteTables implements Tables {
     if (!this.#eraseWithin(erased, [budget])) this.#statements.run(sql.ADD_ERASED, erased);
   }
 
-  /** Erases an entity's data. If rows remain, it adds a job to chartmesh_erase for `clean`. */
+  /**
+   * Erases a deleted entity's dead letters, history and stored replies. If there are too many rows
+   * for one call, it adds a job to chartmesh_erase, which `clean` finishes later.
+   */
   #erase(erased: Erased): void {
     this.#statements.run(sql.ERASE_DEAD, { kind: erased.kind, key: erased.key });
     const budgets = sql.ERASE.map((text) => ({ text, left: DURABLE.maxCleaned }));
@@ -432,9 +436,10 @@ export class SqliteTables implements Tables {
 }
 
 /**
- * Converts `row`, a position in (due, kind, key) order, into a key bound for the entities of `kind`
- * with the same due time. The bound is below all keys if `kind` sorts after the row's kind, and
- * above all keys if it sorts before.
+ * Pages are ordered by (due, kind, key), but each query reads one kind and compares only (due,
+ * key). This returns the key to use in that comparison, for the page boundary `row`. It is the
+ * row's own key if the kinds are equal. It is below all keys if `kind` sorts after the row's kind,
+ * and above all keys if it sorts before.
  */
 function keyBound(kind: string, row: Due | undefined): string | Uint8Array {
   if (row?.kind === kind) return row.key;

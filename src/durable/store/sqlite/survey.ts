@@ -39,8 +39,8 @@ where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND
   and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows`;
 
 /**
- * Lists the clusters whose inbox messages are counted. Besides this cluster, these are all clusters
- * without shards: they have no node that could report their messages.
+ * Lists the clusters whose overdue inbox messages this node reports: its own, and every cluster
+ * that has no shards. Such a cluster has no node that could report its messages.
  */
 const CLUSTERS = `
 with recursive found (name) as (

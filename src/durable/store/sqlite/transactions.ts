@@ -49,8 +49,8 @@ export class Transactions {
 
   /** Runs `work` in a transaction. Call it inside `whenFree`, which retries busy errors. */
   run<Result>(begin: Begin, work: () => Result): Result {
-    // Keep this outside the `try`: if it fails because the application has a transaction open, that
-    // transaction must not be rolled back.
+    // Keep `begin` outside the `try`. It fails if the application has a transaction open, and the
+    // `catch` must not roll that transaction back.
     this.#connection.exec(begin);
     let isWritten = false;
     try {
@@ -62,7 +62,8 @@ export class Transactions {
       this.#rollBack();
       if (isBusy(error)) throw error;
       if (isBadValue(error)) throw failure('refused', 'undone', error);
-      // After a disk error during the commit, recovery may still find the transaction committed.
+      // If the commit itself failed, the outcome is unknown. After a disk error, SQLite's recovery
+      // may still find the transaction committed.
       throw failureOf(error, isWritten ? 'unknown' : 'undone');
     }
   }
@@ -70,8 +71,8 @@ export class Transactions {
   /** Runs `work` with `busy_timeout` set to 0, then restores the application's value. */
   #withoutWaiting<Result>(work: () => Result): Result {
     if (!this.#connection.isShared) return work();
-    // Run an empty script first. If the application has closed the database, `exec` throws an error
-    // that says so, whereas a prepared statement does not.
+    // Run an empty script first, to get a clear error if the application has closed the database.
+    // `exec` reports that cause, whereas a prepared statement does not.
     this.#connection.exec('');
     const waitMs = Number(this.#connection.pragma('busy_timeout'));
     if (waitMs === 0) return work();

@@ -10,8 +10,8 @@ import { fieldOf, type SqliteDatabase } from './driver.ts';
 import { identityOf } from './file-watch.ts';
 
 /**
- * Inserts the message. If this is the wrong store, or the kind was never served from it, the
- * statement selects a null and fails with a not-null violation.
+ * Inserts the message. The statement fails if this is the wrong store, or if no node has ever
+ * served the kind from it. In those cases it selects a null, which violates a not-null constraint.
  */
 const INSERT = `
 insert into chartmesh_inbox (cluster, kind, key, shard, once, body)

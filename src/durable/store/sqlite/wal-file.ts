@@ -12,12 +12,15 @@ export class WalFile {
   readonly #file: FileHandle;
   readonly #clock: Clock;
   readonly #connection: Connection;
-  /** The `data_version` that `detectCommits` last saw. */
+  /**
+   * The value of `pragma data_version` that `detectCommits` last saw. It changes when another
+   * connection commits.
+   */
   #version: unknown;
   #commits = 0;
   /**
-   * The latest deadline that a write has requested for its fsync, in ms on the monotonic clock. All
-   * callers get at least this deadline, because their fsync may be queued behind that of a large
+   * The latest deadline that any write has requested for its fsync, in ms on the monotonic clock.
+   * No caller times out before it, because a caller's fsync may be queued behind that of a large
    * write.
    */
   #deadlineMs = 0;
@@ -29,7 +32,8 @@ export class WalFile {
    */
   #synced: Promise<void> = Promise.resolve();
   /**
-   * The queued fsync, or null. It has not started, so it will cover everything committed by now.
+   * The fsync that is queued behind the running one, or null. New callers can share it: it has not
+   * started, so it will cover everything that they have committed.
    */
   #next: Promise<void> | null = null;
 
@@ -40,14 +44,15 @@ export class WalFile {
   }
 
   /**
-   * Returns null if the database is not in WAL mode, as on a file system that does not support it.
-   * SQLite then flushes commits itself.
+   * Opens the database's WAL file. Returns null if the database is not in WAL mode, as on a file
+   * system that does not support that mode. SQLite then flushes commits itself.
    */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
     // With `synchronous = normal`, SQLite does not flush on commit, but does flush at a checkpoint,
-    // before the WAL is reused. On macOS that needs `checkpoint_fullfsync`. A database that is
-    // shared with the application keeps its own `synchronous` setting.
+    // before the WAL is reused. On macOS, that flush reaches the disk only with
+    // `checkpoint_fullfsync`. A database that is shared with the application keeps its own
+    // `synchronous` setting.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
@@ -55,9 +60,11 @@ export class WalFile {
 
   /**
    * Detects commits by other processes. SQLite makes them visible before they are flushed, so a
-   * power loss could roll back data on which this process has based a reply. Call it in each
-   * transaction, before `sync` or `synced`. `commits` is the commit counter of `FileWatch`. It
-   * reveals commits by other sessions on the same connection, which `data_version` misses.
+   * power loss could roll back data on which this process has based a reply.
+   *
+   * Call this method in each transaction, before `sync` or `synced`. `commits` is the commit
+   * counter of `FileWatch`. That counter reveals commits by other sessions on the same connection,
+   * which `data_version` misses.
    */
   detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');

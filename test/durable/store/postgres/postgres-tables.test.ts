@@ -30,9 +30,11 @@ test('the package has the tables as a file', () => {
   expect(FILE).toBe(POSTGRES_SCHEMA);
 });
 
-// Nothing changes the tables that a released format has made.
+// Nothing changes the tables that a released format has made. Only the comments may differ.
 test('the newest format has the tables of this release', () => {
-  expect(readFileSync(new URL('../format-2/postgres.sql', import.meta.url), 'utf8')).toBe(FILE);
+  const released = readFileSync(new URL('../format-2/postgres.sql', import.meta.url), 'utf8');
+  const withoutComments = (sql: string) => sql.replace(/^ *--.*\n| +-- .*$/gm, '');
+  expect(withoutComments(FILE)).toBe(withoutComments(released));
 });
 
 describePostgres('the tables in PostgreSQL', () => {

@@ -34,7 +34,7 @@ describe('the guide to testing', () => {
 
   it('has a word for everything that a simulation can do', () => {
     const sim = createSimulation();
-    const listed = tableRows(section(guide, 'Vocabulary')).flatMap(([call = '']) =>
+    const listed = tableRows(section(guide, 'Members of a simulation')).flatMap(([call = '']) =>
       backticked(call).map((text) => /^\w+/.exec(text)?.[0] ?? ''),
     );
     const methods = [Object.getPrototypeOf(sim), Object.getPrototypeOf(Object.getPrototypeOf(sim))]

@@ -25,7 +25,7 @@ export interface Policies {
   /**
    * What happens to a stored delay or invocation that a new version of the machine has removed,
    * replaced or moved.
-   * - `halts`: the entity is unreadable until a migration handles the change.
+   * - `halts`: the entity stops as `unreadable` until a migration handles the change.
    * - `continues`: the delay is dropped with a warning, and the invocation runs to its end.
    */
   readonly removedWork: 'halts' | 'continues';
@@ -44,7 +44,10 @@ export const KIND_POLICIES: Policies = {
   snapshotRevision: 'included',
 };
 
-/** The behaviour of release 66eb89d5, on which programs without `defineKind` rely. */
+/**
+ * The policies of the deprecated form without `defineKind`. They preserve the behaviour of release
+ * 66eb89d5, on which existing programs rely.
+ */
 export const LEGACY_POLICIES: Policies = {
   firstEvent: 'always_creates',
   finishedEntity: 'answers_with_output',

@@ -1,6 +1,6 @@
 /**
- * Wakes the sleeping entities of one kind at the due times in the store: when a delay fires, or
- * when a crash has left work unfinished.
+ * Wakes the unloaded entities of one kind at the due times that the store has for them. An entity
+ * is due when one of its delays fires, or when a crash has left its work unfinished.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
@@ -8,7 +8,10 @@ import { Alarm } from '../support/timers.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 
-/** How far ahead timers are set. `DuePoll` finds the later due times when they come closer. */
+/**
+ * Timers are set only for due times that are at most this far ahead. `DuePoll` finds the later ones
+ * when they come closer.
+ */
 export const HORIZON_MS = 120_000;
 /** The maximum number of due entities that one page of a poll has. */
 const PAGE = 5_000;
@@ -31,8 +34,9 @@ export class Alarms {
   /** The shards whose due entities have yet to be read. */
   readonly #unread = new Map<string, ShardName>();
   /**
-   * The shards that have not been polled since this node acquired them. The first poll also wakes
-   * entities that are marked as unreadable, since this node's machine may be able to read them.
+   * The shards that have not been polled since this node acquired them. The first poll of a shard
+   * also wakes the entities whose records an earlier owner could not read, because this node may
+   * run a version of the machine that can read them.
    */
   readonly #fresh = new Set<string>();
   readonly #nextPoll: Alarm;
@@ -77,7 +81,7 @@ export class Alarms {
   /** Sets a timer that wakes the entity at `due`, in milliseconds since 1970. */
   set(kind: string, shard: number, key: string, due: number): void {
     const waitMs = Math.max(0, due - this.#clock.wallNow());
-    // Set no timer for a due time that is far away, since a later poll finds it.
+    // Set no timer for a due time beyond `HORIZON_MS`. A later poll finds that entity again.
     if (waitMs > HORIZON_MS || !this.#shards.has(idOf(kind, shard))) return;
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const fire = () => {
@@ -105,7 +109,10 @@ export class Alarms {
     if (!this.#waking.add(key, false)) this.#nextPoll.setWithin(RETRY_MS);
   }
 
-  /** Reads at the end of the tick, so that shards acquired together share one statement. */
+  /**
+   * Starts the read at the end of this event-loop tick, so that shards that were acquired together
+   * share one statement.
+   */
   #readSoon(): void {
     if (this.#isReading || this.#isStopped) return;
     this.#isReading = true;

@@ -7,8 +7,8 @@ import { Alarm } from '../support/timers.ts';
 import type { Entity } from './entity.ts';
 
 /**
- * An entity that waits longer than this for a slot is reported. Short waits are normal under
- * `maxAwake`.
+ * An entity that waits longer than this for a `maxAwake` slot is reported. Shorter waits are
+ * normal.
  */
 const REPORT_AFTER_MS = 60_000;
 
@@ -27,8 +27,8 @@ export class AwakeSlots {
 
   /**
    * `report` is called for the first entity that waits too long, and not again until the queue has
-   * emptied. Such a wait shows up nowhere else: in the store, a waiting entity with unfinished work
-   * looks like a running one, and its overdue delays are not visible.
+   * emptied. The report is the only sign of such a wait, because the store cannot tell an entity
+   * that waits for a slot from one that is running.
    */
   constructor(max: number, clock: Clock, report: (entity: Entity) => void) {
     this.#max = max;

@@ -1,8 +1,9 @@
 /**
- * Finds the entities of one kind whose steps wait for a permit but are missing from this node's
- * queues, for example after a takeover. It wakes them oldest first. Each then queues its steps and
- * is unloaded again. The regular poll for due entities skips them, so that a long backlog does not
- * hold up delays.
+ * Finds the entities of one kind whose steps wait for a concurrency permit according to the store,
+ * but are missing from this node's in-memory queues. That happens after this node takes a shard
+ * over, for example. The scan wakes those entities, oldest first. Each then queues its steps and is
+ * unloaded again. The regular poll for due entities skips them, so that a long backlog cannot make
+ * the delays of other entities fire late.
  */
 import type { Clock } from '../../ports.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
@@ -10,12 +11,12 @@ import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.t
 import { backoffMs, pause } from '../support/timers.ts';
 import type { Waking } from './waking.ts';
 
-/** The maximum number of queued entities that one statement of a scan returns. */
+/** The maximum number of entities that one statement of a scan returns. */
 const PAGE = 5_000;
 /**
- * The pause between two rounds of a scan. Free permits go to the entities that load first, and
- * those should be the oldest. So a scan wakes entities oldest first, in rounds of growing size, and
- * gives each round this head start.
+ * A scan wakes entities in rounds of growing size, oldest first, and pauses this long after each
+ * round. The pause gives the older entities a head start, because free permits go to whichever
+ * entities load first.
  */
 const ROUND_PAUSE_MS = 25;
 
@@ -35,8 +36,8 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   /** The shards that wait for a scan. */
   readonly #unread = new Map<number, ShardName>();
   /**
-   * The shards that were scanned since this node got them. Only the first scan of a shard wakes its
-   * unreadable entities.
+   * The shards that have been scanned since this node acquired them. Entities whose records are
+   * marked as unreadable are woken only by the first scan of their shard.
    */
   readonly #scanned = new Set<number>();
   #isScanning = false;
@@ -47,8 +48,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Reads due entities like the store's `due`, but leaves out those that only wait for permits. If
-   * there are any, it starts a scan, which wakes those that this node has lost track of.
+   * Reads due entities like `StoreSession.due`, but leaves out the entities that only wait for
+   * permits. If it meets such an entity, it starts a scan in the background. The scan wakes the
+   * waiting entities that this node has lost track of.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;

@@ -1,4 +1,7 @@
-/** What the events of one batch add to its write, beside the entity's record. */
+/**
+ * Collects the rows that one batch of events writes together with the entity's record, such as
+ * stored replies, outgoing messages and dead letters.
+ */
 import { textOf } from '../../errors/short-text.ts';
 import type { Receipt, Reply } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';
@@ -11,15 +14,15 @@ import type { Parts } from './stored-entity.ts';
 export class BatchParts implements Parts {
   readonly receipts: Receipt[] = [];
   readonly messages: Outgoing[] = [];
-  /** The inbox rows that the batch has read. The write requires that they still exist. */
+  /** The inbox rows that the batch has read. The write fails if one of them no longer exists. */
   readonly consumed: InboxRowId[] = [];
   /** The ids of the inbox rows that the write deletes. */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];
   /**
-   * The idempotency keys of the events that have run. The write deletes the dead letters that
-   * earlier, refused events with these keys have left.
+   * The idempotency keys of the events that have run. If an earlier event with one of these keys
+   * was refused, the write deletes its dead letter.
    */
   readonly ranOnce: string[] = [];
   readonly refusedCalls: RefusedCall[] = [];
@@ -30,11 +33,15 @@ export class BatchParts implements Parts {
    * recognise a repeated `create`.
    */
   inputPrint: string | null = null;
-  /** Maps the row id of an entry in `refused` to its request id, if it has one. */
+  /**
+   * For each inbox row in `refused` that has a request id, this maps the row's id to that request
+   * id.
+   */
   #refusedIds: Map<number, string> | null = null;
 
   /**
-   * Adds a receipt (a stored reply) that outlasts its call. Its expiry is set when it is stored.
+   * Adds a receipt, which is the stored reply to a request, to be kept after the call has ended.
+   * `until` is 0 here, because the write computes the expiry.
    */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });

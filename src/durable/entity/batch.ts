@@ -1,7 +1,7 @@
 /**
- * The entries at the head of an entity's queue that share one write. The `Dispatcher` decides what
- * happens to each call or inbox row, and the batch collects the outcomes. No caller learns its
- * outcome before the write has succeeded.
+ * The entries at the head of an entity's queue whose results are stored in one write. Each entry is
+ * a call or an inbox row. The `Dispatcher` decides what happens to each, and the batch collects the
+ * outcomes. No caller learns its outcome before the write has succeeded.
  */
 import { EntityError } from '../../errors/durable.ts';
 import type { Work } from '../../ports.ts';
@@ -34,8 +34,8 @@ export class Batch implements Settlement {
    */
   readonly #traces: (readonly [Work, boolean])[] = [];
   /**
-   * True if this entity has so many refused calls in memory that the batch must store them, even if
-   * the record is unchanged.
+   * Refused calls are normally kept in memory until the entity's next write. This is true if so
+   * many have piled up that the batch must store them, even though the record is unchanged.
    */
   readonly #storesRefusals: boolean;
 
@@ -66,7 +66,8 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the next entry. If the machine throws and is left invalid, the batch must be discarded.
+   * Runs the next entry. If that makes the machine throw and leaves the execution invalid, the
+   * caller must discard the whole batch.
    */
   add(entry: Entry): void {
     const { request } = entry;
@@ -110,7 +111,10 @@ export class Batch implements Settlement {
     settleRow(this, { row, event: incoming.event, back }, incoming, decision);
   }
 
-  /** Merges the batch's parts with the receipts and messages that the execution has produced. */
+  /**
+   * Returns the rows to write with the record: the batch's own `parts`, plus the stored replies
+   * (receipts) and messages that the running machine has produced.
+   */
   partsWith({ receipts, messages }: Written): Parts {
     const { parts } = this;
     const { ran, refused, ranOnce, refusedCalls, inputPrint } = parts;
@@ -143,15 +147,16 @@ export class Batch implements Settlement {
     this.reportDeadLetters('no');
     for (const [work, hasFailed] of this.#traces) work.end(hasFailed);
     if (written === null) this.#notify(waiting);
-    // If nothing was written, keep the refusals of calls in memory until the entity's next write.
+    // If this batch needed no write, its refused calls are not stored yet. Keep them in memory
+    // until the entity's next write.
     const unstored = written === null && !this.hasParts ? this.parts.refusedCalls : [];
     for (const call of unstored) this.host.refusals.add(this.entity, call);
     return waiting;
   }
 
   /**
-   * Reports the batch's dead letters. `delivered` is `maybe` if it is unknown whether the write
-   * succeeded. If the write has failed, the messages stay in the inbox and run again.
+   * Reports the batch's dead letters. `delivered` is `no` if the write has succeeded, and `maybe`
+   * if its outcome is unknown. In that case the messages may still be in the inbox, and run again.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
@@ -161,7 +166,10 @@ export class Batch implements Settlement {
     }
   }
 
-  /** Runs the effects of the stored record. `waiting` is the result of `commit`. */
+  /**
+   * Runs the effects of the record that was just stored, and sends the replies that this completes.
+   * `waiting` has the entries that still wait for a reply, as `commit` returned them.
+   */
   act(queue: Queue, waiting: readonly Entry[]): void {
     sendReplies(queue, this.execution?.act() ?? []);
     this.#notify(waiting);

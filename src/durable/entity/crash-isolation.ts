@@ -1,8 +1,8 @@
 /**
- * Crash-loop isolation: finds the entity whose work kills its process. A crash looks the same as a
- * kill from outside, and some invocations are always running. So every entity whose work a dead
- * process left unfinished is a suspect. After each further crash, a node runs its suspects in
- * smaller groups, until only one suspect can be the cause.
+ * Crash-loop isolation finds the entity whose work kills the process. A node cannot tell which
+ * entity caused a crash, or whether the process was killed from outside. So every entity whose work
+ * a dead process left unfinished is a suspect. After each further crash, the suspects run in
+ * smaller groups, until only one of them can be the cause.
  */
 import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
@@ -11,14 +11,14 @@ import { Deferred } from '../support/deferred.ts';
 const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
 /**
- * An entity is quarantined after this many attempts. By then its work has killed a process twice
- * while no other suspect was running.
+ * An entity is halted after this many attempts at its unfinished work. By then that work has killed
+ * a process twice while no other suspect was running.
  */
 export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
 /**
- * A suspect is cleared if the process survives this long after starting its work. Queued suspects
- * wait until then.
+ * An entity stops being a suspect if the process survives this long after the entity's work has
+ * started. Only then do the suspects that are queued behind it start.
  */
 const SURVIVAL_MS = 3_000;
 
@@ -32,13 +32,15 @@ export class CrashIsolation {
   /** The suspects that wait to run, in arrival order. */
   readonly #waiting = new Set<Slot>();
   /**
-   * The capacity in use, from 0 to 1. Each suspect takes 1 divided by its group size. These shares
-   * are powers of two, so the sum is exact.
+   * The share of the semaphore's capacity that is in use, from 0 to 1. Each suspect takes 1 divided
+   * by its entry in `GROUP_SIZES`. Those sizes are powers of two, so the sum has no rounding
+   * errors.
    */
   #taken = 0;
 
   /**
-   * Requests a slot. `onFirstWaiter` is called if it has to wait and no other suspect is waiting.
+   * Requests a slot for a suspect. `onFirstWaiter` is called if that suspect has to wait and is the
+   * only one in the queue.
    */
   enter(slot: Slot, onFirstWaiter: () => void): void {
     if (slot.share === 0) return slot.admitted.resolve();
@@ -71,15 +73,15 @@ interface Activity {
 }
 
 /**
- * A wildcard in `#awaited`, which matches the name of any invoked code. It is used after the entity
- * was unloaded, because the real names are not stored.
+ * A wildcard in `Suspect.#awaited` that matches the name of any invoked code. A reloaded entity
+ * uses it, because the store says only that some code was postponed, and not which.
  */
 const ANY_CODE = '';
 
 /**
- * Counts one entity's attempts at work that another process left unfinished. That work is postponed
- * if a timeout stops it or a step's concurrency limit keeps it waiting. Until the work starts
- * again, the count is suspended, which is stored as a negative number.
+ * Counts one entity's attempts at work that another process left unfinished. Such work can be
+ * postponed: a timeout may stop it, or a step's concurrency limit may keep it waiting. Counting
+ * then pauses until the work starts again, and the count is stored as a negative number meanwhile.
  */
 export class Suspect {
   /** True until the entity has checked whether an earlier process left work unfinished. */
@@ -92,19 +94,19 @@ export class Suspect {
   readonly #clock: Clock;
   readonly #passed: () => void;
   /**
-   * The names of the invoked code that has been postponed. When any of that code starts, attempts
-   * are counted again.
+   * The names of the invoked code that a timeout or a concurrency limit has postponed. When any of
+   * that code starts, the counting of attempts resumes.
    */
   #awaited: readonly string[] = [];
   /**
-   * True if the current attempt has started postponed code. If that code ends, the process has
-   * survived it.
+   * True if the current attempt consists of starting code that had been postponed. Once that code
+   * has ended, it is proven harmless, and is not added to `#awaited` again.
    */
   #isRetry = false;
   #slot: Slot | null = null;
   #timer: Timer = null;
 
-  /** `passed` is called when the process has survived an attempt long enough. */
+  /** `passed` is called when the process has survived an attempt for `SURVIVAL_MS`. */
   constructor(isolation: CrashIsolation, clock: Clock, passed: () => void) {
     this.#isolation = isolation;
     this.#clock = clock;
@@ -112,8 +114,8 @@ export class Suspect {
   }
 
   /**
-   * True if no other suspect may run beside this one. Each event then gets its own write, so that
-   * the store shows which one was running in a crash.
+   * True if no other suspect may run at the same time as this one. Each of its events then gets its
+   * own write, so that the store shows which event was running when the process crashed.
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;
@@ -130,8 +132,9 @@ export class Suspect {
   }
 
   /**
-   * Begins an attempt: waits for a slot, then calls `count` to store the new number of attempts.
-   * `deaths` must be below `MAX_ATTEMPTS`. `onFirstWaiter` is passed to `CrashIsolation.enter`.
+   * Begins an attempt. It waits for a slot in `CrashIsolation`, and then calls `count` to store the
+   * new number of attempts. The caller must check first that `deaths` is below `MAX_ATTEMPTS`.
+   * `onFirstWaiter` is called if this entity is the first that has to wait.
    */
   async begin(
     count: (attempts: number) => Promise<void>,
@@ -151,7 +154,8 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
-    // Unfinished work proves that at least one process died, even if no attempt was counted for it.
+    // Count at least one death. The work is unfinished because a process died, even though no
+    // attempt was being counted at that time.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
@@ -179,9 +183,10 @@ export class Suspect {
   }
 
   /**
-   * Lowers the count of attempts after inbox messages have run, since those messages cannot have
-   * caused the earlier crashes. An entity that runs without other suspects keeps doing so, because
-   * a later message may be the fatal one.
+   * Lowers the count of attempts after inbox messages have run without a crash, since those
+   * messages cannot have caused the earlier crashes. If the entity already runs alone, the count
+   * stays high enough to keep it alone, because a later message may be the one that kills the
+   * process.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
@@ -199,7 +204,10 @@ export class Suspect {
     return this.#awaited.length > 0 && activity?.isFinished === false ? -this.deaths : 0;
   }
 
-  /** Called after a write has stored `count`. Unless the count is positive, the attempt is over. */
+  /**
+   * Called after a write has stored `count` as the number of attempts. A count of zero or less ends
+   * the current attempt.
+   */
   stored(count: number): void {
     if (count > 0) return;
     this.clear();

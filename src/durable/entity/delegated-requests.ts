@@ -1,8 +1,9 @@
 import type { ReplyTo } from '../../actors/association/reply-to.ts';
 
 /**
- * Tracks the requests whose `replyTo` an entity has passed to an ordinary actor. Those references
- * point to this process, so the entity stays loaded until each request is answered or has expired.
+ * Tracks the requests whose `replyTo` an entity has passed to an ordinary actor. Such a `replyTo`
+ * works only while the entity is loaded in this process. So the entity stays loaded until each
+ * request is answered or has expired.
  */
 export class DelegatedRequests {
   /**

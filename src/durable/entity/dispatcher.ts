@@ -1,7 +1,7 @@
 /**
- * Decides what becomes of each incoming event of one batch, by the same rules for calls and for
- * rows of the inbox: it is a duplicate, it creates the entity, the machine takes it, or it is
- * refused. `settle-call.ts` and `settle-row.ts` turn the decision into outcomes and stored rows.
+ * Decides what happens to each incoming event of one batch. The event is a duplicate, or creates
+ * the entity, or is handled by the machine, or is refused. The same rules apply to calls and to
+ * inbox rows. `settle-call.ts` and `settle-row.ts` turn the decision into outcomes and stored rows.
  */
 import type { EventObject } from 'xstate';
 import { NotStorableError, OnceConflictError } from '../../errors/durable.ts';
@@ -21,7 +21,10 @@ import { type Incoming, inputHashOf } from './incoming.ts';
 import type { Entry } from './queue.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
-/** Makes the execution of a new entity, or says why its machine cannot start. */
+/**
+ * Starts the machine of a new entity, and returns its `Execution`. Returns a `Refusal` if the
+ * machine cannot start.
+ */
 export type Start = (input?: () => unknown) => Execution | Refusal;
 
 /**
@@ -34,12 +37,9 @@ export interface Earlier {
 }
 
 export type Decision =
-  /**
-   * The request has been seen before. `wasRefused` is true if this is a retry of a call that was
-   * refused.
-   */
+  /** The request has been seen before. `wasRefused` is true if it was refused at that time. */
   | { readonly type: 'duplicate'; readonly earlier: Earlier; readonly wasRefused: boolean }
-  /** Another event has used the idempotency key. */
+  /** The idempotency key has already been used for an event with a different payload. */
   | { readonly type: 'conflict'; readonly refusal: Refusal }
   /** The event was stored, but the entity was deleted before it replied. */
   | { readonly type: 'forgotten' }
@@ -56,8 +56,8 @@ export class Dispatcher {
   /** The entries whose events the machine has taken. */
   readonly taken: Entry[] = [];
   /**
-   * True if the execution must be kept when an event throws, because restoring it from the record
-   * would repeat or lose work. It is passed to `Execution.take`.
+   * True if the running machine has work that restoring it from the stored record would repeat or
+   * lose. `Execution.take` then tries to keep the machine when an event throws.
    */
   readonly mustGoOn: boolean;
   /** The entity's running machine. Null while the entity does not exist. */
@@ -106,8 +106,8 @@ export class Dispatcher {
     }
     const refusal = callId === null ? null : this.#record.answerTo(callId);
     if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
-    // If the event is known to be stored, but the entity has no trace of its request, a `forget`
-    // must have removed it.
+    // An earlier write has stored this event, but no receipt of it is left. So a `forget` must have
+    // deleted the entity in between.
     return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
   }
 
@@ -161,8 +161,9 @@ export class Dispatcher {
   }
 
   /**
-   * Whether the entity was created with this input. If its first event created it, it matches both
-   * `undefined` and the result of the kind's `input` function.
+   * Whether the entity was created with this input. An entity that was started by its first event,
+   * and not by `create`, has no stored input. It matches `undefined`, and also the result of the
+   * kind's `input` function.
    */
   #wasCreatedWith(input: unknown): boolean {
     const { kind, key } = this.#assignment;
@@ -172,8 +173,8 @@ export class Dispatcher {
     try {
       return input === undefined || hashOf(input) === hashOf(kind.input?.(key));
     } catch {
-      // The result of the kind's `input` cannot be encoded as a message, so no caller can have sent
-      // an equal one.
+      // The kind's `input` function has thrown, or its result cannot be encoded as a message. No
+      // caller can have sent an input that equals such a result.
       return false;
     }
   }
@@ -255,9 +256,9 @@ export class Dispatcher {
   }
 
   /**
-   * Handles a first event that the machine did not use. Under the policy `always_creates`, such an
-   * event has created the entity anyway. Returns the refusal if the sender evidently meant the
-   * event to run, and null otherwise.
+   * Handles an entity's first event when the machine had no transition for it, or had already
+   * finished. Under the policy `always_creates`, that event has created the entity anyway. Returns
+   * the refusal if the sender evidently meant the event to be handled, and null otherwise.
    */
   #unusedFirstEvent(
     execution: Execution,
@@ -278,9 +279,9 @@ export class Dispatcher {
 }
 
 /**
- * Whether the sender expected the event to be handled, and not only to create the entity. That is
- * assumed if the event has a payload. It is also assumed for an `askEntity`, which would mistake
- * the entity's output for its reply.
+ * Whether the sender expected the machine to handle the event, and did not send it only to create
+ * the entity. That is assumed if the event has a payload. It is also assumed if the sender is an
+ * `askEntity` invocation, which would otherwise get the entity's output and take it for the reply.
  */
 function isMeantToRun(event: EventObject, ask: Ask | undefined): boolean {
   if (ask === undefined) return Object.keys(event).length > 1;

@@ -8,8 +8,8 @@ import { Alarm } from '../support/timers.ts';
 import { type Alarms, HORIZON_MS } from './alarms.ts';
 
 /**
- * The poll interval. Each poll looks `HORIZON_MS` ahead, so at half of that time even a late poll
- * misses no due time.
+ * The poll interval. Each poll looks `HORIZON_MS` ahead. Polling twice as often as that means that
+ * no due time is missed even if a poll is late.
  */
 const POLL_MS = HORIZON_MS / 2;
 /**
@@ -44,7 +44,8 @@ export class DuePoll {
     const shards = [...this.#kinds.values()].flatMap(({ alarms }) => alarms.shards);
     if (shards.length === 0) return;
     const before = this.#clock.wallNow() + HORIZON_MS;
-    // If this statement fails, each kind polls for itself, and retries until the store is back.
+    // If this statement fails, let each kind poll for itself. Those polls retry until the store is
+    // back.
     const found = await this.#store.due(shards, before, SAMPLE).catch(() => null);
     for (const [name, { alarms }] of this.#kinds) {
       const mayBeDue = !found || found.length === SAMPLE || found.some(({ kind }) => kind === name);

@@ -1,7 +1,8 @@
 /**
- * Keeps the last rows of entities that have just finished, for kinds with a very short
- * `forgetAfterMs`. Without them, a caller of `result()` could miss the output: the entity may be
- * deleted between two of its polls, or while its request is being redirected to a new owner.
+ * Keeps the final stored rows of just finished entities in memory, for kinds with a very short
+ * `forgetAfterMs`. A caller of `result()` could otherwise miss the output. The entity may be
+ * deleted between two polls of that caller, or while the request is being redirected to a new
+ * owner.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
@@ -16,7 +17,7 @@ type Ending = Pick<StoredEntity, 'tag' | 'row'> & { readonly until: number };
 
 export class Endings {
   readonly #clock: Clock;
-  /** The last rows, by `kind/key`. */
+  /** The final row of each finished entity, by `kind/key`. */
   readonly #rows = new LRUCache<string, Ending>({
     maxSize: DURABLE.maxEndingBytes,
     sizeCalculation: ({ row }) => ENTRY_BYTES + (row?.body?.length ?? 0),

@@ -1,4 +1,4 @@
-/** What an entity needs of its node. */
+/** The services of the node that an `Entity` uses. */
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
@@ -42,17 +42,22 @@ export interface EntityHost {
   readonly refusals: Refusals;
   /** The registry of the machines that this node runs. */
   readonly inventory: Inventory | null;
-  /** Gets the inspection events of entities. Missing without the option `inspect`. */
+  /**
+   * Receives the XState inspection events of entities. It is set only if the option `inspect` is.
+   */
   readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
   /** Notifies the receivers of messages that were written to the inbox, or may have been. */
   posted(rows: readonly SentRow[]): void;
   /** Called when a read or write finds that this node no longer owns the entity's shard. */
   refused(assignment: EntityPlace): void;
-  /** Called when the store has lost commits. */
+  /**
+   * Called when the store turns out to have lost committed writes, as after a database failover.
+   */
   rewound(): void;
   /**
-   * Reports that an entity (`kind/key`) has halted: its work threw, or its record is incompatible.
+   * Reports that an entity (`kind/key`) has halted, because its machine threw or its record is
+   * incompatible with the machine.
    */
   halted(entity: string, error: unknown): void;
   /** Reports a failure that does not halt the entity. */

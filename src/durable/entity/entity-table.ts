@@ -42,8 +42,8 @@ export interface TableHost extends EntityHost {
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
   /**
-   * Called after each inbox poll. `kinds` are the kinds that have messages, and `packed` those
-   * whose messages are being forwarded to another store.
+   * Called after each inbox poll. `kinds` are the kinds that have messages in the inbox. `packed`
+   * are the kinds with a batch of messages that is being forwarded to another store.
    */
   waiting(kinds: readonly string[], packed: readonly string[]): void;
 }
@@ -64,7 +64,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #slots = new Map<EntityKind, AwakeSlots>();
   readonly watchers: Watchers;
   readonly #gates: ShardGates;
-  /** Wakes sleeping entities. There is one entry for each kind that this node has ever served. */
+  /** For each kind that this node has ever served, the objects that wake its unloaded entities. */
   readonly #wakers = new Map<string, Wakers>();
   readonly #sleepers: Sleepers;
   /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
@@ -72,8 +72,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   readonly #duePoll: DuePoll;
   readonly #cleaning: Alarm;
   /**
-   * The kinds whose history retention time must be saved in the store again, because the last
-   * attempt has failed.
+   * The kinds for which saving `keepHistoryMs` in the store has failed. The next cleanup tries
+   * again.
    */
   readonly #unsavedRetention = new Set<string>();
   #cleanups = 0;
@@ -142,7 +142,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
-  /** How long stopping the kind may take. With null, the longest time of all kinds. */
+  /**
+   * How long the kind may take to hand its entities over to other nodes, in milliseconds. If `kind`
+   * is null, it returns the longest such time of all kinds.
+   */
   handOverMs(kind: string | null): number {
     const kinds = [...this.#kinds.values()].filter(({ name }) => kind === null || name === kind);
     return Math.max(0, ...kinds.map(({ handOverMs }) => handOverMs));
@@ -163,8 +166,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Unloads the entities of a kind that no other node takes over, after waiting up to `graceMs` for
-   * running promises. The shards stay with this node until another one serves the kind.
+   * Stops serving a kind when no other node can take it over. It waits up to `graceMs` for running
+   * promises, and then unloads the kind's entities. This node keeps the shards until another node
+   * serves the kind.
    */
   async withdraw(kind: string, graceMs: number): Promise<void> {
     const { clock } = this.#host;
@@ -192,8 +196,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   // ---- requests ---------------------------------------------------------------------------------
 
   /**
-   * Returns the entity, and creates its object if it is not in memory. Null unless this node serves
-   * it now. The caller must use it in the same tick, since it may be unloaded afterwards.
+   * Returns the entity, and creates its object if it is not in memory. Returns null if this node
+   * does not serve the entity now. The caller must use the result in the same tick, since the
+   * entity may be unloaded afterwards.
    */
   entity(name: string, key: string): Entity | null {
     const shard = shardOf(key);
@@ -225,7 +230,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     for (const entity of this.#entities.all()) entity.sweep(now);
   }
 
-  /** Reads the stored state. The result is never older than this call. */
+  /**
+   * Reads an entity's state from the store. The result includes every write that was complete when
+   * this method was called.
+   */
   async read(kind: string, key: string): Promise<ShownState | Outcome> {
     try {
       const found = await this.#load(kind, key);
@@ -238,8 +246,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Waits for a state whose tag (write id) differs from `tag`. Null if none is stored within
-   * `timeoutMs`.
+   * Waits until the entity's stored row has a compare-and-swap tag other than `tag`, and returns
+   * that state. Returns null if that does not happen within `timeoutMs`.
    */
   async next(
     kind: string,
@@ -263,7 +271,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     return { ...row, body: row.body, root };
   }
 
-  /** Reads the row without involving the `Entity`, which may be asleep or writing meanwhile. */
+  /**
+   * Reads the entity's row directly from the store. It bypasses the `Entity` object, which may be
+   * unloaded or in the middle of a write.
+   */
   async #load(kind: string, key: string) {
     if (!this.#assignmentOf(kind, key)) await this.settled(kind, key);
     const assignment = this.#assignmentOf(kind, key);
@@ -399,8 +410,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   /** Drops the entities whose final write before a hand-over has timed out. */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
-    // Make the shard's watchers read again, since that write may have succeeded without notifying
-    // them.
+    // Make the callers that watch entities of this shard read the state again. A write that timed
+    // out may have succeeded without notifying them.
     this.watchers.lost(kind, shard);
   }
 
@@ -432,8 +443,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Called when the store has lost commits. The entities in memory may now be newer than their
-   * stored records, so all of them are reloaded.
+   * Called when the store has lost committed writes, as after a database failover. The entities in
+   * memory may now be newer than their stored records, so all of them are reloaded.
    */
   rewound(): void {
     this.#host.rewound();
@@ -460,7 +471,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Saves the retention in the store, so that old entries expire even after history is disabled.
+   * Saves the kind's `keepHistoryMs` in the store, so that old history entries still expire after
+   * the application has turned the history off.
    */
   async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
     if (keepHistoryMs === null) return;

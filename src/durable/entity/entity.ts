@@ -38,7 +38,7 @@ import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-enti
 
 /**
  * After effects have run, another write must record that they are done. The entity waits this long
- * for a write that it needs anyway, before it makes an extra one.
+ * in case another event causes a write anyway. Otherwise it makes an extra write.
  */
 const RECORD_EFFECTS_MS = 50;
 /**
@@ -52,8 +52,8 @@ const DUPLICATE_WINDOW_MS = 60_000;
 const PENDING_POLL_MS = 1_000;
 
 /**
- * Maximum number of events that may throw in one batch. Each one discards the machine, so that all
- * earlier events of the batch run again.
+ * Maximum number of events that may make the machine throw in one batch. Each throw discards the
+ * machine, and all earlier events of the batch then have to run again.
  */
 const MAX_FAILED_EVENTS = 8;
 
@@ -71,7 +71,7 @@ export interface EntityOwner {
   rested(entity: Entity): boolean;
   /**
    * Called when the entity is unloaded. `due` is when it next has work, in ms since 1970. `queued`
-   * is set if it sleeps with queued steps.
+   * is set if the entity has steps that still wait for permits.
    */
   gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void;
   /**
@@ -90,7 +90,10 @@ interface HaltCause {
 
 export class Entity {
   readonly place: EntityPlace;
-  /** True if the entity has had a call since it woke, so that more calls are likely. */
+  /**
+   * True if the application has called the entity since it was loaded. Such an entity is likely to
+   * get more calls, so it is not unloaded merely to let other due entities load.
+   */
   wasAsked = false;
   readonly #host: EntityHost;
   readonly #owner: EntityOwner;
@@ -101,16 +104,24 @@ export class Entity {
   readonly #failedReleases = new Map<string, Refusal>();
   readonly #crashes: Suspect;
   /**
-   * The timer for two jobs: the write that records that effects have run, and the check whether the
-   * idle entity can be unloaded.
+   * This timer has two jobs. It triggers the write which records that effects have run, and it
+   * checks whether the idle entity can be unloaded.
    */
   readonly #alarm: Alarm;
   #state: State = 'asleep';
-  /** The running machine. Null until the entity needs it, and after each failure. */
+  /**
+   * The running machine. It is null until the entity first needs it, and is reset to null after
+   * each failure.
+   */
   #execution: Execution | null = null;
-  /** The batch and record that the state `running` has computed for the state `storing`. */
+  /**
+   * The batch and the record to write next. `#compute` sets this field, and `#store` consumes it.
+   */
   #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
-  /** Why the entity cannot run. A `retry`, a `forget` or a different stored record clears it. */
+  /**
+   * Why the entity cannot run; null if it can. It is cleared by a `retry`, by a `forget`, or when a
+   * read finds that the stored record has changed.
+   */
   #haltCause: HaltCause | null = null;
   /**
    * The sequence number (`order`) of the newest entry that was in the queue when the last read of
@@ -127,8 +138,8 @@ export class Entity {
   /** True if the store may have work for the entity, such as inbox rows, that it has to read. */
   #mustRead = false;
   /**
-   * Set when the machine of a `keepAwake` entity has thrown on starting. It then waits for an event
-   * or a `retry`.
+   * Set if the key is in `keepAwake` and the machine threw when it started. The entity then does
+   * not start by itself again, but waits for an event or a `retry`.
    */
   #startFailure: { readonly cause: unknown } | null = null;
   #usedAt: number;
@@ -147,7 +158,9 @@ export class Entity {
     this.#usedAt = host.clock.now();
   }
 
-  /** True while the entity waits for a `maxAwake` slot, or for a failing store. */
+  /**
+   * True while the entity waits for a `maxAwake` slot, or for the store to recover from a failure.
+   */
   get isHeldUp(): boolean {
     const { isInDoubt, isRetrying } = this.#record;
     return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
@@ -173,10 +186,10 @@ export class Entity {
   }
 
   /**
-   * Whether the entity must stay in memory for its running code. With `maxAwake`, a step that waits
-   * for a permit counts as running. Otherwise there could be a deadlock: an unloaded entity gets
-   * the permit and waits for a `maxAwake` slot, while the entities in all slots wait for that
-   * permit.
+   * Whether the entity has running code that keeps it in memory. A step that only waits for a
+   * permit normally does not count, but with `maxAwake` it does. Otherwise there could be a
+   * deadlock: an unloaded entity gets the permit and waits for a `maxAwake` slot, while the
+   * entities in all slots wait for that permit.
    */
   get #isBusy(): boolean {
     const execution = this.#execution;
@@ -242,7 +255,8 @@ export class Entity {
   }
 
   /**
-   * Stores the entity's progress before a hand-over. Queued requests are retried on the new owner.
+   * Called when the shard is handed over to another node. Stores the entity's progress, and unloads
+   * it. The callers of queued requests then retry on the new owner.
    */
   leave(): Promise<void> {
     this.#leaving ??= new Deferred();
@@ -272,8 +286,9 @@ export class Entity {
       this.#record.retriesFailures = this.#execution?.hasOpenAttempts === true;
       try {
         const pending = this.#runState();
-        // Do not await a synchronous result. That would yield, and a request that arrived just
-        // before the entity goes idle would be missed.
+        // Do not await a synchronous result. An `await` would let a new request arrive after the
+        // handler has found the queue empty but before the state is `idle`. Nothing would then wake
+        // the entity for that request.
         result = typeof pending === 'string' ? pending : await pending;
       } catch (error) {
         result = this.#fail(error);
@@ -317,9 +332,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
-    // A write fails as outdated if the record has changed, or if an inbox row that it consumes is
-    // gone. In the second case the next read finds the same record and would keep the queued rows,
-    // so request a new read of the inbox here.
+    // `OutdatedError` has two causes: the stored record has changed, or an inbox row that the write
+    // consumes is gone. In the second case the next read finds the same record, and so would keep
+    // the stale rows in the queue. Drop them here, and read the inbox again.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -337,8 +352,8 @@ export class Entity {
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // Unload an entity that was never read and has no callers. If it has stored work, `Alarms`
-    // wakes it again.
+    // Give up and unload the entity if no read has succeeded yet, no caller waits and no stored
+    // work is known. If the store does have work for it, `Alarms` wakes it again.
     const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
     return 'elapsed';
@@ -351,8 +366,8 @@ export class Entity {
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
     // Note when this read begins. Once the inbox has been read, delays with a deadline up to that
-    // time may fire. Timers follow the monotonic clock, so a delay can be due before the wall clock
-    // reaches its deadline. In that case, use that deadline as the time.
+    // time may fire. Timers follow the monotonic clock, so a timer can fire before the wall clock
+    // reaches its deadline. In that case, treat the read as beginning at that deadline.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -401,7 +416,10 @@ export class Entity {
     return this.#receiptIds(entry).some((id) => this.#record.answerTo(id) === undefined);
   }
 
-  /** Remembers refusals that were decided without the machine, so that retries are refused too. */
+  /**
+   * Remembers that these calls were refused, so that their retries are refused too. It is used when
+   * the machine never saw the calls, because the store failed or the entity is halted.
+   */
   #rememberRefusals(entries: readonly Entry[], refusal: Refusal): void {
     for (const call of refusedCalls(entries, refusal, false))
       this.#host.refusals.add(this.#record.id, call);
@@ -423,8 +441,8 @@ export class Entity {
   }
 
   /**
-   * Whether the only unfinished work is steps that never started. Those cannot have killed the last
-   * process.
+   * Whether the record's only unfinished work is steps that were still waiting for a permit. Those
+   * ran no code, so they cannot have crashed the previous process.
    */
   #wasOnlyQueued(): boolean {
     const due = this.#record.row?.due;
@@ -467,8 +485,8 @@ export class Entity {
   }
 
   /**
-   * The count of crash-loop attempts to store in the next write. It returns to 0 once all work that
-   * an earlier process left unfinished has progressed.
+   * The count of crash-loop attempts to store in the next write. It returns to 0 once the process
+   * has survived the work that an earlier process left unfinished.
    */
   #attempts(): number {
     if (this.#crashes.deaths === 0 || this.#leaving) return 0;
@@ -487,8 +505,9 @@ export class Entity {
   #run(): Result<'running'> {
     if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
     const first = this.#queue.at(0);
-    // The actions `restore`, `start` and `runDelays` only prepare the machine, and the loop then
-    // decides again. None is chosen twice, so the loop runs at most three times.
+    // `restore`, `start` and `runDelays` only prepare the machine, so `#perform` returns null for
+    // them and the loop picks another action. No action is picked twice, so the loop runs at most
+    // three times.
     for (let hasRunDelays = false; ; ) {
       const action = nextAction(this.#factsOf(first, hasRunDelays));
       const result = this.#perform(action, first);
@@ -577,16 +596,17 @@ export class Entity {
     }
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
-    // Force a write, even if the machine has nothing to do. Only a new record clears the stored due
-    // time or the halted mark.
+    // If the row is due, or is marked as halted, force a write even if the machine has nothing to
+    // do. Only writing a new record clears the due time or the mark.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.touch();
     return null;
   }
 
   /**
-   * Fires the delays that are due. Returns `recovered` if that is about to start code that an
-   * earlier process left unfinished, because the store must count the attempt first.
+   * Fires the delays that are due. Returns `recovered` if they restart code that an earlier process
+   * left unfinished. That code may crash this process too, so the attempt must be counted in the
+   * store before it starts.
    */
   #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
     const queue = this.#queue;
@@ -603,7 +623,10 @@ export class Entity {
     return this.#startsNewAttempt(execution) ? 'recovered' : null;
   }
 
-  /** Computes the final record before a hand-over, which notes that the effects have run. */
+  /**
+   * Computes the last record before the shard moves to another node. That record says which effects
+   * have already run, so that the new owner does not repeat them.
+   */
   #runLast(): Result<'running'> {
     const execution = this.#execution;
     if (execution?.invalidation && this.#record.exists)
@@ -617,9 +640,10 @@ export class Entity {
   }
 
   /**
-   * Prepares the restart of running code that `retry` has requested. A write must first record that
-   * the actions have run, or the restarted machine would repeat them. Actions may cause further
-   * actions without end, so new work is stored only while the caller of `retry` waits.
+   * Prepares to restart the running code, as a `retry` with `restarts` has requested. A write must
+   * first record that the pending actions have run, or the restarted machine would repeat them.
+   * Those actions may cause further changes without end, so such changes are stored only as long as
+   * the caller of `retry` is still waiting.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.isUnsettled;
@@ -669,12 +693,13 @@ export class Entity {
           : this.#discardBatch();
     }
     if (!dispatcher.mustGoOn && this.#execution && this.#startsNewAttempt(this.#execution)) {
-      // Discard the batch, because the store must count the attempt first. The events run again
-      // afterwards.
+      // The batch is about to restart code that may have crashed an earlier process. That attempt
+      // must be counted in the store first, so discard the batch. Its events run again afterwards.
       this.#discardBatch();
       return 'recovered';
     }
-    // A new entity is created only if its machine takes an event.
+    // Store a new entity only if its machine has accepted an event or has work of its own to store.
+    // Otherwise discard the machine.
     const isWanted = record.exists || dispatcher.taken.length > 0 || dispatcher.hasOwnWork;
     if (!isWanted) this.#discard();
     const execution = this.#execution;
@@ -696,7 +721,10 @@ export class Entity {
     return !this.#execution?.isFull && !this.#needsRead(entry);
   }
 
-  /** The batch's record cannot be stored. Halves the batch until a single event is the cause. */
+  /**
+   * Called when the batch's record cannot be stored. It halves the batch for the next try, until
+   * the one event that causes the failure is found and refused.
+   */
   #bisect({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'mustHalt' {
     const { taken, hasOwnWork } = dispatcher;
     const [only] = taken;
@@ -714,8 +742,9 @@ export class Entity {
   }
 
   /**
-   * Halts the entity after work that no event caused has failed, since that work would fail again.
-   * A `keepAwake` entity may fail before it has a row to mark. Its failure is then kept in memory.
+   * Handles a failure of work that no queued event caused, such as a fired delay. That work would
+   * fail again, so the entity halts. A `keepAwake` entity may fail before it has a stored row that
+   * could be marked as halted. Its failure is then only kept in memory.
    */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
     if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
@@ -838,8 +867,8 @@ export class Entity {
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
     // There is nothing to write, but another node may have taken over and changed the entity. So
-    // confirm with the store that the replies come from the current state. That is unnecessary if
-    // the last read started after these requests arrived.
+    // confirm with the store that the replies come from the current state. Skip that if the last
+    // read started after these requests arrived, because that read has confirmed it.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#readUpTo ? record.confirm() : null;
   }
@@ -852,9 +881,9 @@ export class Entity {
     const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      // Do not discard the machine yet, and only stop its input. Its steps are aborted as
-      // `cancelled` once the removal is stored, because only then is it certain that they will not
-      // run again.
+      // Stop the machine's input, but do not discard it yet. Discarding aborts its steps with the
+      // reason `cancelled`, which promises that they never run again. That is certain only once the
+      // removal is stored.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.place, record, this.#host, isRequested);
@@ -887,8 +916,8 @@ export class Entity {
   async #halt(): Promise<Result<'halting'>> {
     const record = this.#record;
     const { reason: status, cause } = this.#haltCause ?? unreachable();
-    // Append the chain of causes only for `halted`. The message of an unreadable record is complete
-    // by itself.
+    // For `halted`, store the error's message together with those of its causes. The error of an
+    // `unreadable` record already says everything in its own message.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
     const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
@@ -896,8 +925,8 @@ export class Entity {
     // Never change the status from `halted` to `unreadable`, even if a new machine cannot read the
     // record.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
-      // Clear the due time only for `halted`. An unreadable record stays due, because the next
-      // release may be able to read it.
+      // The last argument clears the row's due time, but only for `halted`. An unreadable record
+      // stays due, because the next version of the application may be able to read it.
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
       if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
     }
@@ -949,8 +978,8 @@ export class Entity {
     const idleMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
     const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
-    // Check again soon while requests are pending. They may end by timeout, after which the entity
-    // may have to free its `maxAwake` slot.
+    // While requests are pending, check again soon. They may time out, and the entity may then have
+    // to be unloaded to free its `maxAwake` slot.
     const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#delegated.size > 0;
     const limitMs = isAwaiting ? PENDING_POLL_MS : FIXED.maxTimerMs;
     this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
@@ -971,8 +1000,8 @@ export class Entity {
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#crashes.attempts > 0) return false;
     if (this.#isBusy || this.#delegated.areOpen(now)) return false;
-    // Write first if effects are not yet recorded as done, or if the record holds expired receipts.
-    // The entity may not be written again for years.
+    // Write once more before unloading if the record still lists effects that have run, or holds
+    // expired receipts (stored replies). The entity's next write may be years away.
     if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
       execution.touch();
       return false;
@@ -999,8 +1028,9 @@ export class Entity {
 }
 
 /**
- * Gives failed steps all their retries again, if the entry is a `retry` that asks for it. This
- * happens before the first write of the `retry`, since the step's next attempt may fail at once.
+ * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
+ * `resetsAttempts`. This must happen before the command's first write, because a step's next
+ * attempt may start and fail right after that write.
  */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;

@@ -21,8 +21,8 @@ export function checkEvent(event: unknown): asserts event is EventObject {
 }
 
 /**
- * Validates the event, and returns the schema's output. A `replyTo` that another actor has passed
- * on bypasses the schema, like that of an `ask`.
+ * Validates the event, and returns the schema's output. If another actor has forwarded the event
+ * with a `replyTo`, that field is hidden from the schema and added back afterwards.
  *
  * @throws InvalidEventError
  */
@@ -41,13 +41,13 @@ export function passSchema(schema: StandardSchema, event: EventObject): EventObj
 }
 
 /**
- * Checks the first event of an entity, when the machine has no transition for its type.
- * Applications create entities with such events on purpose. So this returns an error only if the
- * type looks like a typo of one in `known`.
+ * Looks for a typo in the event that has created an entity, when the machine has no transition for
+ * its type. Applications may create entities with such events on purpose. So this returns an error
+ * only if `type` closely resembles one of the machine's event types in `known`.
  */
 export function misspeltFirst(type: string, known: readonly string[]): NotDurableError | null {
-  // Compare only with known types that are at least half as long as `type`. It is untrusted input,
-  // and the time for a comparison grows with its length.
+  // Compare `type` only with known types that are at least half as long. `type` is untrusted input,
+  // and comparing a very long string would be slow.
   const alike = known.filter((each) => type.length <= 2 * each.length);
   const letters = (word: string) => [...word].sort().join('');
   const meant = nearest(type, alike) ?? alike.find((each) => letters(each) === letters(type));

@@ -1,7 +1,7 @@
 /**
- * Optimistic concurrency: the state that a caller saw when it decided to send its event. The entity
- * checks it atomically with the event, so no other event can revoke a permission between the check
- * and its use.
+ * Optimistic concurrency for web requests. An expectation is the state against which a request's
+ * access rules were checked. The entity compares it with the current state right before it runs the
+ * event, so no other event can revoke the permission in between.
  */
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
@@ -12,22 +12,22 @@ import type { RecordCodec } from '../record/record-codec.ts';
 /** Every field that is present must match the entity's current state. */
 export interface Expected {
   /**
-   * The generation id, which differs from that of a deleted entity with the same key. Null expects
-   * that the entity does not exist.
+   * The expected generation id, which tells an entity from a deleted one with the same key. Null
+   * means that the entity is expected not to exist.
    */
   readonly life?: string | null;
-  /** The kind's version on the node that runs the event. */
+  /** The version that the kind must have on the node that runs the event. */
   readonly version?: number;
   readonly status?: string;
   readonly value?: StateValue;
-  /** Only the listed fields of the context are compared. */
+  /** The expected values of some fields of the context. Other fields are not compared. */
   readonly context?: Readonly<Record<string, unknown>>;
   readonly wholeContext?: unknown;
 }
 
 /**
- * A precondition for an event. `false` never matches, so the event cannot run, and the caller can
- * only get the reply that is stored for its idempotency key.
+ * A precondition for an event. The value `false` never matches. It is for a caller that must not
+ * run the event, but may fetch the reply that is already stored under its idempotency key.
  */
 export type Expectation = Expected | false;
 
@@ -42,9 +42,9 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.life ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // Encode the expected and the current value as messages, the form in which the caller saw the
-  // state, and compare the bytes. Key order matters in a context, where it may carry meaning, such
-  // as the order of players.
+  // The caller saw the state encoded as a message, so encode both values that way and compare the
+  // bytes. This makes key order significant. That is intended, because in a context the order may
+  // carry meaning, such as the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;

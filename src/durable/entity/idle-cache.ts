@@ -14,8 +14,8 @@ interface Idle {
 }
 
 /**
- * The default size of the cache in bytes. A simulation passes no heap limit, so that its runs do
- * not depend on the computer.
+ * The default size of the cache in bytes. Simulated nodes omit `heapLimitBytes`, so that a
+ * simulation behaves the same on every computer.
  */
 export function defaultBudget(heapLimitBytes = Number.POSITIVE_INFINITY): number {
   return Math.min(DURABLE.idleCacheBytes, Math.floor(heapLimitBytes * DURABLE.idleCacheShare));

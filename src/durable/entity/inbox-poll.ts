@@ -1,7 +1,7 @@
 /**
- * Polls the inbox for messages whose notification never arrived: the sender died, a link was lost,
- * or the receiver had no node. Whenever a notification may have been lost, a poll runs at once. The
- * periodic poll is only a slow safety net.
+ * Polls the inbox for messages whose receiver was never notified. That happens if the sender died,
+ * a connection broke, or no node served the receiver. Whenever a notification may have been lost, a
+ * poll runs at once. The periodic poll is only a slow safety net.
  */
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -19,13 +19,13 @@ import type { Waking } from './waking.ts';
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
 /**
- * Polls may take at most this fraction of the time. They can be slow while a database backup holds
- * an old snapshot.
+ * Polls may take at most this fraction of the time, so slow polls are spaced further apart. They
+ * can be slow while a database backup holds an old snapshot.
  */
 const POLLING_SHARE = 1 / 5;
 /**
- * The interval between polls that include parked rows: the messages of halted entities, which other
- * polls skip. A `retry` may have resumed their entity meanwhile.
+ * The inbox rows of halted entities are marked as parked, and ordinary polls skip them. One poll in
+ * this interval includes them, because a `retry` may have resumed their entity meanwhile.
  */
 const SWEEP_MS = 60_000;
 /** The maximum number of keys that one statement of a poll returns. */
@@ -36,7 +36,9 @@ const COALESCE_MS = 10;
 export interface PollHost {
   readonly store: Pick<StoreSession, 'waitingKinds' | 'waiting' | 'park'>;
   readonly clock: Clock;
-  /** Returns the kind's wake queue; undefined if this node does not serve the kind. */
+  /**
+   * Returns the kind's queue of entities to wake; undefined if this node does not serve the kind.
+   */
   wakingOf(kind: string): Pick<Waking, 'add' | 'hasRoom' | 'room'> | undefined;
   /** The shards of the kind that this node serves. */
   shardsOf(kind: string): readonly number[];
@@ -56,11 +58,14 @@ export class InboxPoll {
   #cooldownUntil = 0;
   #sweepsAt = 0;
   /**
-   * True after this node has acquired shards. The next poll then also wakes unreadable entities,
-   * because this node's machine may read records that the last owner's could not.
+   * True after this node has acquired shards. The next poll then also wakes the entities that are
+   * marked as unreadable. This node may run a version of the machine that can read their records.
    */
   #isFresh = false;
-  /** The kinds whose poll resumes once their wake queue has room again. */
+  /**
+   * The kinds whose poll was interrupted because too many of their entities wait to be woken. The
+   * poll resumes once that queue has room again.
+   */
   readonly #backlogged = new Set<string>();
   #isPolling = false;
   #mustLook = false;

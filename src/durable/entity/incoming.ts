@@ -1,5 +1,6 @@
 /**
- * An application's call or an inbox row, converted to the one form that `Dispatcher` decides on.
+ * An incoming event in the form that `Dispatcher` works on. Both an application's call and an inbox
+ * row are converted to it.
  */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -24,16 +25,22 @@ import type { Entry, EventRequest, Request } from './queue.ts';
 export interface Incoming {
   readonly entry: Entry;
   /**
-   * The event as it arrived, for dead letters. For a `create`, only its fields `input` and
-   * `ifExists` are used.
+   * The event as it arrived, which a dead letter shows if it is refused. For a `create`, only its
+   * fields `input` and `ifExists` are used.
    */
   readonly event: EventObject;
   readonly isCreation: boolean;
-  /** The id under which the event may have run before; null if it cannot arrive twice. */
+  /**
+   * The request id by which a duplicate of this event is recognised; null if the event cannot
+   * arrive twice.
+   */
   readonly id: string | null;
   /** The payload hash of an event with an idempotency key. */
   readonly hash: string | null;
-  /** The id under which an earlier refusal may be stored. Only calls have one. */
+  /**
+   * The id under which the store may have a refusal from an earlier try of this call. Null for an
+   * inbox row.
+   */
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
   readonly askId: string | null;
@@ -47,7 +54,10 @@ export interface Incoming {
    * @throws NotStorableError
    */
   arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
-  /** Returns the trace span in which the event runs, if any. Called at most once. */
+  /**
+   * Returns the trace span in which the event runs, if any. It must be called at most once, because
+   * it may start that span.
+   */
   trace(): Work | undefined;
   /**
    * Registers the request as pending in the running machine, and returns the event to send to it.
@@ -57,7 +67,9 @@ export interface Incoming {
   open(execution: Execution): EventObject;
 }
 
-/** A row of the inbox holds an event, the reply to an `askEntity`, or something unusable. */
+/**
+ * The decoded content of an inbox row: an event, the reply to an `askEntity`, or malformed data.
+ */
 export type RowContent =
   | {
       readonly type: 'event';
@@ -94,8 +106,9 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
       execution.asks.begin({ id, print, until, back: null });
-      // Add no `replyTo` for a `send`, or if the event already has a `replyTo`. An actor that
-      // forwards a request has already put its own caller there.
+      // Add no `replyTo` for a `send`, which expects no reply. Also keep a `replyTo` that the event
+      // already has: an actor has then forwarded a request, and the reply must go to its original
+      // caller.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
       const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
       // Use `Object.assign`. With a spread and a further field, V8 would create a new hidden class
@@ -117,8 +130,8 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
     if (message?.type === 'create') {
-      // Check now that the input can be hashed. Otherwise that would fail only after the entity had
-      // been created.
+      // Check now that the input can be hashed. Otherwise the hashing would throw later, after the
+      // entity's machine has already started.
       inputHashOf(fieldsOf(event).input, host);
     } else {
       checkEvent(event);
@@ -172,8 +185,8 @@ function fromMessage(
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
         : undefined,
     open: (execution) => {
-      // Decode the event again for the machine, so that a reply through its `replyTo` reaches this
-      // execution.
+      // Decode the event a second time, now through the execution. That binds each `replyTo` in the
+      // event to this execution, so that the machine's replies are sent.
       const own = message ? (execution.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
       if (back && execution.asks.get(idOf(back))?.answer !== null) {
@@ -200,8 +213,8 @@ export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): strin
 }
 
 /**
- * The id under which the request may have run before. A row inserted with plain SQL has a bare
- * idempotency key, which is converted to such an id.
+ * The id by which a duplicate of the request is recognised, or null. An inbox row that was inserted
+ * with plain SQL has a raw idempotency key, so `onceId` converts that key to a request id.
  */
 export function requestIdOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;

@@ -1,6 +1,6 @@
 /**
- * The values of a kind's `index` and `sort`: how they are computed from a context, and what a write
- * changes.
+ * Computes the values of a kind's `index` and `sort` functions from an entity's context, and finds
+ * the index entries that a write must add or remove.
  */
 import { IndexValueError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -43,8 +43,8 @@ export function isSort(value: unknown): boolean {
 /** Why no index can hold the value; null if one can. */
 export function indexFault(value: unknown): string | null {
   if (typeof value === 'string') {
-    // Measure the JSON without its quotes, because control characters and quotes are stored
-    // escaped.
+    // Measure the string as JSON, minus the two enclosing quotes. It is stored as JSON, in which
+    // escaped characters take extra bytes.
     const bytes = Buffer.byteLength(JSON.stringify(value)) - 2;
     if (bytes <= LISTS.maxValueBytes) return null;
     return `a text of ${bytes} bytes, and at most ${LISTS.maxValueBytes} fit`;
@@ -75,13 +75,14 @@ export function fieldsFrom(
   if (kind.index.size + kind.sorts.size === 0) return undefined;
   const fields: Record<string, string | null> = { [NAMES]: fieldNames(kind).join() };
   /**
-   * Calls an index or sort function, and returns its value. Reports a failure, and returns
-   * undefined for it.
+   * Calls an index or sort function, and returns its value. If the function throws or returns an
+   * invalid value, this reports the error and returns undefined.
    */
   const call = (option: 'index' | 'sort', name: string, field: string, by: Sort['by']) => {
     try {
       const value = by({ context });
-      // An async function is refused below, and its unhandled rejection would end the process.
+      // A promise is refused below as an invalid value. Catch its rejection, which would otherwise
+      // end the process.
       if (value instanceof Promise) value.catch(() => {});
       const fault = option === 'index' ? indexFault(value) : sortFault(value);
       if (fault === null) return value;
@@ -129,16 +130,17 @@ function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
 const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<LeaseId>>>();
 
 /**
- * Called after the store has lost commits, so that the next write of each kind stores the kind's
- * schema signature again. The lost commits may have included it.
+ * Called after the store has lost committed writes. Those may have included a kind's schema
+ * signature (its version and index names), so make the next write of each kind store it again.
  */
 export function forgetNotes(store: StoreSession): void {
   signedLeases.delete(store);
 }
 
 /**
- * The leases that have written a record of the kind through this session, and have therefore stored
- * the kind's schema signature.
+ * A node stores a kind's schema signature (its version and index names) with its first write under
+ * each lease. Returns the ids of the leases under which it has done so. The caller adds to this
+ * set.
  */
 export function livesWithNote(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);

@@ -1,7 +1,7 @@
 /**
- * What an XState inspector gets of an entity: copies of its events and actors, with secrets
- * redacted. Inspectors send what they get to another process. They must not reach the real actors
- * either, because those may run only through the entity's queue.
+ * Gives an XState inspector copies of an entity's events and actors, with secrets redacted, because
+ * inspectors send what they get to another process. The copies also keep an inspector from sending
+ * to the real actors, which may run only through the entity's queue.
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -11,11 +11,14 @@ import { HIDDEN, type IsSecret, shown } from '../../inventory/redaction.ts';
 import { logicOf, parentOf, setParent } from '../../xstate/actors.ts';
 import { edgesIn } from '../../xstate/inspection.ts';
 
-/** The fields of a chart's definition that may hold data. */
+/** The fields of a machine's config that may hold application data, and so are redacted. */
 const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
-/** The fields whose keys are user-defined names. A state named `input` must not count as data. */
+/**
+ * The fields of a machine's config whose keys are user-defined names. Those keys are not compared
+ * with `DATA_FIELDS`, so that a state named `input` is not mistaken for data.
+ */
 const NAMED_FIELDS = ['states', 'on', 'after'];
-/** XState's and the executor's own events that have an error in the field `data`. */
+/** Matches the types of the internal events that carry an error in their field `data`. */
 const FAILURE = /^xstate\..*\.(reject|failed|error)$/;
 
 export function redactingInspector(inspect: Inspect, isSecret: IsSecret): Inspect {
@@ -67,8 +70,8 @@ class Redactor {
     if (known) return known;
     const real = actor as AnyActorRef;
     const definition = () => this.#definition(logicOf(real)?.config);
-    // Read the id and snapshot lazily. XState announces an actor before it has its snapshot, and
-    // the executor may change its id afterwards.
+    // Read the id and the snapshot lazily. XState reports a new actor before that actor has a
+    // snapshot, and chartmesh may give the actor another id afterwards.
     const copy = {
       sessionId: real.sessionId,
       get id() {
@@ -127,7 +130,10 @@ class Redactor {
     return Object.fromEntries(fields);
   }
 
-  /** Redacts a value. It runs inside a transition, so a getter that throws must not propagate. */
+  /**
+   * Returns a redacted copy of a value. This runs inside a transition, so an error from a getter of
+   * the value is caught, or it would fail the machine.
+   */
   #value(value: unknown): unknown {
     try {
       return shown(value, this.#isSecret);

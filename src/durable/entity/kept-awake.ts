@@ -8,8 +8,8 @@ import type { EntityKind } from './kind.ts';
 import { NO_ROW } from './sorted-fields.ts';
 
 /**
- * The name of the entry in `fields` that marks such an entity. No index can have this name. An
- * earlier release drops the mark with its next write.
+ * The name of the entry in `fields` that marks such an entity. No index can have this name. If an
+ * earlier release of chartmesh writes the entity, it drops the mark.
  */
 const MARK = '*keepAwake';
 

@@ -10,22 +10,28 @@ export interface EntityKind {
   readonly machine: PreparedMachine;
   readonly version: number;
   readonly migrations: Migrations;
-  /** Gives the input of an entity that its first event creates. Null if only `create` makes one. */
+  /**
+   * Computes the machine's input from the key, for an entity that is created by its first event.
+   * Null if the kind's entities can only be created with `create`.
+   */
   readonly input: ((key: string) => unknown) | null;
-  /** Checks each event from outside the entity. */
+  /** The schema that validates each event from outside the entity; null if the kind has none. */
   readonly schema: StandardSchema | null;
   readonly policies: Policies;
   /** How long transitions stay in the history; null if the kind keeps no history. */
   readonly keepHistoryMs: number | null;
-  /** The names of the feeds that receive each transition. */
+  /** The names of the kind's change feeds. Each of them receives every transition. */
   readonly feeds: readonly string[];
-  /** The index functions, sorted by name. */
+  /** The functions of the option `index`, in alphabetical order of their names. */
   readonly index: ReadonlyMap<string, (state: { readonly context: unknown }) => unknown>;
-  /** The sort orders that `list` can return, sorted by name. */
+  /**
+   * The entries of the option `sort`, by which `list` can order entities. They are in alphabetical
+   * order of their names.
+   */
   readonly sorts: ReadonlyMap<string, Sort>;
   /** An idle entity is unloaded from memory after this time. */
   readonly idleMs: number;
-  /** A finished entity is removed after this time; null: never. */
+  /** A finished entity is deleted after this time. Null means that it is kept forever. */
   readonly forgetAfterMs: number | null;
   /** The deduplication window: how long the reply to an event with an idempotency key is kept. */
   readonly onceForMs: number;

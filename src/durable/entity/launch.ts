@@ -46,8 +46,8 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Keep numbering transitions after history and feeds were turned off, so that a history that is
-  // turned on again shows the gap.
+  // Count the transitions if the entity has a history or a feed, or has ever had one. If the
+  // history is turned off and later on again, its sequence numbers then show the gap.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,
@@ -91,8 +91,8 @@ export function launch(
   const execution = new Execution(kind.machine, executionHost, last);
   const fields = row?.columns.fields;
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
-  // Force a write that marks the entity as kept awake. Its next regular write may be a month away,
-  // as with a monthly schedule.
+  // Force a write, which stores the mark that this key is in `keepAwake`. The entity's next regular
+  // write may be a month away, as with a monthly schedule.
   if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.touch();
   if (repair) noteRepair(execution, repair);
   return execution;

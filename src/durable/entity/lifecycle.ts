@@ -12,11 +12,13 @@
  * dropped, the queue is kept, and after a backoff the entity continues from its stored record.
  */
 export const LIFECYCLE = {
-  /** Nothing is in memory yet. */
+  /** The entity has not been loaded from the store yet. */
   asleep: { woken: 'waiting' },
-  /** Waits for a slot, if the kind sets `maxAwake`. */
+  /** The entity waits for a slot, if the kind sets `maxAwake`. */
   waiting: { admitted: 'reading' },
-  /** Reads the record, the inbox rows and the receipts (stored replies). */
+  /**
+   * The entity reads its record, its inbox rows and its receipts (stored replies) from the store.
+   */
   reading: {
     read: 'running',
     recovered: 'isolating',
@@ -25,11 +27,12 @@ export const LIFECYCLE = {
     failed: 'backingOff',
   },
   /**
-   * The entity has work that another process left unfinished, and that may have crashed it. It
-   * waits until crash-loop isolation lets it run, and stores its count of attempts first.
+   * Another process left work of this entity unfinished, and that work may have crashed the
+   * process. The entity waits until crash-loop isolation admits it, and stores its count of
+   * attempts before it runs.
    */
   isolating: { admitted: 'running', mustHalt: 'halting', failed: 'backingOff' },
-  /** Runs the machine's due work and the first requests of the queue, in memory. */
+  /** The entity fires its due delays and runs the first requests of its queue, in memory only. */
   running: {
     mustRead: 'reading',
     recovered: 'isolating',
@@ -40,14 +43,16 @@ export const LIFECYCLE = {
     idle: 'idle',
     failed: 'backingOff',
   },
-  /** Writes the record, then sends the replies and runs the effects. */
+  /** The entity writes its record, and then sends the replies and runs the effects. */
   storing: { stored: 'running', again: 'running', mustHalt: 'halting', failed: 'backingOff' },
   forgetting: { forgotten: 'reading', failed: 'backingOff' },
   /** The queue is empty. Invoked code and timers keep running. */
   idle: { woken: 'running' },
-  /** Marks the last good record as halted or unreadable. */
+  /**
+   * The entity marks its stored row as halted or unreadable. The last good record stays as it is.
+   */
   halting: { marked: 'halted', failed: 'backingOff' },
-  /** Refuses the queued requests, until one is a `retry` or a `forget`. */
+  /** The entity refuses its queued requests, until it reaches a `retry` or a `forget`. */
   halted: {
     retry: 'running',
     mustRead: 'reading',

@@ -1,6 +1,6 @@
 /**
- * What a running entity does next, as a pure function. `Entity` collects the facts, carries out the
- * action, and asks again after each action that only prepares the machine.
+ * The inputs of `nextAction`, the pure function that decides what a running entity does next.
+ * `Entity` collects these facts, and carries out the chosen action.
  */
 import type { Request } from './queue.ts';
 
@@ -9,9 +9,15 @@ export interface RunFacts {
   readonly isLeaving: boolean;
   /** The record is marked as halted, and no `retry` is under way. */
   readonly isHalted: boolean;
-  /** `expired`: the entity has finished, and its `forgetAfterMs` is over. */
+  /**
+   * Whether the entity has a stored record. `expired` means that it has finished, and that its
+   * `forgetAfterMs` is over.
+   */
   readonly record: 'missing' | 'present' | 'expired';
-  /** The key is in `keepAwake`, and its machine has not failed to start. */
+  /**
+   * True if the entity must start without an event: its key is in `keepAwake`, and no earlier start
+   * has failed.
+   */
   readonly startsByItself: boolean;
   /**
    * True once the action `runDelays` has fired the delays that were due before the first queued
@@ -22,7 +28,7 @@ export interface RunFacts {
   readonly isIsolated: boolean;
   /** Facts about the running machine. Null while it is not in memory. */
   readonly machine: MachineFacts | null;
-  /** The head of the queue; null if it is empty. */
+  /** Facts about the first entry of the queue; null if the queue is empty. */
   readonly first: EntryFacts | null;
 }
 
@@ -33,13 +39,16 @@ export interface MachineFacts {
   readonly isRestarting: boolean;
   /** The machine's state has changed, or effects have run, since the last write. */
   readonly hasUnstoredWork: boolean;
-  /** A write of this machine has succeeded since it was loaded, so its effects have started. */
+  /**
+   * True if a write has succeeded since this machine was loaded. Effects start only after a write,
+   * so they have started by then.
+   */
   readonly hasActed: boolean;
   /** The record from which the machine was restored has actions that have yet to run. */
   readonly hasRecoveredActions: boolean;
   /**
-   * Some delays that were due before the first entry have yet to fire, because one write takes only
-   * a limited number.
+   * True if delays that were due before the first queued entry have yet to fire. That happens
+   * because only a limited number of delays fire per write.
    */
   readonly hasDueDelays: boolean;
 }
@@ -47,14 +56,18 @@ export interface MachineFacts {
 export interface EntryFacts {
   readonly type: Request['type'];
   /**
-   * The entry needs a read of the store first: it is a placeholder for unread inbox rows, or it may
-   * have a stored reply that has not been looked up.
+   * True if the store must be read before the entry can run. Either the entry is a placeholder for
+   * unread inbox rows, or a stored reply to it may exist and has not been looked up.
    */
   readonly needsRead: boolean;
-  /** The entry may be the reason why a write was refused, so it must run alone. */
+  /**
+   * True if a write that included this entry has failed. The entry then gets a write of its own, to
+   * find out whether it was the cause.
+   */
   readonly isSuspect: boolean;
   /**
-   * The machine's pending changes have already been written once, so that this entry can run alone.
+   * True if this entry has already waited for one write of the machine's pending changes. An entry
+   * that must run alone does that first.
    */
   readonly hasWaited: boolean;
 }
@@ -64,7 +77,7 @@ type Preparation = 'restore' | 'start' | 'runDelays';
 
 export type RunAction =
   | Preparation
-  /** Write a last record for the next owner. */
+  /** Write a final record, because the shard is moving to another node. */
   | 'leave'
   /** Drop the machine, and read the record again. */
   | 'reload'
@@ -84,8 +97,9 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // The record is marked as halted and no `retry` is under way, so the caller of the last `retry`
-  // has given up. Drop the machine, which must not continue without that caller's repair.
+  // A halted entity gets here only while it runs a `retry`. If no `retry` is under way any more,
+  // its caller has given up. Drop the machine, which may include that caller's repair and must not
+  // continue.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -108,8 +122,8 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // The entry has waited for one write already. Wait for another if that write failed. Otherwise a
-  // `retry` would finish without having started any work, and a `forget` would drop stored actions
-  // that have not run.
+  // The entry has waited once already, but that write may have failed. Wait again if a `retry`
+  // would otherwise finish before any work has started. Also wait if a `forget` would drop stored
+  // actions that have not run.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

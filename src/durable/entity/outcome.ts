@@ -6,8 +6,9 @@ import type { Answer } from '../record/entity-record.ts';
 export type Outcome =
   | { readonly type: 'answer'; readonly value: unknown }
   /**
-   * The caller should retry: another node serves the entity, or `cause` has a temporary error.
-   * `mayHaveRun` is true if the store may already have a record that includes the event.
+   * The caller should retry, because another node serves the entity or because of the temporary
+   * error in `cause`. `mayHaveRun` is true if the store may already have a record that includes the
+   * event.
    */
   | { readonly type: 'moved'; readonly mayHaveRun?: boolean; readonly cause?: unknown }
   | Failure;

@@ -9,11 +9,11 @@ import type { InboxRow } from '../store/entity-store.ts';
 import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
 export interface Purge {
-  /** What the write that deletes the entity must store. */
+  /** The replies and receipts that must be stored by the write that deletes the entity. */
   readonly removal: Parts;
   /**
-   * The stored reply to the `forget` call. Only the last write stores it, so that a retry of an
-   * interrupted call continues to purge.
+   * The stored reply to the `forget` call. A purge may take several writes, and only the last
+   * stores this reply. So if a purge is interrupted, a retry of the call continues it.
    */
   readonly receipts: readonly Receipt[];
   /**
@@ -24,7 +24,8 @@ export interface Purge {
 }
 
 /**
- * Drops one page of the inbox in each write. Resolves to whether the inbox was emptied.
+ * Deletes the entity and its inbox, one page of messages per write. Resolves to true if the inbox
+ * is now empty.
  *
  * @throws the errors of `StoredEntity.remove`
  */
@@ -50,7 +51,10 @@ export async function purge(
   }
 }
 
-/** The entities that wait for a reply to this message, and would otherwise wait forever. */
+/**
+ * The return addresses of the entities that wait for a reply to this message. They must get a
+ * refusal when the message is deleted, or they would wait forever.
+ */
 function askersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[] {
   const askers = new Map<string, ReturnAddress>();
   const add = (back: ReturnAddress | null) => back && askers.set(idOf(back), back);

@@ -22,15 +22,19 @@ export interface EventRequest {
   /** The request id, which stays the same on retries. */
   readonly id: string;
   /**
-   * The id under which a refusal is remembered. It equals `id`, unless the call has an idempotency
-   * key. A refusal applies only to this call, and not to a later call with the same key.
+   * The id under which a refusal of this call is remembered. It equals `id`, unless the call has an
+   * idempotency key. In that case it differs, so that a later call with the same key is not refused
+   * as well.
    */
   readonly callId: string;
   /**
    * The payload hash of an event with an idempotency key. Another payload with that key is refused.
    */
   readonly print: string | null;
-  /** True for a `send`, which waits only until the event is stored. The event gets no `replyTo`. */
+  /**
+   * True for a `send`, whose caller waits only until the event is stored. The event gets no
+   * `replyTo`.
+   */
   readonly isSent: boolean;
   /** True for a `create`. The event never reaches the machine, and only carries the `input`. */
   readonly isCreation: boolean;
@@ -38,9 +42,9 @@ export interface EventRequest {
   /** Who caused the event, as recorded in the entity's history. */
   readonly by?: string | undefined;
   /**
-   * The state that a web request expects the entity to have. Only web requests set this. For them,
-   * the event gets the field `by`, and a finished entity refuses the request and never replies with
-   * its output.
+   * The state that the entity must have for the event to run. Only requests from the web API set
+   * this field, so it also marks a request as one of those. Their events get the field `by`. If the
+   * entity has finished, they are refused, and never get its output as the reply.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
@@ -55,21 +59,27 @@ export interface EventRequest {
 
 /** An administrative command for an entity, from the application or an operator. */
 export type AdminCommand =
-  /** Deletes an entity. With `purges`, also the messages that wait for it. */
+  /** Deletes the entity. With `purges`, it also deletes the messages in the entity's inbox. */
   | { readonly type: 'forget'; readonly purges?: boolean }
   /** Resumes a halted entity. The reply says whether the retry had an effect. */
   | {
       readonly type: 'retry';
-      /** Running invocations are aborted and started again. */
+      /** If true, the entity's running invocations are aborted and started again. */
       readonly restarts?: boolean;
-      /** Steps get all their retries again, under the same idempotency key. */
+      /**
+       * If true, the retry counts of the entity's steps are reset. Their idempotency keys stay the
+       * same.
+       */
       readonly resetsAttempts?: boolean;
       readonly repair?: Repair;
     };
 
 export type Request =
   | EventRequest
-  /** `id` is null if the sender's release does not give commands an id. */
+  /**
+   * `id` identifies the command across retries. It is null if the sender runs an earlier release,
+   * which gives commands no id.
+   */
   | (AdminCommand & { readonly id: string | null })
   /** A message from the inbox. */
   | { readonly type: 'row'; readonly row: InboxRow }
@@ -82,12 +92,15 @@ export type Request =
 export interface Caller {
   /** When the caller stops waiting, by `clock.now`. */
   readonly givenUpAt: number;
-  /** The caller has sent the request before, so it may have run. */
+  /** True if the caller has sent this request before, so that it may already have run. */
   readonly isRepeated: boolean;
   /** The request's trace span; undefined if it is not traced. */
   readonly work: Work | undefined;
   settle(outcome: Outcome): void;
-  /** Passes on what the request is waiting for, so that a timeout error can name the cause. */
+  /**
+   * Tells the caller what the request is waiting for. If the call times out, its error then names
+   * that cause.
+   */
   notify(delivered: Delivered, cause: unknown): void;
 }
 
@@ -102,7 +115,10 @@ export class Entry {
   readonly isRepeated: boolean;
   /** The entry's sequence number in its queue. */
   readonly order: number;
-  /** Whether the store has the event. */
+  /**
+   * Whether the event is part of the stored record. It is `maybe` after a write with an unknown
+   * outcome.
+   */
   delivered: Delivered = 'no';
   /**
    * Set if the machine threw on this entry. The entry is then refused instead of being run again on
@@ -115,14 +131,15 @@ export class Entry {
    */
   isSuspect = false;
   /**
-   * True once the machine's pending changes were written first, so that this entry can run alone.
+   * True if this entry has already waited for one write of the machine's pending changes. An entry
+   * that must run alone does that first.
    */
   hasWaited = false;
-  /** True once the entity has started to carry out this `retry`. */
+  /** For a `retry` command: true once the entity has started to carry it out. */
   hasBegun = false;
   /**
-   * The running machine in which this `retry` has reset the retry counts of the steps; null if it
-   * has not done so.
+   * For a `retry` command: the running machine in which it has reset the retry counts of the steps.
+   * Null if it has not done so. If the machine is replaced, the reset is repeated.
    */
   resetIn: Execution | null = null;
   isNotified = false;
@@ -189,7 +206,10 @@ export class Queue {
     return this.#entries.some((entry, index) => index >= this.inFlight && isInboxEntry(entry));
   }
 
-  /** True while a `retry` is in progress. If the work fails again, its caller gets the error. */
+  /**
+   * True while a `retry` command is in progress. If the entity fails again during that time, the
+   * error goes to the caller of `retry`.
+   */
   get isRetrying(): boolean {
     return this.firstCall?.hasBegun ?? false;
   }
@@ -199,7 +219,7 @@ export class Queue {
     return this.#entries.find((entry) => !isInboxEntry(entry));
   }
 
-  /** The repair of the `retry` in progress, if it has one. */
+  /** The operator's changes that came with the `retry` command in progress, if there are any. */
   get repair(): Repair | undefined {
     const first = this.firstCall;
     return first?.hasBegun ? repairOf(first) : undefined;
@@ -236,8 +256,9 @@ export class Queue {
   }
 
   /**
-   * Called before a read of the store. Returns true if that read must include the inbox. Rows that
-   * arrive from then on need another read.
+   * Called before each read of the store. Returns true if the next entry is the inbox placeholder,
+   * so that the read must include the inbox. From then on, `expectRows` queues a new placeholder,
+   * because this read may miss rows that arrive later.
    */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
@@ -265,10 +286,10 @@ export class Queue {
   }
 
   /**
-   * Delays with a deadline up to this wall-clock time may fire now. An inbox row runs before the
-   * delays that became due after it was stored, so that a payment that arrived in time beats its
-   * deadline. So if a row is next in the queue, only deadlines up to that row's time may fire.
-   * Without rows, only deadlines up to the start of the last inbox read may.
+   * The wall-clock time up to which due delays may fire now. A message that reached the inbox
+   * before a deadline must run before that delay fires, so that a punctual payment beats its
+   * timeout. So if an inbox row is next in the queue, the limit is the time at which that row was
+   * stored. With no rows queued, it is the start of the last inbox read.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;
@@ -287,7 +308,7 @@ export class Queue {
 
   // ---- requests that wait for the machine's reply -----------------------------------------------
 
-  /** Keeps an entry whose event is stored until the machine replies to it. */
+  /** Keeps an entry until the machine replies to it. The entry's event has already been stored. */
   wait(id: string, entry: Entry): void {
     entry.delivered = 'yes';
     entry.isNotified = false;
@@ -314,7 +335,8 @@ export class Queue {
   outdate(): void {
     for (const entry of this.#entries) {
       entry.refusal = null;
-      // Start a repair over, because it is valid only for the record that it was planned for.
+      // Restart a `retry` that carries a repair, so that it is checked against the new record. A
+      // repair is valid only for the record that it was planned for.
       if (repairOf(entry)) entry.hasBegun = false;
     }
     this.#entries = [...this.#takeOpen(), ...this.#entries];

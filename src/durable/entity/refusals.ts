@@ -11,8 +11,8 @@ import { isPersistent } from '../record/request-id.ts';
 import type { Entry } from './queue.ts';
 
 /**
- * Maximum number of refusals in memory, at about 200 bytes each. Few are needed, because a caller's
- * next call usually acknowledges its last refusal.
+ * Maximum number of refusals in memory, at about 200 bytes each. Usually there are few, because a
+ * caller's next call confirms that it got the last refusal, which is then removed.
  */
 const MAX_REFUSALS = 100_000;
 /**
@@ -20,7 +20,7 @@ const MAX_REFUSALS = 100_000;
  * cannot write reaches this limit.
  */
 const MAX_PER_ENTITY = 10_000;
-/** Once an entity has this many unstored refusals, they get a write of their own. */
+/** Once an entity has this many refusals in memory, it makes a write just to store them. */
 const WRITE_THRESHOLD = 1_000;
 
 export interface RefusedCall {
@@ -67,8 +67,9 @@ export class Refusals {
 }
 
 /**
- * The refusals to remember for these entries. A retried call may have run before, so it is left out
- * unless `isChecked` is true. That flag means that the store has no reply to an earlier run.
+ * Builds the refusals to remember for these entries. A retried call may have succeeded on an
+ * earlier try, and must then not be remembered as refused. So retried calls are left out, unless
+ * `isChecked` says that the store has no reply from an earlier try.
  */
 export function refusedCalls(
   entries: readonly Entry[],
@@ -76,8 +77,9 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // Leave out messages from a node of an earlier release (storage format 1). Such a node resends
-    // a refused message on purpose, so the message must be decided again.
+    // Remember refusals only for calls. A persistent `callId` marks a message from a node of an
+    // earlier release (storage format 1). Such a node resends a refused message on purpose, so the
+    // message must get a new decision.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

@@ -25,8 +25,9 @@ import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts'
 const EMPTY = new Uint8Array();
 
 /**
- * Builds what the write that deletes an entity must store. `isErased` is true for `forget`, which
- * also erases the stored replies, and false for a deletion through `forgetAfterMs`.
+ * Builds the replies, receipts and feed entries to store in the write that deletes an entity.
+ * `isErased` is true for a `forget`, which also erases the contents of stored replies. It is false
+ * when `forgetAfterMs` deletes the entity.
  */
 export function removalOf(
   assignment: EntityPlace,
@@ -65,11 +66,15 @@ export function removalOf(
   );
   const born = record ? generationOf(record.life) : (stored.row?.columns.born ?? 0);
   if (isErased) return { receipts, messages, erases: born };
-  // Erase the history only if the record has a last transition. Otherwise the entity has none.
+  // Ask the store to delete the history only if the entity has ever logged a transition. Otherwise
+  // there is no history to delete.
   return { receipts, messages, erasesHistory: lastStepIn(stored) !== undefined };
 }
 
-/** Builds each feed's final entry, with the last state, so a handler can delete what it wrote. */
+/**
+ * Builds the entry that tells each feed that the entity is deleted. The entry has the entity's last
+ * state, so that the feed's handler can delete what it wrote for the entity.
+ */
 function lastEntries(
   assignment: EntityPlace,
   stored: StoredEntity,

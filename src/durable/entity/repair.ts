@@ -1,6 +1,7 @@
 /**
- * Lets an operator change the context of a halted or unreadable entity. A repair is a `retry` whose
- * machine is restored from the changed record, so the ordinary write stores it atomically.
+ * Lets an operator change the context of a halted or unreadable entity. A repair runs as a `retry`
+ * command, for which the machine is restored from a changed copy of the record. The entity's next
+ * ordinary write then stores the change atomically.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -24,8 +25,8 @@ import type { StoredEntity } from './stored-entity.ts';
 const REPAIR_EVENT = 'chartmesh.repair';
 
 /**
- * Maximum number of waiting events in a repair plan, which must fit in a message. An entity may
- * have thousands.
+ * Maximum number of undelivered events, such as delayed ones, that a repair plan lists. An entity
+ * may have thousands, and the plan must fit in one message between nodes.
  */
 const MAX_EVENTS = 100;
 
@@ -33,16 +34,23 @@ const MAX_EVENTS = 100;
 export interface Difference {
   /** The value's path, such as `context.address.zip` or `input of charge.currency`. */
   readonly path: string;
-  /** The old value. Both values are shortened, and redacted unless the repair sets `reveals`. */
+  /**
+   * The value before the repair. Both `from` and `to` are shortened for display. Their secrets are
+   * redacted, unless the repair sets `reveals`.
+   */
   readonly from: unknown;
   readonly to: unknown;
   /**
-   * Types such as `BigInt` and `Date` that `from` has and `to` lacks, which JSON would not show.
+   * The types, such as `BigInt` and `Date`, that occur in `from` but not in `to`. They are listed
+   * because the JSON of the two values may look the same.
    */
   readonly lostTypes?: readonly string[];
 }
 
-/** An unfinished invocation, or a waiting action, event or output, as a repair would leave it. */
+/**
+ * One item of an entity's unfinished work, as it would be after the repair. The item is an
+ * invocation, a pending action, an undelivered event or the entity's output.
+ */
 export interface PlannedWork
   extends Pick<
     Work,
@@ -57,18 +65,21 @@ export interface PlannedWork
 /** What a repair would change. Its values are shortened and redacted for display. */
 export interface RepairPlan {
   /**
-   * Identifies what the plan was made for: it is a hash of the stored record and the kind's
-   * version.
+   * A hash of the stored record and the kind's version. The repair is applied only if both are
+   * still the same as when this plan was made.
    */
   readonly stamp: string;
   readonly differences: readonly Difference[];
   /** The further changes that the migration of an unreadable entity makes after the repair. */
   readonly migration?: readonly Difference[];
-  /** The unfinished invocations, and also the waiting actions and events and the output. */
+  /**
+   * All work that the repair may affect: unfinished invocations, pending actions, undelivered
+   * events and the entity's output.
+   */
   readonly invocations: readonly PlannedWork[];
   /**
-   * The number of waiting events that `invocations` leaves out. Events with a `doubt` are listed
-   * first. So an omitted event can have a `doubt` only if all listed events have one.
+   * The number of undelivered events that `invocations` omits because there are too many. Events
+   * that need the operator's decision (those with a `doubt`) are omitted last.
    */
   readonly moreEvents: number;
   /** The names in `inputs` and `newKeys` that match no unfinished invocation. */
@@ -76,9 +87,10 @@ export interface RepairPlan {
 }
 
 /**
- * A hash that identifies the stored record. Unlike the row's compare-and-swap tag, it stays the
- * same when a write changes only other columns. It includes the kind's version, because the same
- * changes would mean something else after a different migration.
+ * Hashes the stored record, so that a repair can check that the record has not changed since it was
+ * planned. The row's compare-and-swap tag would not do, because it also changes when only other
+ * columns are written. The hash includes the kind's version, because a repair applies to the
+ * migrated context, which depends on that version.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,
@@ -89,8 +101,10 @@ export function stampOf(
 }
 
 /**
- * The reply to a repair request: the plan if the request has no stamp, or `changed` if its stamp is
- * that of an older record. Null if the stamp matches, so that the repair may start.
+ * Answers a repair request that must not be applied yet. An operator first sends a request without
+ * a `stamp`, and gets a plan that includes the record's hash as its `stamp`. The second request
+ * carries that stamp. If the record has changed in between, the answer is `changed`. If it has not,
+ * this returns null, and the repair may start.
  */
 export function answerTo(
   repair: Repair,
@@ -120,8 +134,10 @@ export function answerTo(
 }
 
 /**
- * Applies a repair to the context that `snapshot()` shows: the migrated one, or the stored one if
- * the record is incompatible. So a repair can also supply what a migration needs.
+ * Applies a repair to a record. The changes apply to the context that the operator sees in
+ * `snapshot()`. That is normally the migrated context. If the record cannot be migrated, it is the
+ * stored context, and the migration is tried again afterwards. So a repair can supply a value that
+ * a migration needs.
  */
 export function repaired(
   record: EntityRecord,
@@ -147,7 +163,10 @@ export function repaired(
   return { fit, from: before.root.context, to: context, work, migrated };
 }
 
-/** The context of a record and the values of its unfinished work, without any change. */
+/**
+ * Extracts the context of a record and the values of its unfinished work, by applying an empty
+ * repair.
+ */
 function valuesOf(record: EntityRecord, { name }: EntityKind) {
   const { context } = record.root;
   const none = { inputs: {}, newKeys: [], number: 0 };
@@ -186,8 +205,8 @@ function compared(
         between(`${path}.${name}`, from[name], to[name], [...names, name]),
       );
     }
-    // Compare arrays item by item. If they were shown whole, the difference could be redacted, or
-    // lie beyond the displayed items.
+    // Compare arrays item by item. If whole arrays were shown, redaction or truncation could hide
+    // the item that differs.
     if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
       return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], names));
     }
@@ -212,7 +231,8 @@ function compared(
   const migration = change.migrated && [
     ...between('context', change.to, change.migrated.context),
     ...change.migrated.work
-      // Skip waiting events, since no migration changes their fields.
+      // Skip undelivered events, whose `part` is `fields`. Migrations never change the fields of an
+      // event.
       .filter(({ part }) => part !== 'fields')
       .flatMap(({ name, part, to }) => between(`${part} of ${name}`, planned.get(name), to)),
   ];

@@ -1,4 +1,7 @@
-/** Turns the decision on an application's call into its outcome, and into receipts. */
+/**
+ * Turns the `Dispatcher`'s decision on an application's call into the caller's outcome, and into
+ * the replies to store for retries (receipts).
+ */
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import type { Refusal } from '../executor/execution.ts';
 import { isPersistent } from '../record/request-id.ts';
@@ -26,8 +29,8 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // A repeated ask to a finished entity must get the entity's output. The stored reply does not
-      // include the output, so apply the ask again to get it from the entity.
+      // The first try of this ask met a finished entity, which answers with its output. Only the
+      // reason `finished` was stored, and not the output. So apply the ask again to get the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -45,8 +48,9 @@ export function settleCall(
       decision.execution.asks.begin({ id, print, until, back: null });
       return id;
     case 'exists':
-      // Store a receipt for a call with an idempotency key. It may be repeated after a `forget`,
-      // and must not create the entity again.
+      // The entity exists already, so this `create` does nothing. If it has an idempotency key,
+      // store its reply anyway. Otherwise a repeat of it after a `forget` would create the entity
+      // again.
       if (isPersistent(id)) parts.addReceipt(id, print, host.form.nothing);
       return DONE;
     case 'taken':
@@ -80,8 +84,9 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // A node of an earlier release (storage format 1) resends its message until it has recorded the
-  // outcome. Store the refusal, so that each repeat gets the same one.
+  // A persistent id without an event hash marks a message from a node of an earlier release
+  // (storage format 1). That node resends the message until it has recorded the outcome. Store the
+  // refusal, so that each repeat gets the same one.
   if (!isCreation && print === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -98,9 +103,9 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty `answer` means that a `forget` has erased the reply. After an automatic retry, the
-  // caller would mistake it for the reply `undefined`, so fail the call. If the erased reply was a
-  // refusal, `print` holds its reason.
+  // An empty `answer` means that a `forget` has erased the stored reply. A caller that has retried
+  // automatically would take it for the reply `undefined`, so fail the call. If the erased reply
+  // was a refusal, its reason survives in `print`, which otherwise holds the event's hash.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);
@@ -115,8 +120,8 @@ function storedOutcome(
 ): Outcome {
   try {
     const { answer } = host.form.readReply(bytes);
-    // Report the dead letter again: the node that stored this reply may have died before it
-    // reported the dead letter.
+    // `isUnrun` means that the event reached a finished entity and became a dead letter. Report it
+    // again, because the node that stored this reply may have died before reporting it.
     if ('value' in answer && answer.isUnrun) {
       parts.deadLetters.push({ event, refusal: { reason: 'finished', cause: undefined } });
     }

@@ -1,4 +1,7 @@
-/** Turns the decision on an inbox row into its deletion or a dead letter, and into replies. */
+/**
+ * Carries out the `Dispatcher`'s decision on an inbox row. The row is deleted or becomes a dead
+ * letter, and senders that wait for a reply get one.
+ */
 import { idOf, type Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
@@ -26,8 +29,9 @@ export function settleRow(
   const { row, back } = received;
   if (decision.type === 'refused') {
     if (back) execution?.asks.drop(idOf(back));
-    // A node of an earlier release (storage format 1) resends its message until it has recorded the
-    // outcome. Store the refusal, so that each repeat is recognised as a duplicate.
+    // An id without an event hash marks a message from a node of an earlier release (storage format
+    // 1). That node resends the message until it has recorded the outcome. Store the refusal, so
+    // that each repeat is recognised as a duplicate.
     if (id !== null && hash === null) {
       parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
     }
@@ -64,8 +68,8 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
-  // Never give the output of a finished entity to an `askEntity`, which would mistake it for the
-  // reply to its event.
+  // A finished entity may answer with its output, but not when the sender is an `askEntity`
+  // invocation. That invocation would take the output for the reply to its event.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&
@@ -77,8 +81,9 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
 }
 
 /**
- * The return addresses of the `askEntity` calls that the event carries in fields other than
- * `replyTo`. Those callers must be told when the event is refused, or they could wait forever.
+ * An event may carry the `replyTo` of other `askEntity` calls, in fields with other names. Returns
+ * the return addresses of those calls. They must be told when the event is refused, or they could
+ * wait forever.
  */
 function nestedInvocationsOf(
   { host }: Settlement,
@@ -96,7 +101,7 @@ function nestedInvocationsOf(
       host.form.readEvent(message.event, { placeOf: () => null, replyTo });
     }
   } catch {
-    // An unreadable row has no addresses to find. It is being refused for that very reason.
+    // The row cannot be decoded, which is why it is being refused. So it has no addresses to find.
   }
   return found;
 }

@@ -17,7 +17,8 @@ export interface Settlement {
 }
 
 /**
- * Encodes a refusal. Set `namesEntity` for an `askEntity`, whose error names the refusing entity.
+ * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused. An
+ * `askEntity` needs that to know whether its event was delivered.
  */
 export function replyOfRefusal(
   { entity, host }: Settlement,

@@ -3,7 +3,10 @@ import { KeyShards } from '../../sharding/shards/hash.ts';
 
 const shards = new KeyShards(DURABLE.shards, '');
 
-/** A key's shard is the same in all kinds. Stored data depends on it, so it must never change. */
+/**
+ * Returns the shard of an entity key, which does not depend on the kind. Stored rows include their
+ * shard, so this function must never change.
+ */
 export function shardOf(key: string): number {
   return shards.shardOf(key);
 }

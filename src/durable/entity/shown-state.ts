@@ -9,15 +9,12 @@ import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
 import type { Row } from './stored-entity.ts';
 
-/**
- * Maximum number of delayed events that a state lists for its readers. An entity may have
- * thousands.
- */
+/** Maximum number of delayed events in `ShownState.delays`. An entity may have thousands. */
 const MAX_SHOWN_EVENTS = 32;
 
 /**
- * A pending delay: an `after` of the root machine, named by its delay, or a delayed event, named by
- * its id.
+ * A pending delay of the root machine. For an `after`, `name` is the delay's name or duration. For
+ * a delayed `raise` or `sendTo`, it is the `id` of that action.
  */
 export interface ShownDelay {
   readonly name: string;
@@ -32,24 +29,31 @@ export interface ShownState {
   readonly tag: Tag | null;
   /** The entity's snapshot. Undefined for an entity that does not exist. */
   readonly state: unknown;
-  /** The generation id, which differs from that of an earlier entity with the key. Null if none. */
+  /**
+   * The entity's generation id, which tells it from a deleted entity with the same key. Null if the
+   * entity does not exist.
+   */
   readonly life: string | null;
   /**
-   * Increases with each write of the entity. It is 0 if there is no entity. It is also 0 if the
-   * record or the replying node is of storage format 1, which has no revisions.
+   * A counter that increases with each write of the entity. It is 0 if the entity does not exist.
+   * It is also 0 if the record, or the node that replied, uses storage format 1, which has no
+   * revisions.
    */
   readonly revision: number;
   /**
-   * The machine version that `state` conforms to. It is 0 if there is no entity, or if the replying
-   * node is of storage format 1.
+   * The machine version that `state` conforms to. It is 0 if the entity does not exist, or if the
+   * node that replied runs the release with storage format 1.
    */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
-  /** The record's size, for the error message if the state is too large for a reader. */
+  /**
+   * The size of the stored record in bytes. It appears in the error if the state is too large to
+   * send to a reader.
+   */
   readonly bytes: number;
   /**
-   * True if `state.halted` is set because the record does not fit the machine. This flag is not
-   * sent between nodes.
+   * True if `state.halted` is set because the record is incompatible with the machine, and not
+   * because the machine threw. This flag is not sent between nodes.
    */
   readonly isUnreadable?: boolean;
 }
@@ -83,7 +87,8 @@ function readState(
   // callers expect the current version.
   const reconciled = version === kind.version ? null : reconcileRecord(stored, version, kind);
   const { root, delays } = reconciled?.record ?? stored;
-  // Show an incompatible record anyway, so monitors keep working and operators see what to migrate.
+  // If the record cannot be migrated, return its state anyway, and put the reason into `halted`.
+  // Monitoring then keeps working, and operators see what to migrate.
   const incompatibilities = reconciled?.misfits.filter(halts) ?? [];
   const halted =
     row.columns.halted ??

@@ -38,8 +38,9 @@ export class Sleeper implements TicketHolder {
     this.#key = key;
     this.#tickets = tickets;
     for (const { ticket } of tickets) ticket.holder = this;
-    // Set a timer for the next delay. No poll would find it: while the entity waits for permits,
-    // its column `due` holds a marker in place of the deadline.
+    // Set a timer for the entity's next delay. The poll for due entities would not find that delay.
+    // While an entity waits for permits, its column `due` says when it began to wait, and not when
+    // its next delay fires.
     if (nextDelay !== null) this.#wakeIn(nextDelay - host.clock.wallNow());
   }
 
@@ -65,8 +66,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // Release the waiting tickets first. Otherwise one of them could get a permit that this entity
-    // is giving back.
+    // Release the tickets that still wait before those that hold a permit. Otherwise a permit that
+    // is being released could go to another ticket of this same entity.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }

@@ -1,18 +1,21 @@
 /**
- * The stored form of a kind's `sort`. Each sort is one more indexed field, whose values are strings
- * that order like the numbers. An earlier release removes such a field when it writes, like any
- * index that its kind lacks. Sorted lists then fail as `outdated`, and do not silently miss that
- * entity.
+ * Defines how a kind's option `sort` is stored. Each sort is stored like an index, with its numbers
+ * encoded as strings that have the same order. An earlier release does not know such a field, and
+ * removes it when it writes the entity. A sorted `list` then fails as `outdated`, so it never
+ * silently misses that entity.
  */
 
 export interface Sort {
   /**
-   * The name of the stored field. It includes `within`, so that records count as outdated when that
-   * option changes.
+   * The name under which the sort's values are stored. It includes the option `within`, so that
+   * existing records count as outdated when that option changes.
    */
   readonly field: string;
   readonly by: (state: { readonly context: unknown }) => unknown;
-  /** The index whose values each have their own order; null for one order of the whole kind. */
+  /**
+   * The name of an index, such as `customer`. Entities with the same value in that index are sorted
+   * among themselves. Null if all entities of the kind are sorted together.
+   */
   readonly within: string | null;
 }
 
@@ -20,27 +23,31 @@ export type SortOptions = Readonly<
   Record<string, { readonly by: Sort['by']; readonly within?: string | undefined }>
 >;
 
-/** The stored value of a field that gets no row in `chartmesh_field`, as when `by` returns null. */
+/**
+ * The empty string marks a field that the entity has, but that gets no row in the table
+ * `chartmesh_field`. A sort whose `by` returns null is an example.
+ */
 export const NO_ROW = '';
 
 /** The number of hexadecimal digits that `sortable` returns. */
 export const SORTABLE_LENGTH = 16;
 
-/** The sorts by name, in the order of their names. */
+/** Converts the option `sort` to a map of `Sort`s, in alphabetical order of their names. */
 export function sortsOf(options: SortOptions = {}): ReadonlyMap<string, Sort> {
   const sorts = Object.entries(options).sort(([a], [b]) => (a < b ? -1 : 1));
   return new Map(
     sorts.map(([name, { by, within }]) => [
       name,
-      // No index name has a slash, so a sort and an index may have the same name.
+      // Sorts and indexes are stored under field names in one table. The slash keeps a sort's field
+      // apart from an index with the same name, because index names cannot contain a slash.
       { field: `${name}/${within ?? ''}`, by, within: within ?? null },
     ]),
   );
 }
 
 /**
- * The prefix that the stored sort values share when their entities have this JSON value in the
- * sort's `within` index. It ends in a space, so that the prefix for `1` does not match `12`.
+ * A sort with `within` prefixes each stored value with the entity's value in that index, as JSON.
+ * Returns that prefix. It ends in a space, so that the prefix for `1` does not match `12`.
  */
 export function prefixOf(withinValue: string | null): string {
   return withinValue === null ? '' : `${withinValue} `;

@@ -1,7 +1,7 @@
 /**
- * Numbers the transitions of a write, and builds their rows for the history and the feeds. The last
- * number is part of the record, so the record's compare-and-swap also rules out gaps and
- * duplicates.
+ * Gives the transitions of a write their sequence numbers, and builds their rows for the history
+ * and the feeds. The last number is stored in the entity's record. The record is written by
+ * compare-and-swap, so no number can be skipped or used twice.
  */
 import { type IsSecret, isSecretName } from '../../inventory/redaction.ts';
 import type { StepReaders, Steps } from '../executor/step-log.ts';
@@ -15,10 +15,11 @@ import type { EntityKind } from './kind.ts';
 const NO_FEEDS: readonly string[] = [];
 
 /**
- * The feeds that an entity writes to: those that the kind declares, and those in `begun`, which is
- * the entity's column `feeds`. So a feed that has started for an entity continues on a node that
- * does not declare it yet. It ends when its name is removed from the column. That removal changes
- * the row's compare-and-swap tag, so the owner notices it.
+ * The names of the feeds that an entity writes to. These are the feeds that the kind declares, plus
+ * those in `begun`: the entity's column `feeds`, which lists the feeds that it has written to
+ * before. So during a deploy, a node that does not declare a feed yet still continues it. To end a
+ * feed, its name is removed from that column. That changes the row's compare-and-swap tag, so the
+ * entity's owner notices it.
  */
 export function feedsOf(kind: EntityKind, begun: string | undefined): readonly string[] {
   if (begun === undefined) return kind.feeds;
@@ -43,8 +44,9 @@ export interface StepRows {
 }
 
 /**
- * Numbers a write's transitions, starting after `before`, and builds their history and feed rows.
- * The state names in the transitions belong to the machine version `version`.
+ * Builds the history and feed rows for a write's transitions. `before` is the last transition that
+ * was stored, after which the numbering continues. `version` is the machine version whose state
+ * names the transitions use.
  */
 export function rowsOfSteps(
   { kind, key }: Pick<EntityPlace, 'kind' | 'key'>,
@@ -58,7 +60,8 @@ export function rowsOfSteps(
   const fed: Outgoing[] = [];
   for (const { hidden, open, by, from, to, at: wallTime } of list) {
     seq += 1;
-    // Times must not decrease, or retention could delete an entry from the middle of the history.
+    // Never let the time decrease, even if the clock was set back. Old entries are deleted by their
+    // time, so a decrease could leave a hole in the middle of the history.
     at = Math.max(at, Math.floor(wallTime));
     const step = { seq, at, by, version, from, to };
     if (hidden)

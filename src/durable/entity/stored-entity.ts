@@ -28,9 +28,12 @@ import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
 
-/** The store has a different record than this node knows, or lacks a message that it has read. */
+/**
+ * Thrown when this node's view of an entity is stale: the store has a different record, or an inbox
+ * row that this node has read is gone.
+ */
 export class OutdatedError extends Error {}
-/** Another node serves the entity, or is about to. */
+/** Thrown when another node serves the entity, or is about to. */
 export class MovedError extends Error {}
 
 /** An entity's row. `body` is null if the entity was forgotten or has never been created. */
@@ -40,7 +43,7 @@ export interface Row {
   readonly columns: RecordColumns;
 }
 
-/** What a write stores atomically with the row. */
+/** The other changes that a write commits atomically with the entity's row. */
 export interface Parts {
   readonly receipts: readonly Receipt[];
   readonly messages: readonly Outgoing[];
@@ -52,10 +55,14 @@ export interface Parts {
   readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
   /**
-   * The hash of the input, in the write that creates the entity. It is stored in the `Envelope`.
+   * The hash of the input of `create`. Only the write that creates the entity sets it, and it is
+   * stored in the `Envelope`.
    */
   readonly inputPrint?: string | null;
-  /** This batch's refused calls. The write also stores those that wait in `Refusals`. */
+  /**
+   * The calls that this batch has refused. The write stores them together with earlier refusals
+   * that `Refusals` has kept in memory.
+   */
   readonly refusedCalls?: readonly RefusedCall[];
 }
 
@@ -86,20 +93,23 @@ export class StoredEntity {
   tag: Tag | null = null;
   row: Row | null = null;
   /**
-   * When the entity was deleted, in wall-clock time, according to the last tombstone row that this
-   * node saw. Null if it saw none.
+   * When the entity was deleted, in milliseconds since 1970. It comes from the last tombstone row
+   * (the row that a deletion leaves) that this node saw. Null if it saw none.
    */
   removedAt: number | null = null;
   /** True while it is unknown whether the last write has reached the store. */
   isInDoubt = false;
-  /** The last failure of the store since the last write. */
+  /** The most recent error of the store for this entity. A successful write clears it. */
   failure: unknown;
-  /** Once set, all later statements and those in progress throw `MovedError`. */
+  /**
+   * Set when the entity is unloaded. Reads and writes then throw `MovedError`, including those in
+   * progress.
+   */
   isClosed = false;
   /**
-   * If true, a failed statement is retried with backoff instead of throwing, because the entity has
-   * results that exist only in memory. Retrying a write is safe, because each write is a
-   * compare-and-swap.
+   * If true, a failed statement is retried with backoff, and does not throw. The entity sets this
+   * while it has results of steps that exist only in memory, and that a throw would discard.
+   * Retrying a write is safe, because each write is a compare-and-swap.
    */
   retriesFailures = false;
   /** True while a failed statement is being retried. */
@@ -108,8 +118,8 @@ export class StoredEntity {
   readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
   /**
-   * The tag of the last write that was sent, whether or not it was stored. Only the first tag is
-   * random, because generating one is slow; later tags count up from it.
+   * The compare-and-swap tag of the last write that was sent, whether or not it was stored. The
+   * first tag is random. Later tags count up from it, because generating random ones is slow.
    */
   #sentTag: Tag | null = null;
   #envelope: Envelope | null = null;
@@ -119,7 +129,10 @@ export class StoredEntity {
    */
   #answers: Map<string, StoredReceipt | null> | null = null;
 
-  /** `changed` is called for each new version of the row, except the first one that is read. */
+  /**
+   * `changed` is called whenever a write or a read changes this copy of the row. It is not called
+   * for the initial read.
+   */
   constructor(assignment: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
     this.id = `${assignment.kind.name}/${assignment.key}`;
     this.#place = assignment;
@@ -151,7 +164,7 @@ export class StoredEntity {
     }
   }
 
-  /** The record is marked as halted or unreadable. */
+  /** True if the row is marked as halted or as unreadable. */
   get isStopped(): boolean {
     return (this.row?.columns.halted ?? null) !== null;
   }
@@ -162,8 +175,9 @@ export class StoredEntity {
   }
 
   /**
-   * The error with which the entity has halted, and waits for `retry`. Null if it is working, or is
-   * only unreadable.
+   * The error message with which the entity has halted; it then waits for a `retry`. Null if the
+   * entity is not halted. Also null if the row is marked as unreadable, because each load tries to
+   * read such a record again.
    */
   get halted(): string | null {
     const { halted = null, status } = this.row?.columns ?? {};
@@ -224,14 +238,17 @@ export class StoredEntity {
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
-    // A migration may rename the state, which must not reset the time at which it was entered.
+    // Keep `since`, the time at which the state was entered, if the machine has stayed in its
+    // state. After a change of version the state's name may differ only because a migration has
+    // renamed it.
     const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not schedule the deletion while deferred events remain. Each goes back to the inbox to
-    // become a dead letter, and its inbox row would create a deleted entity again.
+    // Do not schedule the deletion of a finished entity while it has deferred events. Each of those
+    // returns through the inbox to become a dead letter. If the entity were deleted first, that
+    // inbox row would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;
@@ -279,7 +296,10 @@ export class StoredEntity {
     noted.add(writer);
   }
 
-  /** Computes the index values. A function that keeps failing for this entity is reported once. */
+  /**
+   * Computes the values of the kind's indexes and sorts. A failing function is reported only if its
+   * value was not already null in `old`, so a lasting failure is reported once.
+   */
   #fieldsFrom(context: unknown, old: RecordColumns['fields']): RecordColumns['fields'] {
     const { kind, key } = this.#place;
     const fields = fieldsFrom(kind, context, (error, field) => {
@@ -296,8 +316,8 @@ export class StoredEntity {
   }
 
   /**
-   * Deletes the entity. A tombstone row stays for a while, so that a delayed write cannot revive
-   * it.
+   * Deletes the entity. An empty row (a tombstone) stays for a while, so that a write that was
+   * delayed on its way cannot bring the entity back.
    */
   async remove(parts: Parts): Promise<void> {
     await this.#write(this.#emptyRow(), parts, null);
@@ -319,8 +339,8 @@ export class StoredEntity {
   }
 
   /**
-   * Resolves when the write is stored. After an error it is not stored and never will be, unless
-   * `isInDoubt` is set.
+   * Resolves when the write is stored. If it throws, the write is certainly not stored, except when
+   * `isInDoubt` is set: the outcome is then unknown.
    *
    * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
@@ -374,8 +394,8 @@ export class StoredEntity {
       this.#storedAnswer(receipt),
     );
     const sent = parts.messages.map(({ kind, key, once: id, body }) => {
-      // Shorten only ids that are too long, because a receiving node of an earlier release (storage
-      // format 1) deduplicates by the whole id.
+      // Shorten a message's deduplication id only if it is too long to store. A receiver that runs
+      // an earlier release (storage format 1) recognises duplicates only by the full id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -489,8 +509,9 @@ export class StoredEntity {
       inbox,
     });
     if (!found.isMine) this.#host.refused(this.#place);
-    // Mark this node's shards as format 2 before any record of that format is written, so that no
-    // node of format 1 can own them again.
+    // Before this node writes its first record, mark its shards as using storage format 2. Nodes of
+    // the release with format 1 cannot read such records, and the mark keeps them from owning these
+    // shards again.
     else if (!found.isMarked) await store.mark(life);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;
@@ -530,8 +551,8 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
 }
 
 /**
- * Strips the sender from the id of a message of storage format 1, because the whole id may be too
- * long for a database index.
+ * The form in which a request id is stored. The id of a message of storage format 1 starts with its
+ * sender. That prefix is removed, because the whole id may be too long for a database index.
  */
 function storedId(id: string): string {
   return sortOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
@@ -542,7 +563,7 @@ export function generationOf(life: string): number {
   return Buffer.from(life.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
 }
 
-/** The state as a string, for the column that lists filter on. */
+/** Converts the machine's state to a string for the column `state`, on which `list` filters. */
 function textOf({ value, status }: Written['snapshot']): string {
   if (value === undefined) return status;
   return typeof value === 'string' ? value : JSON.stringify(value);

@@ -1,7 +1,7 @@
 /**
- * Limits how many entities are woken at once without a call, because they are due or have inbox
- * rows. After downtime there may be millions, which must not all be loaded together. Each kind has
- * its own queue, so that one kind's backlog does not delay the others.
+ * Limits how many entities this node loads at once on its own initiative, because they are due or
+ * have inbox rows. After downtime there may be millions, which must not all be loaded together.
+ * Each kind has its own queue, so that one kind's backlog does not delay the others.
  */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
@@ -13,17 +13,17 @@ import type { Entity } from './entity.ts';
  */
 const MAX_ACTIVE = 1_000;
 /**
- * After this time, a busy entity no longer counts against `MAX_ACTIVE`. Its promise may be waiting
- * for another entity that has yet to be woken.
+ * After this time, a busy entity no longer counts against `MAX_ACTIVE`. Otherwise there could be a
+ * deadlock, because it may be waiting for an entity that is still in this queue.
  */
 const SLOT_TIMEOUT_MS = 1_000;
 /**
- * Maximum number of queued keys, at about 200 bytes each. The next poll finds the rest in the
- * store.
+ * Maximum number of queued keys, at about 200 bytes each. Further keys are dropped, and the next
+ * poll of the store finds those entities again.
  */
 const MAX_WAITING = 20_000;
 
-/** Wakes the entity. Null when this node does not serve it. */
+/** Wakes the entity with this key, and returns it. Returns null if this node does not serve it. */
 type Wake = (key: string, hasRows: boolean) => Entity | null;
 
 export class Waking {
@@ -64,7 +64,9 @@ export class Waking {
     return true;
   }
 
-  /** True if the queue is short enough for the next page of a poll. */
+  /**
+   * True if the queue is short enough that a poll of the store may read its next page of entities.
+   */
   get hasRoom(): boolean {
     return this.#waiting.size <= MAX_ACTIVE;
   }
@@ -105,8 +107,9 @@ export class Waking {
   }
 
   /**
-   * Stops counting entities against `MAX_ACTIVE` once they have been busy for too long. Those that
-   * wait for the store or for `maxAwake` keep counting, since further entities would only wait too.
+   * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`.
+   * Entities that wait for the store or for a `maxAwake` slot still count, because any further
+   * entity that was woken would have to wait as well.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;

@@ -10,8 +10,8 @@ import { type ActorPlaceholder, endedActor, keptStateOf, withActors } from './lo
 export class ActorTree {
   readonly root: AnyActorRef;
   /**
-   * The stubs that stand in for ended actors, by placeholder identity. Null until needed, since
-   * most entities have none.
+   * Stubs for actors that have ended but are still referenced by a stored value. They are keyed by
+   * `ActorPlaceholder.identity`. The map is created on first use, since most entities have none.
    */
   #standIns: Map<string, AnyActorRef> | null = null;
 
@@ -62,8 +62,9 @@ export class ActorTree {
   }
 
   /**
-   * How a record refers to the actor: by its `path`, which is null if the actor has ended. Returns
-   * null for an actor that does not belong to this entity.
+   * Says how a record refers to the actor. The result has the actor's `path` from the root, or
+   * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
+   * to this entity.
    */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);

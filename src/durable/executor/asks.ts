@@ -9,9 +9,10 @@ import { isPersistent } from '../record/request-id.ts';
 import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
- * Maximum number of receipts in a record. A caller's next event acknowledges its receipts, which
- * deletes them, so only a burst exceeds this limit. The oldest receipts then move to the table of
- * answers. Until they expire, each write needs a read of that table first.
+ * Maximum number of receipts in a record. A caller's next event confirms the replies that it got,
+ * which deletes their receipts. So only a burst of calls exceeds this limit. The oldest receipts
+ * then move to a separate table. Until they expire, each new call has to be looked up in that
+ * table.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
@@ -20,7 +21,7 @@ const MAX_RECEIPT_BYTES = 1_048_576;
  * before it is unloaded.
  */
 const UNTIDY_BYTES = 200;
-/** The approximate size in bytes of a receipt without its reply. */
+/** The approximate number of bytes that a receipt takes in a record, not counting its reply. */
 const RECEIPT_BYTES = 4;
 
 /**
@@ -30,8 +31,8 @@ const RECEIPT_BYTES = 4;
 export const HOLDER = { state: 1, effects: 2 } as const;
 
 /**
- * The `HOLDER` flags by request id. A listed request can still get a reply, because the record
- * holds its `replyTo`.
+ * Says which parts of a record hold a request's `replyTo`, as `HOLDER` flags by request id. A
+ * request that is not listed can no longer get a reply from the machine.
  */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
@@ -53,7 +54,10 @@ export interface Answered {
   readonly reply: Reply;
 }
 
-/** A completed request that moves from the record to the table of answers. */
+/**
+ * The stored reply to a completed request, in the form in which it moves from the record to the
+ * table of stored replies.
+ */
 export type Receipt = Pick<StoredAsk, 'id' | 'print' | 'until'> & { readonly answer: Uint8Array };
 
 export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> {
@@ -68,13 +72,16 @@ export class Asks {
   #spilledUntil: number;
   #answered: Answered[] = [];
   #answeredBytes = 0;
-  /** Pending requests whose `replyTo` is held only by the effects of the last record. */
+  /**
+   * The pending requests whose `replyTo` only the effects of the last record hold. If those effects
+   * do not reply, nothing else can, so `effectsRan` then ends these requests.
+   */
   #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time from the last write until this node got the shard. Receipts expire that
-   * much later, because a caller's node may have been paused for that whole time, and will retry
-   * afterwards. `nothing` is the encoded reply `undefined`.
+   * Receipts expire `pausedMs` later than stored. That is the time between the entity's last write
+   * and this node acquiring its shard. A caller's node may have been stalled for that whole time,
+   * and will retry afterwards. `nothing` is the encoded reply `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -87,14 +94,14 @@ export class Asks {
   }
 
   /**
-   * Until this wall-clock time, the table of answers may have receipts that did not fit in the
-   * record.
+   * Receipts that do not fit in the record move to a separate table. This is the wall-clock time at
+   * which the last of those expires.
    */
   get spilledUntil(): number {
     return this.#spilledUntil;
   }
 
-  /** The encoded size of the replies since the last record. */
+  /** The total size in bytes of the replies that were given since the last record was written. */
   get answeredBytes(): number {
     return this.#answeredBytes;
   }
@@ -143,10 +150,10 @@ export class Asks {
   }
 
   /**
-   * Returns the requests to store in the next record. It first replies to those that the machine
-   * can no longer answer: with `undefined` if nothing holds the `replyTo`, and with `output` if a
-   * finished machine holds it. A request that was passed on to another actor is abandoned once its
-   * expiry is at or before `delegatedUntil`, even if it has an idempotency key.
+   * Returns the requests to store in the next record. It first completes those that the machine can
+   * no longer answer. A request gets `undefined` if nothing holds its `replyTo`, and the machine's
+   * `output` if the machine holds it but has finished. A request that was passed on to another
+   * actor is dropped if its expiry time is at or before `delegatedUntil`.
    */
   store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
@@ -181,9 +188,9 @@ export class Asks {
   }
 
   /**
-   * Called after the effects of the last record have run. Replies `undefined` to the requests that
-   * only those effects could have answered, and returns them. Their events are stored and no
-   * `replyTo` remains, so their callers need not wait for another write.
+   * Called after the effects of the last record have run. Some requests had their only `replyTo` in
+   * those effects. If they are still unanswered, this replies `undefined` to them, and returns
+   * them. Their events are already stored, so their callers need not wait for another write.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -212,7 +219,8 @@ function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {
 }
 
 /**
- * The oldest receipts, which must move to the table of answers so that the others fit in a record.
+ * The oldest receipts, which must move to the table of stored replies so that the others fit in a
+ * record.
  */
 function overflowOf(receipts: readonly Receipt[]): readonly Receipt[] {
   let bytes = bytesOf(receipts);

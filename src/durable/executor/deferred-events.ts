@@ -2,10 +2,10 @@
  * The events that the states of one entity have deferred. They are part of its record, and run in
  * their order as soon as no active state defers them.
  *
- * A store makes dead letters only from inbox rows. So if a deferred event is refused when it
- * finally runs, it goes back to the inbox with its id. The record keeps the refusal until that row
- * arrives. If the dead letter is resent later, no refusal is left under its id, and it runs like
- * any other message.
+ * A deferred event may be refused when it finally runs. The store can make a dead letter only from
+ * an inbox row, so the event is then sent to the entity's own inbox. The record keeps the refusal
+ * under the event's id, and applies it when that row arrives. That uses the refusal up, so a dead
+ * letter that is resent later runs like any other message.
  */
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
@@ -108,16 +108,16 @@ export class DeferredEvents {
     const cause = overflowOf(waiting);
     if (cause) return { reason: 'too_many_deferred', cause };
     this.#waiting = waiting;
-    // A `send` is complete once its event is stored, so reply now. Store no receipt, which would
-    // mark its idempotency key as used before the event has run.
+    // A `send` is complete once its event is stored, so reply to it now. Do not keep that reply for
+    // duplicates, because that would mark the idempotency key as used before the event has run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
   }
 
   /**
-   * The reply for a duplicate of a deferred event with this idempotency key. It stands in for the
-   * stored reply (receipt), which is written only when the event runs.
+   * If a deferred event has this idempotency key, returns the reply that a duplicate of it gets.
+   * The store has no such reply yet, because it is written only when the event runs.
    */
   receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
     const waiting = this.#waiting.find((each) => each.once === once);
@@ -126,7 +126,10 @@ export class DeferredEvents {
     return refused && { print: refused.hash, answer: this.#replyOf(refused).bytes };
   }
 
-  /** Removes and returns the refusal of the event with this id, whose inbox row has arrived. */
+  /**
+   * Called when a refused deferred event comes back through the inbox. Removes and returns the
+   * refusal that was kept under its id; null if there is none.
+   */
   takeRefusal(id: string): Refusal | null {
     const refused = this.#refused.find((each) => each.id === id);
     if (refused === undefined) return null;
@@ -141,8 +144,9 @@ export class DeferredEvents {
   }
 
   /**
-   * Runs the oldest event that is no longer deferred, until none is left or the write is full. It
-   * must not be called during a transition, in which XState would only queue the events.
+   * Runs the events that no state defers any more, oldest first. It stops early if the next write
+   * has reached its size limit. It must not be called during a transition, because XState would
+   * then only queue the events.
    */
   release(): void {
     const execution = this.#execution;

@@ -14,16 +14,22 @@ export interface Delay {
 }
 
 interface Waiting extends Delay {
-  /** The deadline by the monotonic clock, so that a change of the wall clock does not affect it. */
+  /**
+   * The same deadline as `due`, but by the monotonic clock, so that a change of the wall clock does
+   * not affect it.
+   */
   readonly at: number;
   /**
-   * True once the delay is due. Only a timer or a restore sets it. `add` never does, even for 0 ms,
-   * so that a loop of such delays lets other work run.
+   * True once the delay is due. `add` leaves it false even for a delay of 0 ms, and a timer sets it
+   * later. So a loop of 0 ms delays yields to the event loop, and lets other work run.
    */
   hasRung: boolean;
 }
 
-/** An `after` that has fired while its state is still active. `SpentDelay` is the stored form. */
+/**
+ * An `after` delay that has already fired, while the machine is still in its state. It is stored as
+ * a `SpentDelay`, so that a restore does not start it again.
+ */
 export interface Spent {
   readonly id: string;
   readonly from: AnyActorRef;
@@ -31,7 +37,10 @@ export interface Spent {
 
 /** The delayed events of all actors of an entity, ordered by deadline. */
 export class Delays {
-  /** The `after` delays that have fired. Leaving a state cancels them like pending ones. */
+  /**
+   * The `after` delays that have fired and whose states are still active. Leaving a state removes
+   * its entries.
+   */
   spent: readonly Spent[] = [];
   readonly #clock: Clock;
   readonly #onDue: () => void;
@@ -109,7 +118,10 @@ export class Delays {
     if (this.#list[0] !== first) this.#arm();
   }
 
-  /** Removes and returns the next due event with its lateness. Null if none is due. */
+  /**
+   * Removes and returns the next due event. `lateMs` is the time since its deadline. Returns null
+   * if no event is due.
+   */
   take(): (Delay & { readonly lateMs: number }) | null {
     const delay = this.areDue ? this.#list.shift() : undefined;
     if (delay === undefined) return null;

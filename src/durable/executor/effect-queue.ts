@@ -4,7 +4,10 @@ import type { Effect } from './logic/effects.ts';
 
 const NONE: Effect[] = [];
 
-/** Holds effects in order, from the transition that causes them until their record is stored. */
+/**
+ * Holds back an entity's effects, such as actions and messages, until the record of the transition
+ * that caused them is stored. It then runs them in order.
+ */
 export class EffectQueue {
   /** The trace span to which newly held effects belong; null outside a trace. */
   work: Work | null = null;
@@ -29,8 +32,8 @@ export class EffectQueue {
       this.#works ??= new WeakMap();
       this.#works.set(effect, this.work);
     }
-    // Start with an array of one. There is usually one effect, and `push` on an empty array would
-    // allocate room for many.
+    // Use an array literal for the first effect. There is usually only one, and `push` on an empty
+    // array would make V8 allocate room for many.
     if (this.#held === NONE) this.#held = [effect];
     else this.#held.push(effect);
   }

@@ -44,8 +44,8 @@ export interface ActorsHost {
   readonly form: RecordForm;
   readonly turns: PermitSource;
   /**
-   * Decides whether attempts of steps may start. Absent when no node runs the entity, as in a dry
-   * run.
+   * Decides whether attempts of steps may start. It is absent when no node runs the entity, as when
+   * `check` restores a record only to test it.
    */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
@@ -54,14 +54,16 @@ export interface ActorsHost {
    * per transition.
    */
   readonly inspect?: Inspect | undefined;
-  /** The last record is marked as halted or unreadable. */
+  /** True if the record from which the entity is restored is marked as halted or unreadable. */
   readonly wasHalted: boolean;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
   readonly self: EntityRef;
-  /** Whether to check for actions that mutate a context. */
+  /** Whether to detect actions that mutate the context in place, and warn about them. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
-  /** Collects the transitions for the history and the feeds. Null until the entity has either. */
+  /**
+   * Collects the transitions for the entity's history and feeds. Null if it has never had either.
+   */
   readonly steps: StepLog | null;
   /** Called when a delay fires, with the time since its deadline. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
@@ -79,7 +81,10 @@ export interface ActorsHost {
 
 export interface ActorsOwner {
   readonly deferred: { release(): void };
-  /** Notes that an actor's state has changed or that an effect is waiting. */
+  /**
+   * Marks the entity as needing a write, because an actor's state has changed or an effect is
+   * waiting.
+   */
   touch(): void;
   /** Notes that a transition has changed the state value of the root machine. */
   moved(): void;
@@ -91,11 +96,16 @@ export interface ActorsOwner {
   refuses(error: unknown): boolean;
   /** Adds a message for another entity to the next write. */
   post(to: EntityRef, event: EventObject): void;
-  /** Adds a request to the next write. Its reply comes back with the same `id`. */
+  /**
+   * Adds a request for another entity to the next write. The reply comes back with the same `id`.
+   */
   ask(to: EntityRef, event: EventObject, id: string): void;
 }
 
-/** `self.clock` in an entity. It only provides the time; `Delays` does the scheduling. */
+/**
+ * The clock that an entity's actors see as `self.clock`. It only provides the time; `Delays` does
+ * the scheduling.
+ */
 class MachineClock {
   /** The latest deadline of a delay that has fired, in milliseconds since 1970. */
   firedAt = 0;
@@ -106,9 +116,9 @@ class MachineClock {
   }
 
   /**
-   * The wall-clock time, but never earlier than the deadline of the last delay that has fired. So a
-   * schedule does not fire twice for one time when the clock is set back, or is behind on this
-   * node. If the wall clock is more than `maxSetBackMs` behind that deadline, it is used unchanged.
+   * The wall-clock time, but never earlier than the deadline of the last delay that has fired. This
+   * keeps a `cron` schedule from firing twice for the same time if this node's clock is behind. If
+   * the clock is behind by more than `maxSetBackMs`, its time is returned unchanged.
    */
   now(): number {
     const date = this.wallNow();
@@ -180,7 +190,11 @@ export class EntityActors implements EffectHost {
     root.subscribe({ error: (error) => owner.threw(error) });
   }
 
-  /** Starts the actors. Takes the same values as the constructor. @throws UnreadableRecordError */
+  /**
+   * Starts the actors. `machine` and `stored` must be those that the constructor got.
+   *
+   * @throws UnreadableRecordError
+   */
   start(machine: PreparedMachine, stored: EntityRecord | null): void {
     try {
       if (stored === null) this.tree.root.start();
@@ -203,7 +217,8 @@ export class EntityActors implements EffectHost {
     this.touch();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
-    // The target is invalid. That can happen because earlier releases stored delays unchecked.
+    // The target is not an actor or a reference. Earlier releases stored delayed events without
+    // checking their targets, so an old record may have one.
     else this.warn(noTarget(event));
     return true;
   }
@@ -373,8 +388,9 @@ export class EntityActors implements EffectHost {
     this.isRestoring = true;
     tree.root.start();
     this.isRestoring = false;
-    // Starting the actors has queued a start effect for each running invocation, in the order of
-    // the actors. `repeat` moves those that the record lists into their stored order.
+    // Starting the actors has queued one start effect per running invocation, in the order of the
+    // actor tree. The record lists its effects in the order in which they were caused, so `repeat`
+    // puts them into that order.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

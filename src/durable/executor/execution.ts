@@ -1,7 +1,8 @@
 /**
- * The in-memory machine of one entity. It takes events ("compute"), produces the record of its
- * state, and runs the effects once that record is stored ("act"). It is synchronous: the `Entity`
- * decides when each of these happens, and creates a new execution when this one becomes invalid.
+ * The in-memory machine of one entity. It works in three phases: it takes events ("compute"),
+ * produces a record of its state, and runs the effects once that record is stored ("act"). All of
+ * this is synchronous. The `Entity` decides when each phase happens, and replaces the execution if
+ * it becomes invalid.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -39,14 +40,14 @@ import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
 
 /**
- * A write takes no more events once it has this many effects and messages, or this many bytes of
- * messages and replies. A statement of this size takes about 20 ms.
+ * A batch takes no more events once its write has `FULL_PARTS` effects and messages, or
+ * `FULL_BYTES` bytes of messages and replies. A statement of that size takes about 20 ms.
  */
 const FULL_PARTS = 1_000;
 const FULL_BYTES = 262_144;
 /**
- * A further limit on a write: it takes no more events once its number of effects, multiplied by the
- * record's size, reaches this many bytes. Each action may store a copy of the context.
+ * Each pending action may store its own copy of the context. So a batch also takes no more events
+ * once its number of effects, multiplied by the record's size, reaches this many bytes.
  */
 const FULL_COPY_BYTES = 4_194_304;
 
@@ -63,8 +64,9 @@ export interface ExecutionHost extends ActorsHost {
    */
   readonly lentMs: number;
   /**
-   * The deferred events that left an earlier execution invalid when they ran, by id. They are
-   * refused instead of being run again.
+   * The refusals of deferred events that made the machine fail when they finally ran, by event id.
+   * The map outlives that execution, so that the next one refuses those events and does not run
+   * them again.
    */
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
@@ -75,8 +77,8 @@ export interface ExecutionHost extends ActorsHost {
    */
   lent(replyTo: EntityReplyTo, until: number): void;
   /**
-   * Called when an actor outside the entity replies to a request that was passed on to it. The host
-   * must keep the reply, since this execution may be discarded.
+   * Called when an actor outside the entity replies to a request that was passed on to it. The
+   * reply goes through the entity's queue, since this execution may have been discarded by then.
    */
   answered(id: string, reply: Reply): void;
 }
@@ -87,7 +89,10 @@ export interface LastRecord {
   fit(record: EntityRecord): Reconciliation;
 }
 
-/** A record with the messages and receipts that share its write. */
+/**
+ * The contents of an entity's next write: the encoded record, and the messages and stored replies
+ * (receipts) that are committed with it.
+ */
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   readonly format: RecordFormat;
@@ -110,7 +115,9 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
     readonly value?: unknown;
     readonly context?: unknown;
   };
-  /** The root machine has changed state since the last record, even if it has changed back. */
+  /**
+   * True if the root machine has changed state since the last record, even if it has changed back.
+   */
   readonly hasMoved: boolean;
   readonly messages: readonly Outgoing[];
   /** The transitions since the last record. Undefined if there are none or they are not logged. */
@@ -139,25 +146,31 @@ export class Execution implements ActorsOwner, AnswerHost {
   isUnsettled = false;
   /** True once a record of this execution has been stored, and its effects have started. */
   hasActed = false;
-  /** The record that this execution was restored from has actions that have not run yet. */
+  /**
+   * True if this execution was restored from a record with pending actions, and has not run them
+   * yet.
+   */
   hasInheritedActions = false;
   readonly #host: ExecutionHost;
   readonly #actors: EntityActors;
   readonly #places: Places;
-  /** The invoked code that was running according to the restored record. */
+  /**
+   * The promises, callbacks, observables and steps that were still running according to the record
+   * from which this execution was restored.
+   */
   #inherited: readonly AnyActorRef[] = [];
   #recordBytes: number;
   #messages: Outgoing[] = [];
   #messageBytes = 0;
   /**
-   * True if the last record has effects other than starts of invoked code. Those effects are
-   * complete once they have run, which the next record must show.
+   * True if the last record has effects other than starts of invoked code, such as actions. After
+   * they have run, a further write is needed to remove them from the record.
    */
   #hasActions = false;
   #hasMoved = false;
   /**
-   * Set during `take` if the execution must stay valid when the machine throws. The refusal of the
-   * event is then put into `thrown`.
+   * Non-null while `take` runs an event with `mustGoOn`. If the machine throws, `refuses` puts the
+   * refusal into `thrown`, and the execution stays valid.
    */
   #taking: { thrown: Refusal | null } | null = null;
 
@@ -198,9 +211,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (question: StoredQuestion) => {
-      // A request that was forwarded after it got its reply keeps its id, but has no return
-      // address. It must not share an object with a `replyTo` that has the same id and a return
-      // address.
+      // Key the objects by the id and by whether there is a return address. A request that was
+      // forwarded after it got its reply has the same id but no return address, and needs an object
+      // of its own.
       const name = `${question.back === null} ${question.id}`;
       const found = known.get(name) ?? this.replyTo(question);
       known.set(name, found);
@@ -210,9 +223,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Starts the work that a migration adds, and warns of what it drops. Either marks the execution
-   * as dirty. The migrated record is then stored at once, so the next load repeats neither the
-   * start nor the warning.
+   * Starts the delays and invocations that a migration adds, and warns about those that it drops.
+   * Both force a write of the migrated record, so that the next load does not repeat them.
    */
   #follow({ starts, misfits }: Reconciliation): void {
     try {
@@ -266,8 +278,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Removes and returns what the queued steps need while the entity is unloaded: their places in
-   * the queues, and the next deadline. Null if no step is queued.
+   * Called before the entity is unloaded while its steps wait for permits. Hands over what must
+   * stay in memory: the steps' places in the queues, and the deadline of the next delay. Returns
+   * null if no step is waiting.
    */
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
@@ -294,14 +307,14 @@ export class Execution implements ActorsOwner, AnswerHost {
     }
   }
 
-  /** Resets the retry budget of every step. False if the entity has no step. */
+  /** Resets the retry count of every step. Returns false if the entity has no running step. */
   resetAttempts(): boolean {
     const steps = this.#actors.tree.running((actor) => 'step' in actor.getSnapshot());
     for (const step of steps) step.send({ type: STEP_EVENT.reset });
     return steps.length > 0;
   }
 
-  /** The deadline of the next delay if that is due, and otherwise 0. */
+  /** The wall-clock deadline of the next delay if its timer has already fired, and otherwise 0. */
   get overdueSince(): number {
     return this.#actors.delays.overdueSince;
   }
@@ -315,8 +328,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the unfinished work that was restored from the record is still in progress, including
-   * code that it has started.
+   * Whether the work that an earlier process left unfinished is still in progress. That includes
+   * code that this work has started in turn.
    */
   get hasInheritedWork(): boolean {
     // Actions that have run count as unfinished until a record says that they are done, since a
@@ -334,8 +347,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * The names of the invoked code from the restored record that is not running now: a timeout has
-   * stopped it, or it waits for a `concurrency` permit.
+   * The names of the invoked code that an earlier process left unfinished, and that is not running
+   * now. Either a timeout has stopped it, or it waits for a permit.
    */
   get postponedCode(): readonly string[] {
     return [...this.#inheritedAs('stopped'), ...this.#inheritedAs('active').filter(isQueued)].map(
@@ -343,14 +356,15 @@ export class Execution implements ActorsOwner, AnswerHost {
     );
   }
 
-  /** The names of the code that starts after the next write. */
+  /** The names of the invoked code (promises, steps and so on) that starts after the next write. */
   get startingCode(): readonly string[] {
     return this.#starting.map(({ src }) => String(src));
   }
 
   /**
-   * Treats the code that starts after the next write as restored work, so that crash-loop isolation
-   * keeps tracking it.
+   * Treats the code that starts after the next write as if an earlier process had left it
+   * unfinished. If that code crashes this process, crash-loop isolation then counts the crash
+   * against this entity.
    */
   inheritStarts(): void {
     this.#inherited = this.#starting;
@@ -381,8 +395,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   // ---- compute ----------------------------------------------------------------------------------
 
   /**
-   * Fires at most `most` delays, in order, that were due by the wall-clock time `by`. Deferred
-   * events that can run go before each delay.
+   * Fires the delays that were due by the wall-clock time `by`, in order, but no more than `most`
+   * of them. Before each delay, it runs the deferred events that no state defers any more.
    */
   endDelays(most: number, by?: number): void {
     this.deferred.release();
@@ -398,10 +412,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs an event, and returns its refusal or null. If the machine throws, the execution normally
-   * becomes invalid and is replaced, which also rolls back mutations of the context. Set `mustGoOn`
-   * when a new execution would repeat or lose work. A throw before the event has had any effect
-   * then leaves this execution valid.
+   * Runs an event. Returns null on success, and otherwise the refusal. If the machine throws, the
+   * execution normally becomes invalid and is restored from the record, which also undoes mutations
+   * of the context. Set `mustGoOn` if such a restore would repeat or lose work. The execution then
+   * stays valid, provided that the machine threw before the event had any effect.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -434,12 +448,16 @@ export class Execution implements ActorsOwner, AnswerHost {
     return event;
   }
 
-  /** Converts a part of the state to what readers of the record see. @throws NotStorableError */
+  /**
+   * Converts a value from the running machine to the form in which `snapshot()` would return it.
+   *
+   * @throws NotStorableError
+   */
   shown(value: unknown): unknown {
     return this.#host.form.shown(value, this.#places);
   }
 
-  /** The reply of a finished entity, which is its output. */
+  /** Encodes the output of the finished machine as a reply. */
   readonly output = (): Reply => this.#replyOf(this.root.getSnapshot().output);
 
   /** Sets the reply of a request. The first reply wins. */
@@ -450,8 +468,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Delivers the reply to an `askEntity`, or drops it if the machine has left the invoking state.
-   * `refusal` is set if this reply has repeatedly crashed the process.
+   * Delivers a reply to the `askEntity` invocation that waits for it. The reply is dropped if the
+   * machine has left the invoking state. `refusal` is set if handling this reply has repeatedly
+   * crashed the process, and then makes the execution invalid.
    */
   hear(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [asker] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
@@ -468,9 +487,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const { stored: deferred, areDue } = this.deferred;
-    // A finished entity replies to pending requests with its output, but only after its last
-    // actions have run. Those actions may reply through a `replyTo` in the context, and another
-    // record is written after them.
+    // A finished entity replies to its pending requests with its output. Hold that back while it
+    // has actions to run, because they may still reply through a `replyTo` in the context. Another
+    // record is written after those actions, and the remaining requests get the output then.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
@@ -518,7 +537,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     };
   }
 
-  /** Runs the effects of the last record, once stored. Returns the requests that this completes. */
+  /**
+   * Runs the effects of the last record, and must be called after that record is stored. Returns
+   * the requests that end because those effects did not reply to them.
+   */
   act(): readonly Answered[] {
     this.#actors.effects.run();
     this.hasActed = true;
@@ -604,8 +626,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Returns the form in which a request is forwarded to another entity. That entity replies
-   * directly to the first entity in the chain.
+   * Converts a request for forwarding to another entity. The result has the return address of the
+   * first entity that handled the request, so that the receiver replies there directly.
    */
   #pass(question: StoredQuestion): StoredQuestion {
     this.carried.settle(question.id);
@@ -633,8 +655,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const reply = this.#replyOf(value);
     if (isLent) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
-    // This entity does not track the request: it arrived nested inside a message, or was already
-    // forwarded from here. Track it now, so that the reply is sent.
+    // This entity does not track the request, either because its `replyTo` arrived nested inside a
+    // message or because it was already forwarded. Register it now, so that the next write sends
+    // the reply.
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
@@ -674,8 +697,9 @@ function isQueued(actor: AnyActorRef): boolean {
 }
 
 /**
- * The id under which other entities know a forwarded request. URI-encoding escapes `=` and `#`, the
- * characters by which `request-id.ts` recognises an id whose reply must be kept.
+ * The id under which other entities know a forwarded request. It must contain neither `=` nor `#`,
+ * because `request-id.ts` takes an id with those for one whose reply must be kept. URI-encoding
+ * escapes both characters.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

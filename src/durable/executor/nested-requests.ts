@@ -1,7 +1,8 @@
 /**
- * Tracks `askEntity` requests that arrived in a field of a message other than `replyTo`. They get
- * no automatic reply, since other entities may hold them too. An entity warns when it drops such a
- * request, because the caller may have no timeout and wait forever.
+ * Tracks nested requests. Such a request comes from an `askEntity`, and its `replyTo` reached this
+ * entity in some other field of a message, such as `event.order.replyTo`. It gets no automatic
+ * reply, since other entities may hold the same `replyTo`. The entity warns when it drops one,
+ * because the caller may have no timeout and wait forever.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
@@ -10,7 +11,7 @@ import { type Held, HOLDER } from './asks.ts';
 import { isOfInvocation } from './logic/ask-logic.ts';
 
 export class NestedRequests {
-  /** True once a record of this execution has dropped a nested request. */
+  /** True if this execution has dropped a nested request without replying to it. */
   hasDropped = false;
   /** The calling entities as `kind/key`, by request id. */
   #askers: Map<string, string> | null;

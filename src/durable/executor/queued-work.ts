@@ -9,11 +9,11 @@ import { isInvokedCode } from './logic/invoked-logic.ts';
 import { needsNoProcess } from './logic/invoked-state.ts';
 import { latestAttempts } from './logic/step-attempt.ts';
 
-/** What an entity with queued steps leaves in memory while it sleeps. */
+/** The part of an unloaded entity that stays in memory while its steps wait for permits. */
 export interface QueuedSteps {
   /**
-   * The queued steps' places in the queues for permits, each with the step's path. A step has none
-   * while its shard admits no attempts.
+   * Each waiting step's ticket (its place in the queue for permits), with the step's path in the
+   * entity. A step has no ticket while its shard is moving and holds new attempts back.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -21,8 +21,9 @@ export interface QueuedSteps {
 }
 
 /**
- * The value of the column `due` for a record with running code, or with other work such as actions.
- * Null if it has neither.
+ * Computes the column `due` for an entity with unfinished work: running code or, with
+ * `hasOtherWork`, pending actions. `due-times.ts` explains the values. Returns null if there is no
+ * such work.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);
@@ -58,7 +59,8 @@ export function takeTickets(tree: ActorTree): QueuedSteps['tickets'] {
     const ticket = attempt?.takeTicket();
     return attempt && ticket ? [{ path: attempt.path, ticket }] : [];
   });
-  // Copy the array to drop its spare capacity, which would add up over a long backlog.
+  // Return a copy, which V8 allocates at its exact length. The original has spare capacity, which
+  // would add up over many waiting entities.
   return tickets.slice();
 }
 
@@ -68,8 +70,8 @@ function queuedSince(actor: AnyActorRef): number | undefined {
 }
 
 /**
- * Whether the record's only unfinished work is steps that have not started. A delay counts as
- * unfinished work if it was due before the wall-clock time `until`.
+ * Whether the record's only unfinished work is steps that wait for a permit. It is false if the
+ * record has a delay that was due before the wall-clock time `until`.
  */
 export function hasOnlyQueuedSteps(record: EntityRecord, until: number): boolean {
   const { effects, messages, delays, root } = record;

@@ -26,20 +26,30 @@ import { ActorPlaceholder, endedPlaceholder, withActors } from './logic/places.t
 import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
-/** The type tag, which is the first element of a stored reference. */
+/**
+ * A reference is stored as an array. Its first element is one of these numbers, which says what it
+ * refers to.
+ */
 const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
 
-/** Resolves the references of one entity: its actors and its `replyTo` objects. */
+/**
+ * Converts between one entity's live references and their stored forms. The references are its
+ * actors and its `replyTo` objects.
+ */
 export interface Places {
   /**
-   * How a record refers to the actor: by its `path`, which is null if the actor has ended. Returns
-   * null for an actor that does not belong to this entity.
+   * Says how a record refers to the actor. The result has the actor's `path` from the root, or
+   * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
+   * to this entity.
    */
   placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
   replyTo(question: StoredQuestion): object;
 }
 
-/** For decoding without a running machine: each `replyTo` becomes `{ id }`. */
+/**
+ * The resolver for decoding a value without a running machine. It turns each `replyTo` into
+ * `{ id }`.
+ */
 const NO_PLACES: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) };
 
 export interface Unwritten
@@ -61,8 +71,8 @@ type AskParts = readonly [
 ];
 
 /**
- * A record of storage format 2 or 3 consists of three values. Only the first is the application's
- * state.
+ * A record of storage format 2 or 3 is three encoded values in a row: the machine's state, its
+ * pending effects, and chartmesh's bookkeeping.
  */
 type RecordParts = readonly [
   Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent' | 'deferred'>>,
@@ -90,17 +100,28 @@ interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'
 export class RecordForm {
   /** The reply `undefined`, encoded once for all entities. */
   readonly nothing: Reply;
-  /** The codec for values that leave their entity, and so contain none of its actors. */
+  /**
+   * The codec for values that contain none of the entity's own actors, such as replies to callers.
+   */
   readonly outside: RecordCodec;
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
-  /** The references of the entity whose values are being read or written. */
+  /**
+   * The resolver for the entity whose values are being read or written. Each read or write sets it
+   * first, because all entities share this object.
+   */
   #places = NO_PLACES;
   /** The placeholders for the actors in the value that is being read, one for each actor. */
   readonly #actors = new Map<string, ActorPlaceholder>();
-  /** Called for each `replyTo` that is written. Returns the request to store for it. */
+  /**
+   * Called for each `replyTo` that the codec meets while writing. It gets that `replyTo`'s request,
+   * and returns the request to encode in its place.
+   */
   #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
-  /** Numbers the ended actors of the record being written, since several may have the same id. */
+  /**
+   * The numbers given to the ended actors in the record that is being written. Several ended actors
+   * may have the same id, and the number tells them apart.
+   */
   #ended: Map<AnyActorRef, number> | null = null;
 
   constructor(foreign: Foreign) {
@@ -115,9 +136,10 @@ export class RecordForm {
   }
 
   /**
-   * Encodes a record. The result shares its memory with other records, and is only meant to be put
-   * into the envelope. `storedBytes` is the size of the previous record. If an earlier release
-   * stored a state above the size limit, the new record may be that large, too.
+   * Encodes a record. The result is a slice of a shared buffer, so do not keep it longer than it
+   * takes to copy it into the envelope. `storedBytes` is the size of the previous record. An
+   * earlier release may have stored a record above today's size limit, and the limit is then raised
+   * to that size.
    *
    * @throws NotStorableError if no record can hold the state
    */
@@ -211,8 +233,8 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Drop completed requests that have an idempotency key; only those have an event hash
-      // (`print`). Their replies are already in the table of answers.
+      // Drop the completed requests that have an idempotency key, which are those with an event
+      // hash in `print`. Format 1 has also written their replies to the table of stored replies.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
@@ -239,8 +261,9 @@ export class RecordForm {
   }
 
   /**
-   * Encodes the event of a message. `forward` maps each request in it to the one that the receiver
-   * gets.
+   * Encodes an event for sending to another entity. The event may contain `replyTo` objects. For
+   * each of them, `forward` gets its request, and returns the id and return address that the
+   * receiver should see.
    *
    * @throws NotStorableError
    */
@@ -264,7 +287,10 @@ export class RecordForm {
     if (this.#actors.size > 0) this.#actors.clear();
   }
 
-  /** Encodes a reply. One that cannot be stored becomes a refusal, which fails only its request. */
+  /**
+   * Encodes a reply. If its value cannot be stored, the reply is replaced by a refusal. So only
+   * that request fails, and the entity continues.
+   */
   reply(answer: Answer): Reply {
     if ('value' in answer && answer.value === undefined && !answer.isUnrun) return this.nothing;
     try {
@@ -320,7 +346,11 @@ export class RecordForm {
     return this.#same(new ActorPlaceholder(path, path.at(-1) ?? ''));
   }
 
-  /** Returns one placeholder per actor of a record, so that a migration can compare references. */
+  /**
+   * Returns the placeholder that was already decoded for the same actor, if there is one. Two
+   * references to one actor are then the same object, so that a migration can compare them with
+   * `===`.
+   */
   #same(place: ActorPlaceholder | undefined): ActorPlaceholder | undefined {
     const name = place?.path ? JSON.stringify(place.path) : place?.identity;
     if (!place || !name) return place;

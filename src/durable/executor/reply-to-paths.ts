@@ -1,4 +1,7 @@
-/** Finds where a machine holds each `replyTo`, for the error of a request that gets no reply. */
+/**
+ * Finds where a machine keeps each `replyTo`. If a request times out without a reply, its error
+ * names that place.
+ */
 import type { AnyActorRef } from 'xstate';
 import { isPlain } from '../../fields.ts';
 import { join, stepTo } from '../../wire/payload/payload-fault.ts';

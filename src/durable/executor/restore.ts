@@ -1,4 +1,7 @@
-/** Restores values, delays and effects, which XState does not restore. */
+/**
+ * Completes the restore of an entity with the parts that XState does not restore: values that may
+ * refer to actors, delayed events and pending effects.
+ */
 import type { AnyActorRef } from 'xstate';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { rename } from '../../xstate/actors.ts';
@@ -31,9 +34,10 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
-    // The actor has ended, and its result was stored only in part. Give the application a view that
-    // warns when the result is read. XState persists its internal snapshot and not this view, so
-    // later records still mark the result as incomplete.
+    // The actor has ended, and its output or error was stored without its unstorable parts. Give
+    // the application a view of the snapshot that warns when it reads that value. XState persists
+    // the original snapshot and not this view, so later records keep the mark that the value is
+    // incomplete.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -98,7 +102,10 @@ interface Repeating {
   readonly host: EffectHost;
   readonly actions: ActionNames;
   readonly tree: ActorTree;
-  /** The start effects of all invocations that were running according to the record. */
+  /**
+   * The effects that restoring the actors has queued: one start for each invocation that was
+   * running.
+   */
   readonly held: readonly Effect[];
 }
 

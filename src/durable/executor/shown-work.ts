@@ -2,7 +2,7 @@
 import type { StepProgress, StoredActor, StoredStep } from '../record/entity-record.ts';
 
 interface Invoked {
-  /** The actor's id, prefixed with the ids of the enclosing child machines and slashes. */
+  /** The actor's id. For an actor inside a child machine, it is a path such as `child/actor`. */
   readonly id: string;
   /** The actor's name in `setup({ actors })`. */
   readonly name: string;

@@ -1,7 +1,8 @@
 /**
- * Encodes the event of a transition and the events that it emitted. An invocation's result can be
- * any value, and an entity must never halt because of its history. Whatever cannot be stored is
- * therefore omitted, and the entry says so.
+ * Encodes the events of one history or feed entry: the event that caused the transition, and those
+ * that it emitted. An event may carry an invocation's result, which can be any value. An entity
+ * must never halt because of its history, so whatever cannot be stored is omitted, and the entry
+ * says so.
  */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -18,7 +19,10 @@ export interface WrittenFacts extends Pick<Facts, 'omitted'> {
   readonly bytes: Uint8Array;
 }
 
-/** The placeholder that an entry has in place of a function, a class instance or a cycle. */
+/**
+ * The string that a history or feed entry stores in place of a function, a class instance or a
+ * cyclic reference.
+ */
 const NO_DATA = '[no data]';
 /**
  * If events are too large for an entry, only their types are stored. These constants limit the
@@ -53,8 +57,8 @@ function withoutReplyTo(event: EventObject): unknown {
 }
 
 /**
- * Copies and encodes the events. If that fails, it tries without the fields of `event`, then
- * without those of the `emitted` events, and finally without both.
+ * Copies and encodes the events. If they are too large or cannot be encoded, it falls back to
+ * storing only event types: first for `event`, then for the `emitted` events, and finally for both.
  */
 function copiedFacts(
   event: unknown,
@@ -113,10 +117,12 @@ class Copier {
   constructor(isSecret: IsSecret | null, maxBytes: number) {
     this.#isSecret = isSecret;
     this.#walk = new Walk({
-      // Leave three levels of nesting free: for the entry, its list of events, and a reference.
+      // Stay three levels below the codec's depth limit. The entry and its list of events add two
+      // levels, and an encoded reference adds one.
       maxDepth: MAX_PAYLOAD_DEPTH - 3,
-      // Each value takes at least one byte, so no entry can hold more values than bytes. Without
-      // this limit, an object that repeats its parts could expand into a huge copy.
+      // Limit the number of values to copy. Each takes at least one byte, so more than `maxBytes`
+      // of them never fit. Without a limit, an object that refers to the same parts many times
+      // could expand into a huge copy.
       maxValues: Math.min(maxBytes, HISTORY.maxCopiedValues),
       cut: (_, limit) => {
         if (limit === 'size') throw TOO_LARGE;
@@ -148,8 +154,8 @@ class Copier {
       return value;
     if (isPlain(value)) return enter(value, this.#withoutProto(value));
     if (isCollection(value)) return enter(value);
-    // Copy an error as a plain object, so that its fields get redacted. It may hold a request with
-    // secrets.
+    // Copy an error as a plain object, so that its fields get redacted. The error of an HTTP
+    // client, for example, may hold the request with its credentials.
     if (isError(value)) {
       return enter(
         value,

@@ -14,7 +14,7 @@ import { writeContext } from '../record/step-entry.ts';
 import type { RootState, StepWatch } from './logic/effects.ts';
 import { hiddenFacts, openFacts } from './step-facts.ts';
 
-/** The consumers of the transitions: the history and the number of feeds. */
+/** Says who gets an entity's transitions: its history, if it has one, and how many feeds. */
 export interface StepReaders {
   /** Selects the fields to redact in the history. Null if there is no history. */
   readonly isSecret: IsSecret | null;
@@ -28,8 +28,8 @@ export interface Step {
   readonly from: StateValue | null;
   readonly to: StateValue;
   /**
-   * The encoded events: `hidden` is redacted, for the history, and `open` is whole, for the feeds.
-   * Each is null if the entity has no such reader.
+   * The transition's event and emitted events, encoded twice. `hidden` has secrets redacted, and is
+   * null without a history. `open` is not redacted, and is null without feeds.
    */
   readonly hidden: Uint8Array | null;
   readonly open: Uint8Array | null;
@@ -55,8 +55,8 @@ export class StepLog implements StepWatch {
   #steps: Step[] = [];
   #bytes = 0;
   /**
-   * The latest transition, not yet encoded. It stays open until the next one begins, because XState
-   * emits events after the transition has returned.
+   * The latest transition, which is encoded only when the next one begins or the log is read.
+   * XState emits events after the transition has returned, so they could not be included earlier.
    */
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
@@ -70,7 +70,10 @@ export class StepLog implements StepWatch {
     this.#warn = warn;
   }
 
-  /** Attributes the transition of this event to `by`, but not the transitions that it causes. */
+  /**
+   * Announces that `by` has sent this event, which is about to run. The event's own transition is
+   * logged with that sender. Further transitions that it causes are logged without one.
+   */
   expect(event: EventObject, by: string | null): void {
     this.#sent = { event, by };
   }
@@ -105,7 +108,10 @@ export class StepLog implements StepWatch {
     return true;
   }
 
-  /** Whether the next write should take no more events. Each feed row includes the context. */
+  /**
+   * Whether the logged transitions are so large that the next write should take no more events.
+   * Each feed row includes the context, whose size is estimated as `recordBytes`.
+   */
   isFull(recordBytes: number): boolean {
     this.#close();
     return this.#bytesWith(recordBytes) >= HISTORY.fullBytes;
@@ -114,7 +120,7 @@ export class StepLog implements StepWatch {
   /**
    * Removes and returns the transitions to write with the next record.
    *
-   * @throws NotStorableError if they exceed a write
+   * @throws NotStorableError if they are too large for one write
    */
   take(context: unknown): Steps | undefined {
     this.#close();

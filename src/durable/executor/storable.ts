@@ -32,7 +32,10 @@ const MAX_DEPTH = 32;
 export interface Storage {
   /** Why the value cannot be written; null if it can. */
   faultOf(value: unknown): string | null;
-  /** Whether the object is a reference that a record can store unchanged. */
+  /**
+   * Whether the object is an actor reference that a record can store, so that it need not be
+   * trimmed.
+   */
   isKnown(value: object): boolean;
 }
 
@@ -74,7 +77,10 @@ const PLAIN_DATA: Storage = {
 
 const endedStates = new WeakMap<object, EndedState>();
 
-/** What a record keeps of an actor that has left the entity, while a value still refers to it. */
+/**
+ * Returns the snapshot to store for a child that has ended or was stopped. It is stored as long as
+ * some value, such as the context, still refers to that child.
+ */
 export function endedStateOf(actor: AnyActorRef): EndedState {
   const snapshot = withMarks(actor.getSnapshot());
   const known = keptStateOf(actor) ?? endedStates.get(snapshot);
@@ -84,8 +90,8 @@ export function endedStateOf(actor: AnyActorRef): EndedState {
   const fields = Object.entries({ value, tags, context, output, error, sources })
     .filter(([, field]) => field !== undefined)
     .map(([key, field]) => [key, kept(field, PLAIN_DATA)]);
-  // Store the status `active` as `stopped`. It occurs because XState leaves the children of a
-  // failed actor running, but no process would restart those children from the record.
+  // If the status is `active`, store `stopped`. XState leaves the children of a failed actor
+  // running, so they can still be active here. But a restore would never restart them.
   const state = { status: status === 'active' ? 'stopped' : status, ...Object.fromEntries(fields) };
   endedStates.set(snapshot, state);
   return state;

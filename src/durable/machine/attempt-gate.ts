@@ -1,6 +1,6 @@
 /**
  * Decides whether an attempt of a step may start in one shard, so that the shard can move to
- * another node without aborting any.
+ * another node without aborting any attempt.
  *
  * - `open`: every attempt starts.
  * - `draining`: the shard is about to move. An attempt starts only if it cannot delay the move by
@@ -20,7 +20,7 @@ export class AttemptGate {
   readonly #admitted = new Set<Admitted>();
   /**
    * The callbacks of the steps that wait for the gate to open, in arrival order. The set needs no
-   * limit of its own, because each step belongs to a loaded entity.
+   * size limit, because it has at most one entry for each step of a loaded entity.
    */
   readonly #waiting = new Set<() => void>();
   #state: 'open' | 'draining' | 'closed' = 'open';
@@ -33,15 +33,19 @@ export class AttemptGate {
     return this.#state === 'closed';
   }
 
-  /** An attempt is running, or its outcome is not stored yet. */
+  /**
+   * True while some attempt in this shard is running, or has ended without its outcome being stored
+   * yet.
+   */
   get isBusy(): boolean {
     return this.#admitted.size > 0;
   }
 
   /**
-   * Whether an attempt with this timeout may start now. A draining shard has to wait for its
-   * running attempts anyway. So it admits a new attempt while one from before the drain is still
-   * running. It also admits an attempt that will time out sooner than a running one.
+   * Whether an attempt with this timeout may start now. While the shard is `draining`, its move has
+   * to wait for the running attempts anyway. So a new attempt is admitted if one that began before
+   * the drain is still running. It is also admitted if it will time out sooner than some running
+   * attempt.
    */
   admits(timeoutMs: number): boolean {
     if (this.#state !== 'draining') return this.#state === 'open';

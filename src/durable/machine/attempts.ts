@@ -1,4 +1,7 @@
-/** The rules of a step, which are the same in an entity and in plain XState. */
+/**
+ * Runs the attempts of a step, with their timeouts and backoff. Entities and plain XState share
+ * this code, so a step behaves the same in both.
+ */
 import { type AbortCause, abortError, StepError } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
 import { FIXED, STEPS } from '../../limits.ts';
@@ -81,7 +84,8 @@ export function runAttempt<TTimer>(
 ): (cause: AbortCause) => void {
   const controller = new AbortController();
   const { signal } = controller;
-  // A listener of the abort signal may report a last checkpoint while the attempt is `ending`.
+  // After an abort or a timeout, the phase is `ending` while the listeners of the abort signal run.
+  // They may still call `report` to save a last checkpoint.
   let phase: 'running' | 'ending' | 'over' = 'running';
   const end = (finish: () => void) => {
     if (phase !== 'running') return;

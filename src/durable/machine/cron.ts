@@ -7,12 +7,15 @@ import { clockOf } from '../../xstate/actors.ts';
 import { now } from './now.ts';
 
 export interface Schedule {
-  /** The pattern and the time zone, for messages. */
+  /** The pattern and the time zone as one string, for use in warnings. */
   readonly text: string;
   matchAfter(date: number): number;
 }
 
-/** A registered symbol, since the CLI and the user's module may load different package copies. */
+/**
+ * The property under which `cron` attaches its schedule to the delay function. It is a registered
+ * symbol, because the CLI and the user's module may load different copies of this package.
+ */
 const SCHEDULE = Symbol.for('chartmesh.cron');
 
 /** The schedule of a delay that `cron` has returned; undefined for any other delay. */
@@ -42,8 +45,8 @@ export function cron(
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
-    // Subtract the node's wall-clock time, from which an entity measures its delays. That time may
-    // be earlier than `now(self)`.
+    // Return the time from the wall clock to the next match. An entity adds the delay to its wall
+    // clock to get the deadline, and that clock may be behind `date`.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
   const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };

@@ -11,13 +11,16 @@ import { isInternalEvent, transitionSourcesOf } from '../../xstate/logic.ts';
 import { coreOf, ignoresEverywhere, type StateNode, statesOf } from '../../xstate/machines.ts';
 import { activeStatesOf } from '../../xstate/snapshots.ts';
 
-/** A registered symbol, since a machine may come with a second copy of this package. */
+/**
+ * Marks a machine that `withDeferred` has wrapped. It is a registered symbol, because a machine may
+ * import a second copy of this package.
+ */
 const IS_WRAPPER = Symbol.for('chartmesh.withDeferred');
 
 /**
- * Whether an active state defers the event. As in UML, a deferral takes priority over the
- * transitions of enclosing states. If any other state has an enabled transition for the event, the
- * event is not deferred.
+ * Whether an active state defers the event. As in UML, a state's deferral overrides the transitions
+ * that its ancestors have for the event. But if the state itself, a descendant or a parallel state
+ * can take the event, it is not deferred.
  */
 export function defers(snapshot: AnyMachineSnapshot, event: EventObject): boolean {
   if (snapshot.status !== 'active') return false;

@@ -8,7 +8,8 @@ import { fieldsOf } from '../../fields.ts';
 export function isDefiniteFailure({ event }: { readonly event: object }): boolean {
   const { retryable, delivered, outcome, code } = fieldsOf(fieldsOf(event).error);
   if (delivered !== undefined) return delivered === 'no';
-  // An interrupted attempt, or a statement without a reply, may have succeeded even if it is not
-  // retried.
+  // Exclude two errors that may have `retryable: false` although the work may have succeeded: a
+  // step attempt that was interrupted (`STEP_FAILED`), and a database statement whose outcome is
+  // unknown.
   return retryable === false && code !== 'STEP_FAILED' && outcome !== 'unknown';
 }

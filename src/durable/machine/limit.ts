@@ -12,11 +12,17 @@ export interface LimitOptions {
   readonly rate?: { readonly count: number; readonly perMs: number } | undefined;
   /** The most attempts of one `group` that run at once. Default: no limit. */
   readonly perGroup?: number | undefined;
-  /** How long a node that has crashed or lost its store keeps its permits. Default: 6 seconds. */
+  /**
+   * How long the permits of a node stay reserved after it has crashed or lost its connection to the
+   * store. Other nodes may use them afterwards. Default: 6 seconds.
+   */
   readonly graceMs?: number | undefined;
 }
 
-/** A registered symbol, since a machine may come with a second copy of this package. */
+/**
+ * Marks the objects that `limit()` returns. It is a registered symbol, because a machine may import
+ * a second copy of this package.
+ */
 const IS_LIMIT = Symbol.for('chartmesh.limit');
 
 /** The result of `limit()`, for the option `limit` of a step. */

@@ -1,4 +1,7 @@
-/** Permits that count within one process: a step's `concurrency`, or a limit in plain XState. */
+/**
+ * A semaphore that limits attempts within one process. It implements a step's option `concurrency`,
+ * and also a `limit()` when the machine runs in plain XState.
+ */
 import type { Timers } from './attempts.ts';
 import type { LimitOptions } from './limit.ts';
 import { Permits, type Ticket } from './permits.ts';
@@ -16,8 +19,8 @@ export class LocalPermits extends Permits {
   /** The number of permits that each group holds. It is kept only if `perGroup` is set. */
   readonly #groups = new Map<string, number>();
   /**
-   * For each recent start: when it stops counting against the rate. The times are in ascending
-   * order.
+   * The sliding window of the rate limit. It has one entry for each recent start: the time at which
+   * that start leaves the window. The times are in ascending order.
    */
   readonly #window: number[] = [];
   #rateTimer: { readonly timer: unknown } | null = null;
@@ -75,7 +78,10 @@ export class LocalPermits extends Permits {
     }
   }
 
-  /** The next waiting group in the rotation that is below its `perGroup` limit. */
+  /**
+   * The waiting group to serve next. Groups are served round-robin, and those that have reached
+   * their `perGroup` limit are skipped.
+   */
   #next(): string | undefined {
     if (this.queue.size === 0) return undefined;
     for (const [group] of this.queue.groups()) if (this.#hasRoomFor(group)) return group;
@@ -113,7 +119,8 @@ export class LocalPermits extends Permits {
   }
 
   /**
-   * Updates the timers. They run only while tickets wait, so that they keep no idle process alive.
+   * Starts or stops the timers for the rate limit and for overdue attempts. They run only while
+   * attempts are waiting, so that they do not keep an idle process alive.
    */
   #setTimers(): void {
     this.watchHolders();

@@ -1,12 +1,12 @@
-/** Finds the permits of a step that runs in an entity. */
+/** Provides the semaphore (`Permits`) from which a step in an entity gets its permit to run. */
 import type { StepRules } from './attempts.ts';
 import { LocalPermits, type PermitClock } from './local-permits.ts';
 import type { Permits, Ticket } from './permits.ts';
 
 export interface PermitSource {
   /**
-   * Returns the permits of a step. `name` is the step's name, which labels the metrics of the queue
-   * for its option `concurrency`.
+   * Returns the semaphore of a step. `name` is the step's name, which labels the metric for the
+   * length of its queue.
    */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
   /**
@@ -14,11 +14,17 @@ export interface PermitSource {
    * kept while its entity was unloaded.
    */
   claim?(path: string): Ticket | undefined;
-  /** Called when an attempt of a step with a limit or `concurrency` starts. */
+  /**
+   * Called when an attempt of a step with `limit` or `concurrency` starts, with the time for which
+   * it has waited.
+   */
   waited?(step: string, waitedMs: number): void;
 }
 
-/** Holds one node's permits for each step. A step's option `concurrency` limits their number. */
+/**
+ * Keeps one semaphore for each step on this node. The step's option `concurrency` sets its number
+ * of permits.
+ */
 export class NodePermits implements PermitSource {
   readonly #permits = new WeakMap<object, Permits>();
   /**

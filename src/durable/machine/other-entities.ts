@@ -1,4 +1,7 @@
-/** `entity` and `askEntity` let a machine address other entities without access to a cluster. */
+/**
+ * `entity` and `askEntity` let a machine address other entities by kind and key, without needing a
+ * `cluster` object.
+ */
 import {
   type ActorRef,
   type AnyActorLogic,
@@ -45,7 +48,10 @@ export interface EntityAddress<TEvent extends AnyEventObject>
   readonly key: string;
 }
 
-/** An entity stores its outgoing messages itself, so an address needs no connection to a node. */
+/**
+ * An `EntityRef` normally sends through a node. The references from `entity()` need none, because
+ * the sending entity intercepts each message and stores it in its own write.
+ */
 const NO_NODE = { entities: null };
 
 /**

@@ -8,13 +8,17 @@ export interface TicketHolder {
    * Called when a queued attempt gets its permit. It is not called if `enter` granted it at once.
    */
   granted(): void;
-  /** Called now and then while the holder has its permit and others wait. */
+  /**
+   * Called periodically while the holder has a permit and other attempts wait. The holder can then
+   * warn if it has run far past its timeout.
+   */
   checkOverdue?(): void;
 }
 
 /**
- * An attempt's place in the queue for a permit, and later the permit itself. The ticket outlives an
- * unloaded entity, so its `holder` changes when the entity is unloaded or restored.
+ * An attempt's place in the queue for a permit. Once the permit is granted, the ticket stands for
+ * that permit. A ticket stays in its queue while its entity is unloaded, so its `holder` changes on
+ * unloading and on restoring.
  */
 export class Ticket implements Queued {
   readonly permits: Permits;
@@ -73,9 +77,9 @@ export abstract class Permits {
   protected abstract get running(): Iterable<Ticket>;
 
   /**
-   * Starts or stops the periodic check of the permits' holders, and must be called when the queue
-   * has changed. The check runs while tickets wait, because an attempt that ignores its abort
-   * signal could keep its permit forever.
+   * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits.
+   * Subclasses must call this whenever the queue has changed. The timer runs while tickets wait,
+   * because an attempt that ignores its abort signal could block them forever.
    */
   protected watchHolders(): void {
     const timers = this.#timers;

@@ -10,8 +10,8 @@ export interface AttemptName {
 }
 
 /**
- * How many ended attempts are remembered. A block of the event loop is detected only by the next
- * timer, and the attempt that caused it may have ended by then.
+ * How many ended attempts are remembered. A blocked event loop is detected only when the next timer
+ * fires late, and the attempt that blocked it may have ended by then.
  */
 const MAX_ENDED = 64;
 

@@ -5,7 +5,8 @@ import { PERMITS, STEPS } from '../../limits.ts';
 import type { StepRules } from './attempts.ts';
 
 /**
- * The idempotency key that the step computes from its input; undefined without the option.
+ * Calls the step's option `key` with its input, and returns that idempotency key. Returns undefined
+ * if the step lacks the option.
  *
  * @throws InvalidArgumentError, and what the option throws
  */
@@ -20,7 +21,8 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
 }
 
 /**
- * The group in which the step queues; the empty string without the option.
+ * Calls the step's option `group` with its input, and returns the group in which the step queues
+ * for a permit. Returns the empty string if the step lacks the option.
  *
  * @throws InvalidArgumentError, and what the option throws
  */

@@ -1,6 +1,7 @@
 /**
- * `step`: a promise actor with retries. The logic in this file runs in plain XState. An entity
- * instead reads the rules attached to the logic, and stores the state of the retries.
+ * `step` creates a promise actor with retries. The logic in this file runs only in plain XState. An
+ * entity reads the function and options that are attached to this logic, and runs them with
+ * `step-logic.ts`, which stores the state of the retries.
  */
 import { type AnyActorLogic, fromPromise, type PromiseActorLogic } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';
@@ -88,9 +89,9 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 }
 
 /**
- * The permits of steps that run in plain XState, by step or limit. A limit with a `rate` has
- * separate permits for each XState clock, so that tests with their own clocks do not affect each
- * other.
+ * The semaphores of steps that run in plain XState. The outer key is the step's `limit()`, or else
+ * the step. For a limit with a `rate`, the inner key is the XState clock, so that tests with their
+ * own clocks do not affect each other.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 
@@ -132,15 +133,16 @@ function runWithRetries(
         cancel = () => timers.clearTimeout(timer);
       };
       const leave = () => ticket.release();
-      // Give all tickets the same time, 0, so that they are served in the order of their arrival.
+      // Pass 0 as `queuedAt`. All tickets then tie on their time, and are served in the order of
+      // their arrival.
       const ticket = new Ticket(permits, group, 0, {
         granted: () => {
           const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};
           const abort = runAttempt(rules, { input, key, attempt, progress }, timers, owner);
           cancel = () => abort('cancelled');
-          // The step's function may itself have made the machine leave the state, which aborts the
-          // signal.
+          // The step's function may have synchronously made the machine leave the state. The signal
+          // was then aborted before `cancel` was set, so cancel now.
           if (signal.aborted) cancel();
         },
       });

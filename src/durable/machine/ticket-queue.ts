@@ -7,14 +7,23 @@ export interface Queued {
   readonly group: string;
   /** When the step began to wait, in milliseconds since 1970. */
   readonly queuedAt: number;
-  /** Set by the queue: the arrival number, which breaks ties. */
+  /**
+   * The item's position in the order of arrival, which `TicketQueue` sets. It orders items with the
+   * same `queuedAt`.
+   */
   arrival: number;
-  /** Set by the queue: the index in the heap of the group, or -1 outside the queue. */
+  /**
+   * The item's index in the heap of its group, which `TicketQueue` sets. It is -1 while the item is
+   * not queued.
+   */
   index: number;
 }
 
 export class TicketQueue<T extends Queued> {
-  /** A binary min-heap for each group. The order of the map is the order of the rotation. */
+  /**
+   * The waiting items of each group, as a binary min-heap with the oldest on top. Groups are served
+   * round-robin, in the order of this map.
+   */
   readonly #groups = new Map<string, T[]>();
   #size = 0;
   #arrivals = 0;
@@ -23,7 +32,10 @@ export class TicketQueue<T extends Queued> {
     return this.#size;
   }
 
-  /** The groups with their number of waiters. The group whose turn is next comes first. */
+  /**
+   * Yields each group with its number of waiting items, in the order in which the groups will be
+   * served.
+   */
   *groups(): Iterable<readonly [group: string, waiters: number]> {
     for (const [group, heap] of this.#groups) yield [group, heap.length];
   }
@@ -50,7 +62,10 @@ export class TicketQueue<T extends Queued> {
     return true;
   }
 
-  /** Removes the oldest item of the group, and moves the group to the end of the rotation. */
+  /**
+   * Removes and returns the oldest item of the group. The group then moves to the end of the
+   * round-robin order.
+   */
   take(group: string): T | undefined {
     const heap = this.#groups.get(group);
     const first = heap?.[0];
@@ -70,7 +85,10 @@ function put<T extends Queued>(heap: T[], item: T, index: number): void {
   item.index = index;
 }
 
-/** Puts the item into the gap at `from`, or as far above it as its age requires. */
+/**
+ * Inserts the item into the heap at the empty position `from`, and moves it up past all younger
+ * ancestors.
+ */
 function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
   let gap = from;
   while (gap > 0) {
@@ -83,7 +101,10 @@ function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
   put(heap, item, gap);
 }
 
-/** Moves the gap at `from` down to a leaf, and returns its index there. */
+/**
+ * Fills the empty position `from` of the heap with its older child, and repeats that down to a
+ * leaf. Returns the index of the leaf, which is then the empty position.
+ */
 function sinkGap<T extends Queued>(heap: T[], from: number): number {
   for (let gap = from; ; ) {
     const [left, right] = [heap[2 * gap + 1], heap[2 * gap + 2]];

@@ -2,8 +2,8 @@
  * The shared state of one `limit()`, and the pure function by which a node updates it. Nodes
  * replace the ledger in the store by compare-and-swap, so it has no owner that could fail.
  *
- * A node always reports everything that it holds and wants, never a difference, and it takes
- * permits only through a write of its own. A lost or repeated write therefore leaks nothing.
+ * A node always writes the totals of what it holds and wants, and never an increment. It also gets
+ * permits only through its own writes. So a lost or repeated write cannot leak a permit.
  */
 import { PERMITS } from '../../limits.ts';
 import type { LimitOptions } from '../machine/limit.ts';
@@ -14,18 +14,25 @@ export interface Rules extends LimitOptions {
   readonly graceMs: number;
 }
 
-/** What a node reports about itself. */
+/**
+ * One node's entry in the ledger of a limit: the permits that it holds, and those that it wants.
+ */
 export interface Report {
   /** Identifies the node in the ledger. It is random, and new for each run of the node. */
   readonly id: number;
   readonly node: string;
-  /** The definitions of the limit that are in use on the node. All of them must hold. */
+  /**
+   * The options of each `limit()` with this name that steps on the node use. Normally there is one.
+   * If they differ, as during a deploy, all of them are enforced.
+   */
   readonly rules: readonly Rules[];
-  /** The permits that count against `concurrency` and `perGroup`. */
+  /**
+   * How many permits the node holds in each group. They count against `concurrency` and `perGroup`.
+   */
   readonly held: GroupCounts;
   /**
-   * The number of permits whose attempts are about to start or have only just started. They count
-   * against the rate, but are not in `starts` yet.
+   * The number of this node's attempts that are about to start or have only just started. They
+   * already count against the rate limit, but are not included in `starts` yet.
    */
   readonly reserved: number;
   /** The number of attempts that have started on the node so far. */
@@ -34,7 +41,10 @@ export interface Report {
 }
 
 interface Member extends Report {
-  /** How long ago this member last wrote the ledger, not counting outages of the store. */
+  /**
+   * The time since this node last wrote the ledger, in milliseconds. Outages of the store are not
+   * counted.
+   */
   readonly silentMs: number;
 }
 
@@ -43,18 +53,19 @@ export interface Ledger {
   readonly at: number;
   /** The nodes that hold or want permits. The one that was served least recently comes first. */
   readonly members: readonly Member[];
-  /** The groups that wait for permits. The one whose turn is next comes first. */
+  /** The groups that wait for permits, in the order in which they will be served. */
   readonly groups: readonly string[];
   /**
-   * How many attempts started at each time, within the longest `perMs` of the limit's rates. The
-   * oldest come first, and times are rounded up.
+   * The log of recent starts for the rate limit, as pairs of a time and the number of attempts that
+   * started then. It covers the longest `perMs` in use. The oldest come first, and times are
+   * rounded up.
    */
   readonly starts: readonly (readonly [at: number, count: number])[];
 }
 
 export const EMPTY_LEDGER: Ledger = { at: 0, members: [], groups: [], starts: [] };
 
-/** The store's current time lies between these bounds. */
+/** An estimate of the store's clock: its current time lies between these bounds. */
 export interface StoreTime {
   readonly earliest: number;
   readonly latest: number;
@@ -62,11 +73,17 @@ export interface StoreTime {
 
 export interface Update {
   readonly ledger: Ledger;
-  /** The group of each permit that the reporting node gets, if the ledger is stored. */
+  /**
+   * The permits that this node gets once the new ledger is stored. The list has one group name per
+   * permit.
+   */
   readonly granted: readonly string[];
-  /** The other nodes for which permits are free. */
+  /** The ids of the other nodes that could take free permits now, and so should be notified. */
   readonly entitled: readonly string[];
-  /** The time in ms until a rate may allow another start; infinite without a rate. */
+  /**
+   * The time in milliseconds until the rate limit may allow another start. It is infinite if there
+   * is no rate limit.
+   */
   readonly rateWaitMs: number;
 }
 
@@ -90,8 +107,9 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = turns.filter(({ member }) => member.id !== report.id);
-  // The ledger's time never goes back, unless the store's clock was set back. In that case `old.at`
-  // is later than `time.latest`.
+  // Do not let the ledger's time decrease just because this node's estimate is early. The exception
+  // is when `old.at` is later than even `time.latest`, which means that the store's clock was set
+  // back.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -101,7 +119,10 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   };
 }
 
-/** Whether the node holds or wants anything. Otherwise it leaves the ledger, and stops writing. */
+/**
+ * Whether the node holds or wants any permits. A node that does neither is removed from the ledger,
+ * and stops writing it.
+ */
 export function isActive({ held, reserved, wants }: Report): boolean {
   return held.length + reserved + wants.length > 0;
 }
@@ -124,13 +145,13 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
 }
 
 /**
- * Replaces the node's entry, and removes the members that have been silent for too long. `unlogged`
- * counts the starts to add to the ledger: the node's new ones, and those that a removed member may
- * have made.
+ * Replaces this node's entry with `report`, and removes the nodes that have not written for their
+ * `graceMs`. `unlogged` is the number of starts to add to the rate limit's log. It counts this
+ * node's new starts, and those that a removed node may have made.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
-  // Cap the time since the last write. A longer gap means that the store was unavailable, which
-  // must not count as silence of any node.
+  // Cap the time since the last write. Active nodes write regularly, so a longer gap means that the
+  // store was unavailable. That time must not count towards removing any node as dead.
   const passedMs = Math.min(Math.max(0, time.earliest - old.at), PERMITS.maxGapMs);
   const own = { ...report, silentMs: 0 };
   const members: Member[] = [];
@@ -163,8 +184,8 @@ function logStarts(
 }
 
 /**
- * How many more starts all rates allow now, and how long until the oldest start stops counting
- * against one of them.
+ * Returns `room`, the number of further starts that every rate limit allows now. `waitMs` is the
+ * time until the oldest start leaves the window of one of those limits.
  */
 function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number) {
   let [room, waitMs] = [NO_LIMIT, NO_LIMIT];
@@ -178,8 +199,8 @@ function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number
 }
 
 /**
- * Allocates at most `most` free permits. The groups take turns, and so do the nodes that want
- * permits for a group.
+ * Distributes the free permits, but no more than `most`. It serves the waiting groups round-robin.
+ * Within a group, it serves the nodes that want permits round-robin too.
  */
 function allocate(members: readonly Member[], rotation: ReadonlySet<string>, most: number) {
   const rules = members.flatMap((member) => member.rules);

@@ -28,11 +28,14 @@ import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
 export interface LimitHost extends LedgerHost {
   readonly node: string;
   /**
-   * Notifies a node that permits are free for it. If this is lost, that node finds them with its
-   * next periodic read of the ledger.
+   * Notifies another node that it can take free permits. If the notification is lost, that node
+   * finds them with its next periodic read of the ledger.
    */
   notify(node: string, limit: string): void;
-  /** Asks a node not to write the ledger for a while. If this is lost, it is sent again. */
+  /**
+   * Asks another node not to write the ledger for a while, because this node's writes keep losing
+   * the compare-and-swap. If the request is lost, the next conflict sends it again.
+   */
   requestPause(node: string, limit: string, pauseMs: number): void;
   troubled(subject: string, error: unknown): void;
 }
@@ -52,16 +55,29 @@ export class SharedPermits extends Permits {
   readonly #id: number;
   readonly #ledger: StoredLedger;
   readonly #held = new Map<Ticket, { phase: Phase; timer: Timer }>();
-  /** The definitions that steps have used since the limit was last idle, by their JSON. */
+  /**
+   * The options of each `limit()` with this name that steps on this node have used, keyed by their
+   * JSON. Normally there is one entry, but two calls of `limit()` may give one name different
+   * options. The map is cleared when no attempt waits or runs.
+   */
   readonly #rules = new Map<string, Rules>();
   readonly #alarm: Alarm;
   #starts = 0;
-  /** The summary of this node's entry in the ledger; null without one, and '' if unknown. */
+  /**
+   * What this node last wrote as its entry in the ledger, as a string from `summaryOf`. It is null
+   * if the node has no entry, and '' while the outcome of a write is unknown.
+   */
   #stored: string | null = null;
   #heartbeatAt = 0;
-  /** Until these times, by the monotonic and the wall clock, no node can take this one for dead. */
+  /**
+   * Granted permits may be used until this time. Later, other nodes might consider this node dead
+   * and reuse its permits. The time is kept by both the monotonic and the wall clock.
+   */
   #validUntil = { now: 0, wallNow: 0 };
-  /** The number of writes in a row that have lost against those of other nodes. */
+  /**
+   * The number of consecutive writes of this node that have lost the compare-and-swap to another
+   * node.
+   */
   #conflicts = 0;
   #pausedUntil = 0;
   #hasChanged = false;
@@ -130,7 +146,10 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
-  /** Delays the next write, so that a node whose writes keep losing gets its turn. */
+  /**
+   * Delays this node's next write to the ledger, so that another node whose writes keep losing the
+   * compare-and-swap can succeed.
+   */
   pauseWrites(pauseMs: number): void {
     const until = this.#host.clock.now() + Math.min(pauseMs, PERMITS.maxPauseMs);
     if (until > this.#pausedUntil) this.#pausedUntil = until;
@@ -160,10 +179,11 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
-      // A node that is losing itself does not pause, or two such nodes would wait for each other.
+      // Ignore a requested pause while this node's own writes are losing the compare-and-swap.
+      // Otherwise two such nodes would pause for each other.
       const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
       if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
-      // Wait for the end of the tick, so that all its changes share one write.
+      // Wait for the end of this event-loop tick, so that all changes made in it share one write.
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
       try {
         await this.#sync();
@@ -183,8 +203,8 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Writes what this node holds and wants to the shared ledger, and takes the permits that it
-   * grants.
+   * Writes what this node holds and wants to the shared ledger, and takes the permits that the
+   * ledger grants to this node.
    */
   async #sync(): Promise<void> {
     const { clock, notify } = this.#host;
@@ -217,8 +237,9 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Retries a write that has lost. A busy node always has the newest copy of the ledger, and so
-   * would win every time. After a few conflicts, the other nodes are therefore asked to pause.
+   * Called when another node has replaced the ledger first. Schedules a retry of the write. A busy
+   * node always has the newest copy of the ledger, and so could win every time. After a few
+   * conflicts, this node therefore asks the others to pause.
    */
   #lost({ members }: Ledger, roundTripMs: number): void {
     this.#conflicts += 1;
@@ -242,7 +263,8 @@ export class SharedPermits extends Permits {
 
   #grant(groups: readonly string[]): void {
     for (const group of groups) {
-      // If the waiting attempt was cancelled during the write, the next write returns its permit.
+      // The group's queue is empty if its attempt was cancelled during the write. The permit then
+      // stays unused, and the next write gives it back.
       const ticket = this.queue.take(group);
       if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
       ticket?.holder.granted();
@@ -256,8 +278,8 @@ export class SharedPermits extends Permits {
     const count = (wanted: Phase) => permits.filter(([, { phase }]) => phase === wanted).length;
     const unstarted = count('granted');
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
-    // Request only a limited number of permits ahead, so that this node does not wake entities
-    // faster than it can start their steps.
+    // Limit the number of permits that are granted but not used yet. Each permit may wake an
+    // entity, and this node must not wake entities faster than it can start their steps.
     const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
     return {
       id: this.#id,
@@ -271,8 +293,9 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * The permits to request: for the next groups in this node's rotation, at most `most` each. A
-   * group that has reached `perGroup` does not count towards `maxWantedGroups`.
+   * The number of permits to request for each waiting group, at most `most` each. Only the next
+   * `maxWantedGroups` groups to be served are included. A group that has reached its `perGroup`
+   * limit does not count towards that number.
    */
   #wants({ members }: Ledger, most: number): GroupCounts {
     const held = heldByGroup(members);
@@ -289,8 +312,9 @@ export class SharedPermits extends Permits {
 }
 
 /**
- * The parts of a report whose change is worth a write of the ledger. The number of waiting attempts
- * is not among them.
+ * Serialises the parts of a node's report that require a write of the ledger when they change. It
+ * lists the groups that want permits, but not how many they want, so a growing queue causes no
+ * writes.
  */
 function summaryOf({ rules, held, reserved, starts, wants }: Report): string {
   const groups = wants.map(([group]) => group);

@@ -1,6 +1,6 @@
 /**
- * Finds the permits for the steps of one store's entities on this node: shared ones for a
- * `limit()`, and local ones otherwise.
+ * Provides the semaphore of each step, for the entities of one store on this node. A step with a
+ * `limit()` gets a semaphore that all nodes share through the store. Other steps get a local one.
  */
 import type { StepRules } from '../machine/attempts.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
@@ -13,7 +13,10 @@ export class StorePermits implements PermitSource {
   readonly #host: LimitHost;
   readonly #limits = new Map<string, SharedPermits>();
 
-  /** `local` has the permits of `concurrency`, which counts across all stores of the node. */
+  /**
+   * `local` provides the semaphores of steps without a `limit()`. A step's option `concurrency`
+   * limits it on the whole node, so all stores of the node share `local`.
+   */
   constructor(local: PermitSource, host: LimitHost) {
     this.#local = local;
     this.#host = host;
@@ -33,7 +36,10 @@ export class StorePermits implements PermitSource {
     this.#limits.get(limit)?.refresh();
   }
 
-  /** Called when another node's writes to the ledger of the limit keep losing. */
+  /**
+   * Called when another node asks this one to delay its writes to a limit's ledger, because that
+   * node's own writes keep losing the compare-and-swap.
+   */
   pauseWrites(limit: string, pauseMs: number): void {
     this.#limits.get(limit)?.pauseWrites(pauseMs);
   }

@@ -7,7 +7,10 @@ import { randomId } from '../store/entity-store.ts';
 import type { LimitRow, LimitSession } from '../store/limit-session.ts';
 import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger.ts';
 
-/** The body of a row is the JSON of `[format, ledger]`. */
+/**
+ * The format number of a stored ledger. A limit's row in the store holds the JSON of
+ * `[format, ledger]`.
+ */
 const LEDGER_FORMAT = 1;
 
 export interface LedgerHost {
@@ -19,7 +22,10 @@ export interface LedgerHost {
 interface Copy {
   readonly ledger: Ledger;
   readonly tag: number | null;
-  /** The store's time at some moment between `sentAt` and `receivedAt` of the monotonic clock. */
+  /**
+   * The time that the store's clock showed when it ran the statement. That moment lies between
+   * `sentAt` and `receivedAt`, which are by this node's monotonic clock.
+   */
   readonly storeTime: number;
   readonly sentAt: number;
   readonly receivedAt: number;

@@ -10,7 +10,10 @@ import { readMessage } from '../record/message.ts';
 import type { DeadLetterRow, StoreSession } from '../store/entity-store.ts';
 import type { DeadLetterPosition } from '../store/letters.ts';
 
-/** A refused message or post that the store keeps. */
+/**
+ * A dead letter: a message that its entity has refused, and that the store keeps. It came from
+ * another entity or from `post()`.
+ */
 export interface EntityDeadLetter {
   /**
    * Identifies the dead letter in `after`, `resend` and `discard`. If it is resent and refused
@@ -23,7 +26,10 @@ export interface EntityDeadLetter {
   /** Why the message was refused, with the values of `EntityError.reason`. */
   readonly reason: string;
   readonly error: string;
-  /** The sender: `kind/key` for an entity, otherwise the `by` of the post, or null. */
+  /**
+   * The sender. It is `kind/key` for an entity, and the option `by` for a `post()`. Null if that
+   * option was not given.
+   */
   readonly by: string | null;
   /**
    * The event, truncated and with secrets redacted. A creation is `{ type: 'xstate.init', input }`.

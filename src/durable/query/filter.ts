@@ -24,12 +24,16 @@ export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
 const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs'];
 const PAGE_OPTIONS = ['after', 'limit', 'sort', 'descending', 'from', 'below'];
 const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, ...PAGE_OPTIONS] };
-/** Matches the start of a cursor: the encoded sort value and a colon. The entity's key follows. */
+/**
+ * Matches the start of a sorted list's cursor, which is the encoded sort value and a colon. The
+ * rest of the cursor is the entity's key.
+ */
 const CURSOR = new RegExp(`^[0-9a-f]{${SORTABLE_LENGTH}}:`);
 const STATUSES = ['active', 'done', 'halted'] as const;
 
 /**
- * Checks types and ranges only. State and field names are checked by a node that has the kind.
+ * Validates the types and ranges in a filter. The names of states and indexes are checked later, by
+ * a node that has the kind's definition.
  *
  * @throws InvalidEntityOptionError
  */

@@ -73,7 +73,8 @@ export async function historyRows(
     ...checkHistoryPage(page),
     // Filter out expired rows, because the store deletes them only once a minute.
     since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
-    // Use at most half of the maximum message size for the rows, which leaves room for the frame.
+    // Fill at most half of a message between nodes with rows. The rest leaves room for the
+    // message's own encoding.
     maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),
   });
   return rows.map(({ body }) => body);

@@ -78,8 +78,8 @@ interface Shared {
   readonly shapes: Signatures;
   open: number;
   /**
-   * The last pending load of a page. Pages are loaded one at a time, so that they do not delay the
-   * store reads of entities that are handling events.
+   * Resolves when the last queued page has loaded its records. Pages load one at a time, so that
+   * lists do not delay the store reads of entities that are handling events.
    */
   loading: Promise<unknown>;
 }
@@ -154,7 +154,9 @@ class Listing {
   }
 
   /**
-   * Loads part of a page. Each record is filtered again, as it may have changed since the search.
+   * Finds the next matching entities after the position `after`, and loads as many as fit in one
+   * message. Each loaded record is checked against the filter again, because it may have changed
+   * since the search.
    */
   async part(order: Order, after: string, limit: number) {
     const keys = await order.find(this.#host, this.#conditions, after, limit);
@@ -170,8 +172,8 @@ class Listing {
     this.#shared.loading = loading.then(ignore, ignore);
     const isLast = keys.length < limit && !hasMore;
     const next = isLast ? null : (fitting.at(-1)?.position ?? null);
-    // A record's sort value may have changed since the search. The record then takes its new
-    // position, and is left out if that position lies outside this part of the page.
+    // A record's sort value may have changed since the search, so compute its position from the
+    // loaded record. Leave it out if it no longer lies between `after` and `next`.
     const records = (await loading).flat().flatMap((record) => {
       const position = order.positionOf(record.key, record.columns.fields);
       if (position === null || !this.#takes(record)) return [];

@@ -24,8 +24,8 @@ export interface RowFilter extends Omit<InstanceFilter, 'after'> {
 
 export interface RowPage {
   /**
-   * The matching rows, each with its untruncated state. Any page may be short or empty, not only
-   * the last.
+   * The matching rows, each with its full state name. A page may be short or even empty although
+   * more pages follow, so only `last` shows the end of the list.
    */
   readonly rows: readonly FoundRow[];
   /** The row after which the next page starts. Null on the last page. */
@@ -91,9 +91,10 @@ function wholeState({ envelopes }: OldestFirstHost, body: Uint8Array): string | 
 }
 
 /**
- * Resolves a state name that an operator has entered. If the current machine has that state,
- * records are matched by their state after migration. Any other name is compared with the state as
- * stored, so that the states of old versions can be selected.
+ * Builds the test for a state name that an operator has entered. If the current machine has that
+ * state, records are matched by the state that they have after migration. Otherwise they are
+ * matched by their state as stored, so that an operator can also select states that only old
+ * versions had.
  */
 async function statesNamed(
   { kind, chart, store }: OldestFirstHost,
@@ -110,8 +111,9 @@ async function statesNamed(
   if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
-  // The operator may have copied the name from the counts by state. Those counts give a state that
-  // the machine lacks a single id, which covers all its parallel regions. Build the same id here.
+  // The operator may have copied the name from the table of entity counts per state. For a state
+  // that the current machine lacks, that table shows one name that covers all parallel regions.
+  // Build the same name here, so that it matches.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -120,16 +122,16 @@ async function statesNamed(
 }
 
 /**
- * Returns a test for the state `wanted`, for use without a machine. `wanted` may start with the
- * machine's id, which stored states omit. So its first segment is dropped, unless a stored state
- * has that name.
+ * Returns a test for whether a state value is in the state `wanted`, for use without the machine.
+ * `wanted` may start with the machine's id, as in `order.paid`, but stored states omit that id. So
+ * the first segment of `wanted` is dropped, unless one of the `stored` states has that name.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Look for the first segment in `value` as well as in `stored`. That list has only the
-    // beginning of a very long state, and may lack the segment.
+    // Also look for the first segment in `value` itself. The states in `stored` come from a column
+    // that truncates very long ones, so the segment may be missing there.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

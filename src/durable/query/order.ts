@@ -24,13 +24,20 @@ export interface Positioned extends FoundKey {
 }
 
 /**
- * An order of entities. A position in it is a value for the option `after`, and the empty string
- * precedes all positions.
+ * An order in which entities are listed. Each entity has a position in it, which is the string that
+ * the option `after` takes. The empty string means the start of the list.
  */
 export interface Order {
-  /** The next `limit` matching entities. Fewer only at the end of the list. @throws StoreError */
+  /**
+   * Finds the next `limit` matching entities. It returns fewer only at the end of the list.
+   *
+   * @throws StoreError
+   */
   find(host: Host, conditions: Conditions, after: string, limit: number): Promise<Positioned[]>;
-  /** The position of a loaded record; null if it is not in the list. */
+  /**
+   * The position of an entity in this order, given its stored index fields. Null if it has no sort
+   * value, or one outside the requested range.
+   */
   positionOf(key: string, fields: Fields | undefined): string | null;
   compare(a: string, b: string): number;
 }
@@ -76,8 +83,9 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
   const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
   const startAfter = (cursor: string): SortEntry => {
-    // The first page starts from an entry with an empty key. No real key is empty, so this entry
-    // lies just below all real entries with the same sort value.
+    // The first page starts after a made-up entry at the edge of the requested range. Its key is
+    // empty, which no real key is. So it sorts just below all real entries with the same sort
+    // value.
     const bound = { value: descending ? high : low, key: '' };
     if (cursor === '') return bound;
     const value = prefix + cursor.slice(0, SORTABLE_LENGTH);

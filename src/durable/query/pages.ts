@@ -21,7 +21,8 @@ export async function wholePage(
     try {
       const part = await ask({ ...query, after, limit: wanted });
       for (const item of part.items) {
-        // An entity whose sort value has changed between two parts keeps only its later position.
+        // An entity can appear in two replies if its sort value changes in between. Keep it only at
+        // its later position.
         items.delete(item.key);
         items.set(item.key, withMatches(item));
       }

@@ -1,7 +1,8 @@
 /**
- * Chooses the index for a search. The database's statistics cannot show whether a state or value is
- * rare. So the indexes are tried in turn, each with a growing budget of rows, until one scan
- * completes. This costs a small multiple of what the best index alone would.
+ * Chooses the database index for a search. The database's planner cannot tell from its statistics
+ * whether a state or value is rare. So each usable index is tried with a limit on the rows to scan,
+ * and that limit grows until one scan completes. This costs a small multiple of what the best index
+ * alone would.
  */
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -52,8 +53,8 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // Try the index of all keys only if the filter names no field. A field's index has the same order
-  // and fewer rows, so it is always faster.
+  // Scan the index of all keys only if the filter has no `where`. The index for a `where` value has
+  // the same order and fewer rows, so it is always faster.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

@@ -21,21 +21,28 @@ import {
 
 export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
   /**
-   * For a sorted list: the sort's name, and the stored field that every record must have for it.
+   * Set for a sorted list. It has the sort's name, and the name of the stored field with its
+   * values. The query fails as `outdated` if a record lacks that field.
    */
   readonly sorted?: { readonly name: string; readonly field: string } | undefined;
-  /** Tests the state of an entity, after its migrations. Null accepts every state. */
+  /**
+   * Whether an entity in this state matches the filter. It gets the state after migration. Null if
+   * the filter accepts every state.
+   */
   readonly isWanted: ((position: Position) => boolean) | null;
   /**
-   * What happens when a stored state name cannot be mapped to its current name, as when the
-   * migration is a function. `refuse` throws `outdated`, which keeps the cost of an application's
-   * query predictable. `load` loads and migrates each such record, so that an operator's command
-   * works during a deploy.
+   * What to do with records whose stored state name cannot be mapped to the current name, as when
+   * their migration is a function. `refuse` fails the query as `outdated`, which keeps the cost of
+   * an application's query predictable. `load` loads and migrates each such record, so that an
+   * operator's command works during a deploy.
    */
   readonly ifUntraceable: 'refuse' | 'load';
 }
 
-/** A combination of machine version and storage format that stored records may have. */
+/**
+ * Describes the code that wrote a record: its machine version, and whether it used storage format 1
+ * (`isOld`).
+ */
 type Writer = Omit<StateGroup, 'state'>;
 
 /** The selection for a filter of `list` or `count`. @throws InvalidEntityOptionError */
@@ -84,13 +91,17 @@ export class Selection {
       if (others.length === writers.length) skippedStates.push(state);
       else skippedSorts.push(...others.map(stateGroupId));
     }
-    // Add 1, so that a state entered exactly `olderThanMs` ago matches. Clamp at 0, since no stored
-    // time is negative.
+    // The store matches states that were entered strictly before `before`. Add 1, so that a state
+    // that was entered exactly `olderThanMs` ago matches too. Clamp at 0, since no stored time is
+    // negative.
     const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
     return { kind: name, skippedStates, skippedSorts, fields, status, before };
   }
 
-  /** Whether the row's columns cannot decide the match, so that the whole record must be loaded. */
+  /**
+   * Whether the records of this group must be loaded to decide if they match. That is so if the
+   * filter needs their state, and the `state` column is truncated or must be migrated first.
+   */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
@@ -119,8 +130,8 @@ export class Selection {
   }
 
   /**
-   * The combinations of machine version and storage format that stored records may have. Those that
-   * make no difference to the filter may be left out.
+   * Lists the machine versions and storage formats that the kind's stored records may have. It may
+   * omit those that make no difference to the filter.
    */
   async #writers(shapes: Signatures): Promise<readonly Writer[]> {
     const { fields, sorted, ifUntraceable } = this.#criteria;
@@ -133,9 +144,9 @@ export class Selection {
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // Some declared migration is a function. The store can then exclude no state, which makes the
-    // search slow. So check which versions are really stored: perhaps no record needs that
-    // migration.
+    // Some migration is a function, so its records could be in any current state. The store could
+    // then exclude no state, which makes the search slow. So find out which versions are really
+    // stored, because perhaps no record needs that migration any more.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;
@@ -144,8 +155,8 @@ export class Selection {
 
   #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
-    // Check the version again: a node of another version may have written records since the query
-    // began.
+    // Check the version again, although `conditions` has checked all stored versions. A node with
+    // another version may have written records since the query began.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
     const position = positionOf(this.#kind, state, version);

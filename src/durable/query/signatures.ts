@@ -1,8 +1,8 @@
 /**
- * Tracks which schema signatures (a machine version with its index names) occur among a kind's
- * records, so that a query need not scan the records to find out. Under each lease, the first write
- * stores a note of its signature. The notes therefore cover all signatures, and may include
- * obsolete ones.
+ * Tracks which schema signatures occur among a kind's records. A signature is the machine version
+ * and the index names with which a record was written. A query needs them to know whether it could
+ * miss records. To spare it a scan, a node stores a note of its signature with its first write
+ * under each lease. The notes therefore cover all signatures, and may include obsolete ones.
  *
  * The records are scanned once, to find signatures that predate the notes. They are scanned again
  * whenever a query could miss records with a noted signature. If a scan finds no record with some
@@ -19,15 +19,21 @@ import { pause } from '../support/timers.ts';
 
 export interface Signature {
   readonly version: number;
-  /** True for a record of storage format 1. */
+  /** True if the record has storage format 1, which has no indexes. */
   readonly isOld: boolean;
   readonly names: readonly string[];
 }
 
-/** Returns why a query could miss a record with this signature, or null if it cannot. */
+/**
+ * Checks whether a query can handle records with this schema signature. It returns null if so, and
+ * otherwise why the query could miss them, such as a missing index.
+ */
 export type Judge = (shape: Signature) => string | null;
 
-/** A special note, which records that a scan has found the signatures that predate all notes. */
+/**
+ * A special note that stands for no signature. It says that the records have been scanned once, so
+ * the notes also cover records from before notes were stored.
+ */
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
 export class Signatures {
@@ -35,13 +41,14 @@ export class Signatures {
   readonly #store: StoreSession;
   readonly #clock: Clock;
   /**
-   * By signature: the key of the last record that made a query fail as `outdated`. If that record
-   * is still outdated, the next query can fail without a scan.
+   * A query fails as `outdated` when it finds a record that it could miss, such as one without a
+   * newly added index. This map remembers the key of that entity, by its schema signature. The next
+   * query reads that one record first, and fails without a full scan if it is still outdated.
    */
   readonly #witnesses = new Map<string, string>();
   /**
-   * The last pending scan. Scans run one at a time, so a waiting scan is often made unnecessary by
-   * the one before it.
+   * Resolves when the last queued scan has ended. Scans run one at a time, because the result of
+   * one often makes the next unnecessary.
    */
   #scan: Promise<unknown> = Promise.resolve();
 
@@ -52,7 +59,8 @@ export class Signatures {
   }
 
   /**
-   * Returns a superset of the signatures of all records.
+   * Returns every schema signature that a stored record of the kind has. The result may also
+   * include some that no record has any more.
    *
    * @throws EntityError `outdated`, StoreError
    */
@@ -86,8 +94,8 @@ export class Signatures {
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(shape);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
-      // Scan on from this key. `migrateAll` works in key order, so the next outdated record
-      // probably follows this one.
+      // That record has been migrated or deleted. Continue scanning from its key: `migrateAll`
+      // works in key order, so the next outdated record probably follows it.
       await this.#signaturesAfter(key, judge);
     }
   }

@@ -47,7 +47,10 @@ export function traceFault(kind: StateSource, version: number): string | null {
   }
 }
 
-/** Whether the state was truncated to fit its column. */
+/**
+ * Whether this value of the `state` column is truncated, because the whole state was too long for
+ * the column.
+ */
 export function isCut(state: string): boolean {
   return state.length === Math.floor(DURABLE.maxStateBytes / 3) && valueIn(state) === state;
 }
@@ -64,7 +67,10 @@ export function valueIn(state: string): StateValue {
   }
 }
 
-/** Resolves a stored state in the current machine. `traceFault` must be null for the version. */
+/**
+ * Maps a stored state of this version to the states of the current machine. The caller must first
+ * check that `traceFault` returns null for the version.
+ */
 export function positionOf(kind: StateSource, state: string, version: number): Position {
   const source = kind.machine?.source;
   const stored = valueIn(state);
@@ -78,7 +84,8 @@ export function positionOf(kind: StateSource, state: string, version: number): P
     return { stored, paths: nodes.map(pathString), isFinal: isDone(coreOf(source).root, nodes) };
   } catch (error) {
     if (!(error instanceof IncompatibilityError)) throw error;
-    // An entity in a removed state still counts as being in that state's ancestors.
+    // The state no longer exists in the machine. Return its path and those of its ancestors anyway,
+    // so that a filter for an ancestor still finds the entity.
     const paths = leaves.flatMap(({ path }) =>
       path.map((_, at) => path.slice(0, at + 1).join('.')),
     );
@@ -87,9 +94,9 @@ export function positionOf(kind: StateSource, state: string, version: number): P
 }
 
 /**
- * Maps a stored state to its name in the current machine. The counts by state do not say which
- * version wrote a state. So this tries the versions from newest to oldest, and takes the first
- * whose declared renames lead to a current state.
+ * Maps a stored state to its name in the current machine when its version is unknown, as in the
+ * counts of entities per state. It tries the versions from newest to oldest, and takes the first
+ * whose migrations rename the state to one that exists.
  */
 export function currentValueOf(kind: StateSource, state: string): StateValue {
   const source = kind.machine?.source;

@@ -1,14 +1,19 @@
 /**
- * The values of the column `due` that are not the time of a delay. All of them lie in the past, so
- * a release that does not know one resumes the entity at once.
+ * The column `due` normally holds the time of an entity's next delay. This module defines its
+ * special values, which describe unfinished work. All of them read as times in the past, so a
+ * release that does not know them simply resumes the entity at once.
  */
 
-/** The record has unfinished work, which a new owner resumes immediately. */
+/**
+ * The `due` value of an entity with unfinished work. It lies in the past, so a new owner resumes
+ * the work immediately.
+ */
 export const AT_ONCE = 1;
 
 /**
- * Negative `due` values encode a time, shifted down by a multiple of this number. The multiple says
- * what the time means. The number is large enough for times until the year 5000.
+ * A negative `due` value is a timestamp minus a multiple of this number. Minus one multiple, it is
+ * when running work last made progress. Minus two, it is when a step began to wait for a permit.
+ * The number is large enough for times until the year 5000.
  */
 export const DUE_BAND = 100_000_000_000_000;
 

@@ -1,6 +1,6 @@
 /**
- * The stored state of an entity, as plain data. `RecordForm` encodes the references inside its
- * values, and converts format 1 records to these types.
+ * The types of an entity's stored state. `RecordForm` encodes and decodes them, and converts
+ * records of storage format 1 to these types when it reads them.
  */
 import type { EventObject } from 'xstate';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -19,10 +19,14 @@ export interface StoredActor {
   readonly input?: unknown;
   readonly output?: unknown;
   readonly error?: unknown;
-  /** The idempotency key of invoked code, as `invocationKey` generates it. */
+  /**
+   * The idempotency key that `invocationKey` returns for this actor. Only promises, callbacks,
+   * observables and steps have one.
+   */
   readonly key?: string;
   /**
-   * The retry state of a `step`, which otherwise looks like a promise. Missing before any attempt.
+   * The retry state, if the actor is a `step`. Without this field, a step is stored like a promise.
+   * It is missing until the first attempt is queued.
    */
   readonly step?: StoredStep;
   /** The receiver of an `askEntity`, as `kind/key`. It is set once the request has been sent. */
@@ -30,7 +34,10 @@ export interface StoredActor {
 }
 
 export interface StepProgress {
-  /** `queued`: the step waits for a permit. `paused`: it waits for `retryAt`. */
+  /**
+   * The step's status. A `queued` step waits for a permit. A `paused` step is in its backoff, which
+   * ends at `retryAt`.
+   */
   readonly status: 'queued' | 'running' | 'paused';
   /** The number of the last attempt that has started; 0 before the first. */
   readonly attempt: number;
@@ -38,7 +45,10 @@ export interface StepProgress {
   readonly lastError: string | null;
   /** When the backoff ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
-  /** The last stored `report` of any attempt. Missing before the first. */
+  /**
+   * The last value that an attempt passed to `report` and that was stored. Missing if there is
+   * none.
+   */
   readonly progress?: unknown;
 }
 
@@ -50,8 +60,8 @@ export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
   readonly uncounted?: number;
   /**
-   * True if the latest attempt has changed `progress`. If such an attempt is interrupted, it does
-   * not count against `retries`.
+   * True if the latest attempt has reported new `progress`. If such an attempt is interrupted by a
+   * crash, it does not count against `retries`.
    */
   readonly hasAdvanced?: boolean;
   /**
@@ -65,12 +75,15 @@ export interface StoredStep extends StepProgress {
 export type StoredHistory = Readonly<Record<string, readonly { readonly id: string }[]>>;
 
 export interface StoredChild {
-  /** The name of its logic in `setup({ actors })`. */
+  /** The name of the child's logic in `setup({ actors })`. */
   readonly src: string;
   readonly snapshot: StoredActor;
   /** True for an invoked child, false for a spawned one. Missing in format 1. */
   readonly isInvoked?: boolean;
-  /** Present only for a numeric id, since the child's key in `children` is always a string. */
+  /**
+   * The child's id, if it is a number. It is stored here because the child's key in `children` is
+   * always a string.
+   */
   readonly id?: number | bigint;
 }
 
@@ -93,7 +106,10 @@ export interface SpentDelay {
   readonly from: ActorPath;
 }
 
-/** An effect that may not have run yet when its record was stored. */
+/**
+ * An effect that the record lists as pending. Effects run only after their record is stored, so a
+ * restore runs the listed ones, in case a crash came first.
+ */
 export type StoredEffect =
   /** The start of a promise, a callback or an observable. */
   | { readonly kind: 'start'; readonly at: ActorPath }
@@ -116,11 +132,14 @@ export interface StoredAction {
    */
   readonly at: ActorPath | null;
   readonly id: string;
-  /** The context that the action sees. Null means the one in the actor's snapshot. */
+  /**
+   * The context that the action gets as its argument. It is null if that is the context in the
+   * actor's stored snapshot, which saves storing a copy.
+   */
   readonly context: { readonly value: unknown } | null;
   /**
-   * Identifies an inline action across builds. Other actions have none, and earlier releases
-   * neither write nor read it.
+   * Lets a different build of the application, such as a minified one, recognise an inline action.
+   * Actions from `setup` have no signature. Earlier releases neither write nor read this field.
    */
   readonly signature?: ActionSignature;
 }
@@ -129,7 +148,10 @@ export interface StoredAction {
 export interface ActionSignature {
   /** A hash of the action's event and guard, and of the property names and strings in its code. */
   readonly literals: string;
-  /** A hash of the other words in the action's code. Null if the code is minified. */
+  /**
+   * A hash of the variable names, object keys and numbers in the action's code. Null if the code is
+   * minified.
+   */
   readonly variables: string | null;
   /**
    * `similar` is the number of the state's actions with the same `literals` hash as this one, and
@@ -137,11 +159,14 @@ export interface ActionSignature {
    */
   readonly similar: number;
   readonly rank: number;
-  /** No other action of the state has the same source code. */
+  /** True if no other action of the state has the same source code. */
   readonly isUnique: boolean;
 }
 
-/** A message for another entity, in a record of format 1. The next write moves it to the inbox. */
+/**
+ * An outgoing message for another entity, as storage format 1 kept it inside the sender's record.
+ * The sender's next write moves it to the receiver's inbox.
+ */
 export interface OldMessage {
   /** The deduplication key, by which the receiver knows whether it has already run the message. */
   readonly key: string;
@@ -164,22 +189,24 @@ export interface ReturnAddress {
   readonly id: string;
 }
 
-/** The stored form of a `replyTo`: the request that it answers. */
+/** The stored form of a `replyTo` object. It identifies the request that the `replyTo` answers. */
 export interface StoredQuestion {
   /** The request id, which stays the same on retries. */
   readonly id: string;
   /** The id of the caller's node. */
   readonly from: NodeId;
   readonly timeoutMs: number;
-  /** The return address; null if the application has asked this entity directly. */
+  /**
+   * The entity that waits for the reply. Null if the request came directly from the application.
+   */
   readonly back: ReturnAddress | null;
 }
 
 /**
- * The reply to a request: a `value`, or `refused` with a message that says why there is none. A
- * refusal without a `reason` means that the value could not be stored. `isUnrun` means that the
- * event had no effect; a `value` is then the output of a finished entity. `by` names the entity
- * that refused an `askEntity`.
+ * The reply to a request. It has either a `value`, or `refused` with a message that says why there
+ * is no value. If a refusal has no `reason`, the machine did reply, but its value could not be
+ * stored. `isUnrun` means that the event had no effect; a `value` is then the output of an entity
+ * that had already finished. `by` names the entity that refused an `askEntity`.
  */
 export type Answer =
   | { readonly value: unknown; readonly isUnrun?: boolean }
@@ -220,7 +247,10 @@ export interface DeferredEvent {
    * again after a failed write.
    */
   readonly id: string;
-  /** The event for the machine: the output of the schema, with its `replyTo`. */
+  /**
+   * The event that the machine will get. It has passed the kind's schema, and includes its
+   * `replyTo`.
+   */
   readonly event: EventObject;
   /** When the event was deferred, in milliseconds since 1970. */
   readonly at: number;
@@ -255,13 +285,20 @@ export interface EntityRecord {
   readonly life: string;
   /** When the record was written, in milliseconds since 1970. */
   readonly at: number;
-  /** The last sequence number that was used for an idempotency key or a generated actor id. */
+  /**
+   * The last number that the entity has used to generate an idempotency key or an actor id. It only
+   * grows, so neither repeats.
+   */
   readonly counter: number;
-  /** The latest due time of a delay that has fired. The entity's `now` never falls behind it. */
+  /**
+   * The latest deadline among the delays that have fired, in milliseconds since 1970. `now(self)`
+   * never returns an earlier time.
+   */
   readonly firedAt?: number | undefined;
   /**
-   * The pending `askEntity` requests that arrived nested in a field other than `replyTo`, each with
-   * its caller as `kind/key`. Missing if there are none.
+   * The pending `askEntity` requests whose `replyTo` reached this entity in some other field of a
+   * message. Each item has the request's id and the calling entity as `kind/key`. Missing if there
+   * are none.
    */
   readonly carried?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
@@ -270,13 +307,16 @@ export interface EntityRecord {
    * The deferred events. Missing if there are none; a record that has them is of storage format 3.
    */
   readonly deferred?: StoredDeferrals | undefined;
-  /** The `after` delays that have already fired. Null in format 1, which does not record them. */
+  /**
+   * The `after` delays that have fired while the machine stayed in their state. Null for storage
+   * format 1, which does not record them.
+   */
   readonly spent: readonly SpentDelay[] | null;
   readonly effects: readonly StoredEffect[];
   readonly asks: readonly StoredAsk[];
   /**
-   * Receipts (stored replies) that do not fit in the record go to the table of answers. Until this
-   * time, that table may hold some for this entity.
+   * Stored replies (receipts) that do not fit in the record move to a separate table. This is when
+   * the last of those expires, in milliseconds since 1970.
    */
   readonly spilledUntil: number;
   readonly messages: readonly OldMessage[];

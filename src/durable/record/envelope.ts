@@ -1,5 +1,6 @@
 /**
- * Encodes an entity's stored bytes: metadata that is readable without its machine, and the record.
+ * Encodes the envelope, which is what the store keeps for an entity. It wraps the encoded record in
+ * metadata that can be read without the entity's machine.
  */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -7,9 +8,10 @@ import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * The layout is `[format, version, inputPrint, isOver, state, since, due, record]`. Format 1 has a
- * copy of the column `halted` instead of `inputPrint`, the hash of the input. If transitions are
- * counted, `seq` and `at` of the last one follow. CONTRIBUTING.md lists the formats.
+ * The storage format of an envelope. An envelope is encoded as the array `[format, version,
+ * inputPrint, isOver, state, since, due, record]`. `inputPrint` is the hash of the input; in format
+ * 1, that position holds a copy of the column `halted`. An entity with a history or a feed appends
+ * the `seq` and `at` of its last transition. CONTRIBUTING.md lists the formats.
  *
  * Format 3 has the layout of format 2. It is written only while a record has parts that a reader of
  * format 2 would lose or misread, so that all other entities survive a rollback.
@@ -30,7 +32,7 @@ export interface Envelope {
   readonly version: number;
   /** A hash of the input of `create`. Null for an entity that was not started by `create`. */
   readonly inputPrint: string | null;
-  /** The machine has reached a final state. */
+  /** True if the entity's machine has finished. */
   readonly isOver: boolean;
   /** The root machine's state as a string. `since` is when the machine entered it. */
   readonly state: string;

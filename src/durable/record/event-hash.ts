@@ -1,7 +1,9 @@
 import { hash64 } from '../../sharding/shards/hash.ts';
 import type { RecordCodec } from './record-codec.ts';
 
-/** A hash of an event, the same for equal events whatever the order of their fields. */
+/**
+ * Hashes an event. Equal events get the same hash, even if their fields are in a different order.
+ */
 export function eventHash(event: object, codec: RecordCodec): string {
   const { high, low } = hash64(codec.writeAsMessage(ordered(event)));
   return `${high.toString(16)}-${low.toString(16)}`;

@@ -25,8 +25,8 @@ export interface EventMessage {
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /**
-   * Set if this row carries a deferred event that was refused, and is to become its dead letter. It
-   * is the id of that `RefusedEvent`.
+   * Set if the entity has sent this message to itself, to turn a refused deferred event into a dead
+   * letter. It is the id of that `RefusedEvent` in the entity's record.
    */
   readonly deferredId?: string;
 }
@@ -44,7 +44,10 @@ export type Message =
       readonly answer: Uint8Array;
     };
 
-/** A message and its receiver. `once` is the id by which the receiver deduplicates it, if any. */
+/**
+ * A message for the inbox of the entity with this `kind` and `key`. If `once` is set, the receiver
+ * drops later messages with the same value as duplicates.
+ */
 export interface Outgoing {
   readonly kind: string;
   readonly key: string;

@@ -22,8 +22,9 @@ export interface RecordPart {
 }
 
 /**
- * Encodes and decodes records in the format of messages between actors, so that a context may hold
- * whatever a message may. Only writing has limits, so stored data can always be read.
+ * Encodes and decodes stored values. It uses the binary format of messages between actors, so a
+ * context may hold any value that a message may. Size limits apply only to writing, so that stored
+ * data can always be read.
  */
 export class RecordCodec {
   readonly #foreign: Foreign;
@@ -70,8 +71,9 @@ export class RecordCodec {
   }
 
   /**
-   * Encodes a value as a message: within the limits of messages, and without the extra fields of
-   * errors. These bytes are the same in every release and on every node.
+   * Encodes a value exactly as a message between nodes would be. The size limits of messages apply,
+   * and errors lose their extra fields. The bytes are the same in every release and on every node,
+   * so they can be hashed and compared.
    *
    * @throws NotStorableError
    */
@@ -99,13 +101,13 @@ export class RecordCodec {
     }
   }
 
-  /** Reads the first value. @throws MalformedError */
+  /** Decodes the first value in the bytes, and ignores any others. @throws MalformedError */
   read(bytes: Uint8Array): unknown {
     this.#reader.beginStored(bytes);
     return this.#reader.value();
   }
 
-  /** Reads all values of `writeParts`. @throws MalformedError */
+  /** Decodes all the values that `writeParts` has written. @throws MalformedError */
   readParts(bytes: Uint8Array): unknown[] {
     const parts: unknown[] = [];
     this.#reader.beginStored(bytes);

@@ -4,7 +4,7 @@
  *
  * - `once`: `=` and the caller's idempotency key.
  * - `format1`: the key of a message from a record of format 1, which contains `#`.
- * - `call`: generated for one call, and repeated only by the caller's node. It has neither sign.
+ * - `call`: generated for one call, and repeated only by the caller's node. It has no `=` or `#`.
  */
 type RequestIdType = 'once' | 'format1' | 'call';
 
@@ -18,8 +18,8 @@ export function isOnce(id: string): boolean {
 }
 
 /**
- * Whether the stored reply for this request id must outlast its call. Such replies are kept in the
- * table of answers.
+ * Whether the reply to this request must be kept after its call has ended, because the request may
+ * be repeated much later. Such replies are stored in their own table, outside the record.
  */
 export function isPersistent(id: string): boolean {
   return sortOfId(id) !== 'call';

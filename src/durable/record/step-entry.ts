@@ -9,7 +9,10 @@ import type { Question } from '../../actors/refs/messages.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { RecordCodec } from './record-codec.ts';
 
-/** The layout is `[format, seq, at, by, version, from, to, facts, context]`. */
+/**
+ * The format number of a history or feed entry. An entry is encoded as the array `[format, seq, at,
+ * by, version, from, to, facts, context]`.
+ */
 const ENTRY_FORMAT = 1;
 
 /**
@@ -48,7 +51,10 @@ export interface HistoryEntry<
   readonly omitted?: string;
 }
 
-/** The application's data in an entry. */
+/**
+ * The parts of a history or feed entry that hold application data: the event, and the events that
+ * the machine emitted.
+ */
 export type Facts = Pick<HistoryEntry, 'omitted'> & {
   readonly event: unknown;
   readonly emitted: readonly unknown[];

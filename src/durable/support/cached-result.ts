@@ -6,9 +6,9 @@ import type { Clock } from '../../ports.ts';
  */
 const SHARE = 1 / 20;
 /**
- * The default limit on how long a result is cached. Without it, work that was slow by accident (a
- * lock wait or a paused process) would have its result served for minutes. The cache time for
- * counting a million entities stays below this limit.
+ * The default limit on how long a result is cached. Without it, work that was slow by accident, as
+ * through a lock wait, would have its result served for minutes. The limit is high enough not to
+ * affect a count of a million entities.
  */
 const MAX_CACHE_MS = 30_000;
 

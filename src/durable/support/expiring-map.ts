@@ -1,6 +1,6 @@
 /**
- * The inner `Map` is replaced by a fresh copy once the number of removals exceeds the number of
- * entries by this much.
+ * The inner `Map` is replaced by a fresh copy once the number of deletions since the last copy
+ * exceeds its size by this much.
  */
 const RENEW_AFTER = 64;
 

@@ -1,7 +1,8 @@
 /**
- * Propagates a repair of the context to the unfinished invocations whose inputs were computed from
- * it. The record lacks the event that started an invocation, so an input cannot always be
- * recomputed. Such an invocation is in doubt until the operator names it in the repair.
+ * When a repair changes the context, this module updates the inputs that unfinished invocations
+ * computed from it. An input may also depend on the event that started the invocation, which is not
+ * stored. Such an input cannot be recomputed, so it gets a `Doubt` until the operator decides it in
+ * the repair.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
@@ -11,22 +12,28 @@ import type { StoredActor, StoredChild } from '../../record/entity-record.ts';
 import type { Repair } from './request.ts';
 
 /**
- * Why an input cannot be recomputed. `event`: its function reads the event. `differs`: the old
- * context does not reproduce the stored input. `unknown`: no single `invoke` created it. `sent`: it
- * belongs to an `askEntity` whose request has been sent. The other values are for waiting actions,
- * events and output.
+ * Why a repair cannot work out a new value by itself, so that the operator must decide. `event`:
+ * the input function reads the event. `differs`: the old context does not reproduce the stored
+ * input. `unknown`: no single `invoke` created the child. `sent`: the child is an `askEntity` whose
+ * request has been sent. `waiting.ts` uses the other values, for actions, events and the output.
  */
 export type Doubt = 'event' | 'differs' | 'unknown' | 'sent' | 'computed' | 'copy' | 'type';
 
-/** Something that a repair may affect: an invocation, a spawned actor, or a waiting value. */
+/**
+ * One item of unfinished work that a repair may affect: an invocation, a spawned actor, a pending
+ * action, an undelivered event or the entity's output.
+ */
 export interface Work {
-  /** The name of its logic, or its id if that name is ambiguous. Nested ones are `outer/name`. */
+  /**
+   * The item's name in the repair plan. For an actor it is the name of its logic, or its id if
+   * several actors share that logic. The child of a child machine is named `outer/name`.
+   */
   readonly name: string;
-  /** All keys of `inputs` that refer to this item. */
+  /** The names by which the operator may refer to this item in `Repair.inputs`. */
   readonly names: readonly string[];
   /**
-   * The part of this work that the repair changes. For a child machine or a reducer it is
-   * `context`, because those have already consumed their input.
+   * Which value of the item the repair changes. For a child machine or `fromTransition` logic it is
+   * `context`, because those do not keep their input.
    */
   readonly part: 'input' | 'context' | 'params' | 'fields' | 'output';
   readonly from: unknown;
@@ -49,14 +56,19 @@ export interface Work {
 }
 
 /**
- * The operator's decisions. `number` is a fresh value of the record's counter, which is appended to
- * each idempotency key in `newKeys`.
+ * The operator's decisions about unfinished work. Each item that `newKeys` names gets a new
+ * idempotency key, which is its old key plus `number`. `number` is an unused value of the record's
+ * counter.
  */
 export interface Decisions extends Pick<Repair, 'inputs' | 'newKeys'> {
   readonly number: number;
 }
 
-/** Replaces the actor's context, and updates its children from that and from the decisions. */
+/**
+ * Returns the stored actor with the new context, and with its children's inputs updated to match.
+ * An input is recomputed from the context, and then changed as the operator's `decisions` say.
+ * `work` describes the effect on each running child.
+ */
 export function withContext(
   actor: StoredActor,
   context: unknown,
@@ -130,7 +142,10 @@ export function merged(present: unknown, change: unknown): unknown {
   return { ...present, ...Object.fromEntries(changed) };
 }
 
-/** Applies the operator's change. `{}` confirms any input unchanged, even a non-object. */
+/**
+ * Merges the operator's change into an input. The change `{}` means "keep the input as it is", even
+ * if the input is not an object.
+ */
 export function decided(input: unknown, change: unknown): unknown {
   return isDeepStrictEqual(change, {}) ? input : merged(input, change);
 }
@@ -164,8 +179,9 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // For invoked code, the old context must reproduce the stored input. A child machine has no
-    // stored input, so its context is known to be valid only if the input does not change.
+    // Check that recomputing can be trusted. A promise or step has its input stored, and the old
+    // context must reproduce that input. A child machine has no stored input, so it is certainly
+    // unaffected only if the old and the new context give the same input.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {
@@ -178,7 +194,8 @@ function recomputeInput(
 }
 
 /**
- * A three-way merge: the parts of `stored` that equal the old value `was` take the new one, `is`.
+ * A three-way merge. `was` and `is` are the old and the new version of a value. Each part of
+ * `stored` that equals its part in `was` is replaced by the part in `is`. Other parts stay.
  */
 export function followed(stored: unknown, was: unknown, is: unknown): unknown {
   if (isDeepStrictEqual(stored, was)) return is;

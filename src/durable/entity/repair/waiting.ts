@@ -1,7 +1,8 @@
 /**
- * Propagates a repair to the rest of a record: actions that have yet to run, events that have yet
- * to arrive, and the output. Their values were computed in an earlier transition, and the record
- * does not say from what. So each is in doubt until the operator names it in the repair.
+ * Applies a repair to the values in a record that belong to no actor: pending actions, undelivered
+ * events and the output. An earlier transition computed those values, and the record does not say
+ * whether it used the context. So when the context changes, each value gets a `Doubt` until the
+ * operator decides it in the repair.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
@@ -61,8 +62,8 @@ export function withWaiting(
   const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
     const { type, ...fields } = event;
     const from = Object.keys(fields).length > 0 ? fields : undefined;
-    // An event without fields needs the operator's decision (a `doubt`) if it has a receiver,
-    // because the receiver may have been computed from the old context.
+    // The event's fields may have been computed from the old context, and so may its receiver. If
+    // it has either, the operator must decide about it.
     const doubt = doubtOf(from ?? receiver);
     const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
     const changed = isPlain(each.to) ? { type, ...each.to } : null;
@@ -113,7 +114,10 @@ function receiverOf({ from, to }: StoredDelay): unknown {
   return to.length === 0 || isDeepStrictEqual(from, to) ? undefined : to.join('/');
 }
 
-/** Makes names unique. A shared label refers to all its items, and `label:n` to the nth. */
+/**
+ * Returns a function that gives each item a unique name. If several items have the same label, the
+ * nth is named `label:n`. The operator can use the bare label to refer to all of them.
+ */
 function namerOf(labels: readonly string[]): (label: string) => Naming {
   const [totals, numbers] = [new Map<string, number>(), new Map<string, number>()];
   for (const label of labels) totals.set(label, (totals.get(label) ?? 0) + 1);
@@ -131,9 +135,9 @@ function contextAt(root: StoredActor, path: ActorPath | null): unknown {
 }
 
 /**
- * Whether a repair can be applied to an action's `copy` of the context without doubt. The repair
- * changes the context from `was` to `is`. In each field that changes, the copy must have either the
- * old or the new value.
+ * A pending action may store its own `copy` of the context. Returns whether the repair, which
+ * changes the context from `was` to `is`, can update that copy without a conflict. In each field
+ * that changes, the copy must have either the old or the new value.
  */
 function canFollow(copy: unknown, was: unknown, is: unknown): boolean {
   const isSame = isDeepStrictEqual;

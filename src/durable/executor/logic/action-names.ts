@@ -37,7 +37,10 @@ interface Call {
   readonly step: number;
   readonly info: Info;
   readonly params: unknown;
-  /** The original key, when a stored effect runs again. */
+  /**
+   * The action's idempotency key. It is given only when a stored action runs again, which must keep
+   * its original key.
+   */
   readonly key?: string | undefined;
 }
 
@@ -46,13 +49,16 @@ export interface ActionMatch {
   readonly name: string;
   readonly signature: ActionSignature | undefined;
   /**
-   * True if only its position identifies the action, so the match may be a different action that
-   * has taken that position.
+   * True if the action was matched only by its position among the state's actions. The match may
+   * then be a different action that a new version has put in that position.
    */
   readonly isByPosition: boolean;
 }
 
-/** How much of an unnamed function's source code a warning shows: enough to find it in a file. */
+/**
+ * The number of characters of an unnamed function's source code that a warning quotes. That is
+ * enough to search for the function.
+ */
 const SHOWN_CHARS = 80;
 /** Maximum number of distinct warnings per kind. More would only repeat the advice. */
 const MAX_WARNINGS = 100;
@@ -119,8 +125,9 @@ export class ActionNames {
   }
 
   /**
-   * Finds an action's function by following the machine path in its name. This works for every path
-   * to a machine that is used in several places, or that spawns itself.
+   * Follows the machine path at the start of an action's `name` down from the root machine, and
+   * calls `look` with the machine that it leads to. Resolving the path on demand also works for a
+   * machine that is used in several places, or that spawns itself.
    */
   #find<T>(
     name: string,
@@ -211,13 +218,16 @@ function labelOf(exec: Exec, name: string | undefined): string {
 }
 
 interface Child {
-  /** The segment that the child appends to its parent's path. */
+  /** The segment that this child adds to the machine path in action names, such as `/worker`. */
   readonly step: string;
   readonly isGetter: boolean;
   read(): AnyActorLogic;
 }
 
-/** The logic in a machine's `setup`, and the logic that its states invoke inline. */
+/**
+ * Lists the actor logic that a machine can start: the entries of its `setup({ actors })`, and the
+ * logic that its states invoke inline.
+ */
 export function childrenOf(machine: AnyStateMachine): readonly Child[] {
   const { root, implementations } = coreOf(machine);
   const { actors } = implementations;
@@ -234,7 +244,7 @@ export function childrenOf(machine: AnyStateMachine): readonly Child[] {
   return [...named, ...inline];
 }
 
-/** An action of `setup`, or an inline one. */
+/** An action from `setup({ actions })`, or one that is written inline in a state. */
 type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAction;
 
 const actions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Action>>();

@@ -1,7 +1,7 @@
 /**
  * Runs an `askEntity` invocation inside an entity. The request is a stored message, written
  * together with the record that contains the invocation. The reply arrives as a row in the caller's
- * inbox, so the caller may sleep while it waits.
+ * inbox, so the caller may be unloaded while it waits.
  */
 import type { AnyActorLogic, AnyActorRef, AnyActorScope } from 'xstate';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
@@ -19,9 +19,9 @@ import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
 
 /**
- * The event that delivers a reply. A timeout is a delayed event of this type that carries a
- * refusal. The timeout is therefore stored like any delay, and survives on earlier releases that
- * lack the option `timeoutMs`.
+ * The type of the event that delivers the reply to an `askEntity`. A timeout is a delayed event of
+ * this same type, which carries a refusal. So it is stored like any delay, and still fires after a
+ * rollback to a release without the option `timeoutMs`.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
@@ -41,8 +41,8 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     const to = new EntityRef({ entities: null }, kind, String(key));
     const host = hostOf(scope);
     host.ask(to, { ...fieldsOf(payload), type }, questionOf(state));
-    // Cancel any earlier timeout: a repair sends the request again, and the first request's timeout
-    // may still be scheduled.
+    // Cancel any earlier timeout. An operator's repair can make this invocation send its request
+    // again, while the timeout of the first request is still scheduled.
     host.cancel(scope.self, DEADLINE_ID);
     if (timeoutMs !== undefined) {
       const refused = `${to.id} has not answered within ${timeoutMs} ms, and may still run the event`;
@@ -59,8 +59,9 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // A restored invocation may not have sent its request yet: it was a promise in the stored
-      // record, or a migration has added it. Send the request once the restore is over.
+      // A restored invocation has not sent its request yet if the previous version of the machine
+      // had a promise in its place, or if a migration has added it. Send the request once the
+      // restore is over.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -87,8 +88,9 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // If the receiver itself refused the event, it was not delivered. Any other refusal means that
-  // the receiver accepted the event, and then forwarded it or failed to reply.
+  // `answer.by` names the entity that refused the event. If that is the entity that was asked, the
+  // event had no effect. Otherwise the asked entity accepted the event, and then forwarded it or
+  // failed to reply.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);

@@ -3,8 +3,8 @@ import { Writer } from '../../../wire/payload/writer.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 /**
- * The size limit for the check. A larger context is skipped, since each transition and action would
- * encode it twice.
+ * Contexts above this size are not checked for mutations. The check encodes the context twice for
+ * each transition and action, which would be too slow for them.
  */
 const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
 
@@ -24,7 +24,7 @@ function bytesOf(context: unknown): Buffer | null {
   try {
     return writer.stored(context, WATCHED) === null ? writer.finishCopy(0) : null;
   } catch {
-    // A context that cannot be stored is reported when the record is written.
+    // The context cannot be encoded, so skip the check. Writing the record reports that error.
     return null;
   }
 }

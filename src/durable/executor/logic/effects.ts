@@ -34,7 +34,10 @@ export function throwIfFailed(event: EventObject & { readonly error?: unknown })
  */
 export interface Effect {
   run(): void;
-  /** The stored form, from which another process can run the effect. Null if there is none. */
+  /**
+   * Returns the form in which the record stores the effect, so that another process can run it
+   * after a crash. Returns null for an effect that is not stored.
+   */
   store(): StoredEffect | null;
   /** The actor that fails if the effect throws. */
   readonly self: AnyActorRef;
@@ -43,7 +46,10 @@ export interface Effect {
    * the same transition are skipped. Effects with null always run.
    */
   readonly step: number | null;
-  /** `start` and `stop` start and stop invoked code: a promise, callback, observable or step. */
+  /**
+   * The effects `start` and `stop` start and stop invoked code: a promise, a callback, an
+   * observable or a step. All remaining effects are `other`.
+   */
   readonly kind: 'start' | 'stop' | 'other';
 }
 
@@ -73,19 +79,21 @@ export interface EffectHost {
   /** The entity, as `kind/key`. */
   readonly id: string;
   readonly isRestoring: boolean;
-  /** The record being restored was marked as halted or unreadable. */
+  /** True if the record from which the entity is restored is marked as halted or unreadable. */
   readonly wasHalted: boolean;
   readonly clock: Clock;
   readonly turns: PermitSource;
   readonly gate: AttemptGate;
   readonly attempts: RunningAttempts;
-  /** Encodes values that contain no actors of the entity. */
+  /**
+   * The codec for values that contain none of the entity's own actors, such as progress reports.
+   */
   readonly codec: RecordCodec;
   /** The number of step attempts that have started and whose outcome is not stored yet. */
   openAttempts: number;
   /**
-   * The reason that stopped code gets in its abort signal: `cancelled`, unless the whole execution
-   * is being discarded.
+   * The reason to put in the abort signal of invoked code when it is stopped. It is `cancelled`,
+   * unless the whole execution is being discarded.
    */
   readonly abortCause: AbortCause;
   /**
@@ -98,12 +106,20 @@ export interface EffectHost {
    * invoked code.
    */
   releaseDeferred(): void;
-  /** Whether to check for actions that mutate a context, which costs CPU time. */
+  /**
+   * Whether to detect actions that mutate the context in place, and warn about them. The check
+   * costs CPU time.
+   */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
-  /** Observes the transitions for the history and the feeds. Null until the entity has either. */
+  /**
+   * Observes the transitions for the entity's history and feeds. Null if it has never had either.
+   */
   readonly steps: StepWatch | null;
-  /** Identifies the current transition: the value of `Effect.step` for all of its effects. */
+  /**
+   * A number that identifies the current transition. Each effect of the transition gets it as
+   * `Effect.step`.
+   */
   readonly step: number;
   /** Returns an idempotency key, which stays the same when a crash makes the effect run again. */
   nextKey(): string;
@@ -119,15 +135,17 @@ export interface EffectHost {
   /** Reports a failed attempt of a step to the node. */
   attemptFailed(failure: FailedAttempt): void;
   /**
-   * Called when the root has thrown on an event from `root.send` before the event had any effect.
-   * If the result is true, the root keeps its snapshot and continues; otherwise it fails.
+   * Called when the root machine throws on an incoming event before that event has had any effect.
+   * Returns true if only the event is refused, and the machine continues with its previous
+   * snapshot. Returns false if the machine must fail.
    */
   refuses(error: unknown): boolean;
   hold(effect: Effect): void;
   schedule(from: AnyActorRef, delayed: Delayed): void;
   /**
-   * Sends `GO_ON` to the actor at the wall-clock time `due`. This delay is not stored, because it
-   * can be rebuilt from the actor's state.
+   * Sends the internal event `GO_ON` to a step or an `askEntity` at the wall-clock time `due`, to
+   * start or resume it. This delay is not stored, because a restore rebuilds it from the actor's
+   * state.
    */
   goOnAt(actor: AnyActorRef, due: number): void;
   cancel(from: AnyActorRef, id: string): void;
@@ -135,7 +153,9 @@ export interface EffectHost {
   cancelAll(from: AnyActorRef): void;
   /** Holds a message for an actor outside the entity until the record is stored. */
   sendOut(from: AnyActorRef, to: object, event: EventObject): void;
-  /** Adds a request to the next write. Its reply comes back with the same `id`. */
+  /**
+   * Adds a request for another entity to the next write. The reply comes back with the same `id`.
+   */
   ask(to: EntityRef, event: EventObject, id: string): void;
   /** The actor's path from the root. Null if the actor is no longer part of the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null;

@@ -4,15 +4,21 @@ import type { StoredQuestion } from '../../record/entity-record.ts';
 /** Receives the replies that are sent to an entity's `replyTo` objects. */
 export interface AnswerHost {
   /**
-   * Receives a reply. `isLent` is true if the `replyTo` was passed to an actor outside the entity,
-   * from which the reply may come.
+   * Receives a reply. `isLent` is true if the `replyTo` had been passed to an actor outside the
+   * entity, so that the reply may come from that actor.
    */
   answer(question: StoredQuestion, value: unknown, isLent: boolean): void;
-  /** Delegates the request to an outside actor. False if the request already has a reply. */
+  /**
+   * Records that the `replyTo` is passed to an actor outside the entity, which may reply through
+   * it. Returns false if the request already has a reply.
+   */
   lend(replyTo: EntityReplyTo): boolean;
 }
 
-/** `event.replyTo` in an entity. A context may hold the object, also across restarts. */
+/**
+ * The object that an entity's machine gets as `event.replyTo`. The machine may keep it in its
+ * context, where it survives restarts.
+ */
 export class EntityReplyTo extends ReplyTo {
   readonly question: StoredQuestion;
   readonly #host: AnswerHost;

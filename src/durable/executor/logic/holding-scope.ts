@@ -41,8 +41,9 @@ export class HoldingScope {
   readonly #name: string;
   readonly #names: ActionNames;
   /**
-   * The machine, used to check which events the actor handles. Null if that cannot be read from a
-   * chart: for logic that is not a machine, and if the application has wrapped `transition`.
+   * The machine, which is used to check which events the actor handles. It is null if the chart
+   * cannot answer that: when the logic is not a machine, or the application has wrapped its
+   * `transition`.
    */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
@@ -52,8 +53,9 @@ export class HoldingScope {
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
   /**
-   * The scope calls that the current transition has made, buffered so that they can be dropped if
-   * its event is refused. Null during a transition that cannot be refused.
+   * The calls that the current transition has made on its scope, such as actions to execute. They
+   * are buffered, so that they can be dropped if the event is refused. Null while no refusal is
+   * possible, and calls then run at once.
    */
   #waiting: (() => void)[] | null = null;
 
@@ -113,8 +115,9 @@ export class HoldingScope {
   }
 
   /**
-   * Warns about children that still run but are missing from `children`. XState keeps them running,
-   * but a record stores only the listed ones. `made` has all children that the transition created.
+   * Warns about children that still run but are missing from the new snapshot's `children`. XState
+   * keeps them running, but a record stores only the listed children, so their work could be lost.
+   * `made` has all children that the transition created.
    */
   warnOfLost(
     before: AnyMachineSnapshot | null,
@@ -196,7 +199,8 @@ export class HoldingScope {
       if (!(replyTo instanceof ActorRefBase)) return undefined;
       if (replyTo instanceof EntityRef) return this.#answerEntity(replyTo, answer(info));
       if (replyTo instanceof EntityReplyTo) {
-        // Compute the reply now, since it is part of the record. It is sent after the write.
+        // Compute the reply now, during the transition, because it is stored in the same record.
+        // The caller receives it after the write.
         const value = answer(info);
         return () => sendTo(replyTo, value);
       }
@@ -221,7 +225,10 @@ export class HoldingScope {
     });
   }
 
-  /** Replies to another entity with a stored message, as `sendTo` would. */
+  /**
+   * Returns an action that sends `answer` to another entity as a stored message, as `sendTo` would.
+   * If `answer` is not an event, the action only warns.
+   */
   #answerEntity(to: EntityRef, answer: unknown): Exec {
     const { host } = this.hosted;
     if (isEvent(answer)) return () => this.#defer(() => host.sendOut(this.#scope.self, to, answer));

@@ -12,7 +12,10 @@ import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';
 import type { System } from '../../../xstate/systems.ts';
 import type { EffectHost } from './effects.ts';
 
-/** Actor logic that only computes transitions: a machine, or a `fromTransition` function. */
+/**
+ * Describes the logic of a machine or a `fromTransition` function. Such logic only computes
+ * transitions, unlike a promise or a callback, which runs code of its own.
+ */
 export interface Computing {
   readonly name: string;
   /**
@@ -20,7 +23,10 @@ export interface Computing {
    * microsteps, and for a machine with a `maxIterations` of its own.
    */
   readonly countsMicrosteps: boolean;
-  /** Wraps the logic of a child that XState is creating. */
+  /**
+   * Called when XState creates a child of this logic. It wraps the child's logic, so that the
+   * child's effects also wait for the write.
+   */
   adopt(child: AnyActorRef): void;
 }
 
@@ -29,14 +35,19 @@ export class HostedSystem {
   /** The actor that is computing a transition or being restored, and its logic. */
   #self: AnyActorRef | null = null;
   #logic: Computing | null = null;
-  /** Collects the children that XState creates for `#self`. */
+  /**
+   * The list to which the children of `#self` are added as XState creates them; null if they are
+   * not being collected.
+   */
   #made: AnyActorRef[] | null = null;
   /**
-   * The nesting depth of `follow`. Above 0, an event was caused by another event, and not by a
-   * caller, a delay or running code.
+   * The number of `follow` calls on the stack. If it is above 0, an event that is sent now comes
+   * from the handling of another event. At 0 it comes from a caller, a delay or running code.
    */
   #depth = 0;
-  /** The transitions since the last external event, counted to detect endless loops. */
+  /**
+   * The number of transitions since the last external event. It is counted to detect endless loops.
+   */
   #steps = 0;
   #untouched: EventObject | null = null;
 
@@ -54,8 +65,8 @@ export class HostedSystem {
   }
 
   /**
-   * Whether the event came from `send`, and has had no effect yet: it has neither created an actor
-   * nor caused another event.
+   * Whether the event came from outside the actor system and has had no effect so far, so that it
+   * can still be refused. An effect here is creating an actor or sending another event.
    */
   isUntouched(event: EventObject): boolean {
     return this.#untouched === event;
@@ -84,8 +95,8 @@ export class HostedSystem {
   }
 
   /**
-   * Runs a consequence of a transition, such as its `sendTo`. Events that are sent meanwhile count
-   * as internal, so they do not reset the count that detects endless loops.
+   * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that are
+   * sent meanwhile count as internal, so they do not reset the count that detects endless loops.
    */
   follow<T>(run: () => T): T {
     this.#depth += 1;
@@ -118,8 +129,8 @@ export class HostedSystem {
       if (isFirst) this.#steps = 0;
       this.#untouched = isFirst && told.sourceRef === undefined ? told.event : null;
     } else if (told.type === '@xstate.actor' && parentOf(told.actorRef) === this.#self) {
-      // Wrap the child's logic before noting an effect. If `adopt` throws, the event can still be
-      // refused.
+      // Wrap the child's logic before calling `noteEffect`. If `adopt` throws, the event then still
+      // counts as having had no effect, and can be refused.
       const child = told.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);
@@ -161,8 +172,9 @@ export function hostOf(scope: Pick<AnyActorScope, 'system'>): EffectHost {
 }
 
 /**
- * Gives an unnamed child a durable id. The ids that XState generates repeat in a later process,
- * where a new child would replace a stored one.
+ * Gives a child that was spawned without an id one that is unique for the entity's lifetime.
+ * XState's own generated ids start over in each process, so a new child could replace a restored
+ * one.
  */
 export function nameActor(scope: AnyActorScope): void {
   if (isUnnamed(scope)) rename(scope, hostOf(scope).nextActorId());

@@ -14,8 +14,9 @@ import { sourceWords } from './source-words.ts';
 export type Exec = NonNullable<ExecutableActionObject['exec']>;
 
 /**
- * The hash in the names of all `reply` actions, as release 1e0283a1 stored it. It is a constant,
- * because a hash of their source code would change between releases of chartmesh.
+ * The hash that the stored name of every `reply()` action ends in. Other actions use a hash of
+ * their source code. The source of `reply()` belongs to chartmesh and changes between releases, so
+ * its hash is fixed at the value from release 1e0283a1.
  */
 const REPLY_HASH = '5lk8k7';
 
@@ -29,7 +30,7 @@ export function withCurrentReplyHash(name: string): string {
 
 export class InlineAction {
   readonly exec: Exec;
-  /** The part of the stored name after the path of the machine. */
+  /** The action's stored name, without the path of its machine: `:<state id>:<index>:<hash>`. */
   readonly name: string;
   readonly hash: string;
   readonly #trigger: string;
@@ -137,8 +138,10 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // The same source code under another event or guard may be another result of a factory
-    // function. Replies all have one hash, so their signatures may differ for other reasons.
+    // The source code is the same, but also require the same event and guard, which `literals`
+    // includes. A factory function may have made different actions with identical source. `reply()`
+    // actions are exempt, because they all have one hash, and their `literals` may differ for other
+    // reasons.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }

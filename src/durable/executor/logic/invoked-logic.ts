@@ -40,12 +40,15 @@ export function isInvokedPromise(actor: AnyActorRef): boolean {
   return promises.has(actor) || actor.getSnapshot().step?.status === 'running';
 }
 
-/** The events that invoked code sends before its `start` has returned, in order. */
+/**
+ * A buffer for the events that invoked code sends before its `start` has returned. Each item
+ * delivers one event.
+ */
 type Early = (() => void)[];
 
 export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
-  // Detect the type of logic by its features, which are the same in every copy and build of XState
-  // 5.
+  // Tell callbacks, promises and observables apart by their behaviour. Unlike a comparison of
+  // function identities, that works with every copy and build of XState 5.
   const isCallback = hasReceivers(logic);
   const isPromise = !isCallback && endsByValue(logic);
   if (!isCallback && !isPromise && !endsByCompletion(logic)) {
@@ -59,7 +62,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
   const start = (scope: AnyActorScope): void => {
     const { self, system } = scope;
     const state = self.getSnapshot();
-    // The actor may have ended before its start was stored.
+    // This runs only after the record is stored, and the actor may have been stopped in the
+    // meantime.
     if (state.status !== 'active') return;
     keepListeners(scope);
     // Buffer the events that the code sends while it starts. XState cannot accept events from an
@@ -70,7 +74,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       ...scope,
       system: withRelay(system, (...message) => {
         if (early) early.push(() => relay(inside.system, ...message));
-        // Drop events from code that is about to be stopped.
+        // Deliver the event only if the actor is still active and the entity still accepts input.
+        // Otherwise this code is about to be stopped, and its events are dropped.
         else if (!host.isInputStopped && self.getSnapshot().status === 'active') {
           relay(system, ...message);
           host.releaseDeferred();

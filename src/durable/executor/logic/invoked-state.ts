@@ -1,4 +1,7 @@
-/** The snapshot of a step or an `askEntity`. The executor implements the logic of both itself. */
+/**
+ * The snapshot of a `step` or an `askEntity` inside an entity, and helpers for it. An entity does
+ * not run those as promises, but with the logic in `step-logic.ts` and `ask-logic.ts`.
+ */
 import type { AnyActorScope, AnyEventObject } from 'xstate';
 import { relay } from '../../../xstate/systems.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
@@ -34,8 +37,9 @@ export function ended(
 }
 
 /**
- * Removes the given fields from a stored snapshot. They belong to another type of logic, which the
- * actor may have had in an earlier version of the machine.
+ * Removes the given fields from a stored snapshot. A new version of the machine may have changed an
+ * actor's type of logic, for example from a step to a promise. The fields of the old type must then
+ * go.
  */
 export function without(stored: object, ...fields: readonly ('step' | 'asked')[]): object {
   const isKept = (name: string) => !fields.some((field) => field === name);

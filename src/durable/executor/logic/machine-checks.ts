@@ -1,4 +1,7 @@
-/** Rejects machines that would behave differently than in plain XState, and names the fix. */
+/**
+ * Rejects machines that would behave differently in an entity than in plain XState. Each error says
+ * how to fix the machine.
+ */
 import type { AnyActorLogic, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { NotStorableError, UnstorableMachineError } from '../../../errors/durable.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -31,7 +34,11 @@ export function checkRelease(logic: AnyActorLogic, name: string): void {
   );
 }
 
-/** Checks what is known before a machine runs. @throws UnstorableMachineError */
+/**
+ * Checks a machine's definition for problems that can be found without running it.
+ *
+ * @throws UnstorableMachineError
+ */
 export function checkMachine(machine: AnyStateMachine, name: string): void {
   for (const method of ['getPersistedSnapshot', 'restoreSnapshot'] as const) {
     if (!replaces(machine, method)) continue;
@@ -61,7 +68,10 @@ export function checkMachine(machine: AnyStateMachine, name: string): void {
   }
 }
 
-/** Checks a literal context. The result of a context function is unknown until an entity starts. */
+/**
+ * Checks that a context that is given as a plain value can be stored. A context function cannot be
+ * checked here, because its result is unknown until an entity starts.
+ */
 function checkContext({ config }: AnyStateMachine, name: string): void {
   const { context } = config;
   if (typeof context === 'function') return;
@@ -97,8 +107,9 @@ export function unnamedLogic(who: string): UnstorableMachineError {
 }
 
 /**
- * Returns a check for a machine whose transition function is wrapped. XState does not restore
- * fields that a wrapper adds to a snapshot, so the check throws `UnstorableMachineError` for them.
+ * Returns a check for the snapshots of a machine whose `transition` the application has wrapped.
+ * The check throws `UnstorableMachineError` if the wrapper adds a field to a snapshot, because
+ * XState would not restore that field.
  */
 export function fieldCheckOf(
   machine: AnyStateMachine,

@@ -32,12 +32,12 @@ import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
 import { invokerOf } from './new-invocations.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
-/** The state shared by all actor logic of one kind. */
+/** What the wrapped machines and child actors of one kind of entity share. */
 export interface Kind {
   readonly actions: ActionNames;
   /**
-   * Wraps actor logic so that its effects are held. The result is cached, so `name` is used only
-   * the first time.
+   * Wraps actor logic so that its effects wait until the record is stored. The result is cached for
+   * each logic, so only the `name` from the first call is used.
    */
   wrap(logic: AnyActorLogic, name: string): AnyActorLogic;
 }
@@ -118,7 +118,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
     // Request a write if the event may have changed something. A machine returns the same snapshot
-    // object if nothing has changed.
+    // object if nothing has changed, but other logic gives no such sign. A transition that the
+    // history or a feed has logged also needs a write.
     if (snapshot !== before || machine === null || isStep) host.touch();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -156,8 +157,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
 }
 
 /**
- * Whether the event is one for the machine's chart. False for the executor's own events, which stop
- * a machine or start the work that a migration adds.
+ * Whether the event is meant for the machine's transitions. False for two internal events: the one
+ * that stops the machine, and the one that starts the invocations that a migration adds.
  */
 function isForMachine(event: EventObject): boolean {
   return event.type !== STOP_EVENT && invokerOf(event) === null;
@@ -190,7 +191,10 @@ function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string,
   replaceLogic(child, wrapped, src);
 }
 
-/** Throws for a child with unwrapped logic, which would run effects before its state is stored. */
+/**
+ * Throws if the logic of a child has not been wrapped by `adopt`. Such a child would run its
+ * effects before its state is stored.
+ */
 function checkAdopted({ children }: AnyMachineSnapshot): void {
   for (const child of Object.values<AnyActorRef | undefined>(children ?? {})) {
     const logic = child && logicOf(child);
@@ -199,8 +203,8 @@ function checkAdopted({ children }: AnyMachineSnapshot): void {
 }
 
 /**
- * Restores without the context. The execution fills in the stored values afterwards, because they
- * may refer to actors of the entity.
+ * Returns a function that restores the machine's snapshot with an empty context. The real context
+ * may refer to the entity's actors, so `linkValues` fills it in once they have all been restored.
  */
 function restorerOf(machine: AnyStateMachine): AnyStateMachine['restoreSnapshot'] {
   return (stored, scope) =>

@@ -1,4 +1,7 @@
-/** Starts an `invoke` of a state that is already active. XState starts them only on entry. */
+/**
+ * Starts an `invoke` that a migration has added to a state that is already active. XState itself
+ * starts invocations only when it enters their state.
+ */
 import {
   type AnyActorLogic,
   type AnyActorScope,
@@ -7,7 +10,10 @@ import {
   type EventObject,
 } from 'xstate';
 
-/** The event that delay and input functions receive when a migration starts their work. */
+/**
+ * When a migration starts a delay or an invocation, its delay or input function receives an event
+ * of this type.
+ */
 export const MIGRATE_EVENT = 'chartmesh.migrate';
 
 export interface NewInvocation {
@@ -32,7 +38,10 @@ export function invoking(all: readonly NewInvocation[]): EventObject {
   return event;
 }
 
-/** Returns the function that replaces the transition for an `invoking` event; otherwise null. */
+/**
+ * If `invoking` created the event, returns a function that starts its invocations. That function
+ * runs in place of the machine's own transition. Returns null for any other event.
+ */
 export function invokerOf(event: EventObject) {
   const all = event.type === MIGRATE_EVENT ? invocations.get(event) : undefined;
   if (all === undefined) return null;

@@ -45,19 +45,25 @@ function refusal(path: readonly (string | number)[], reason: string): NotStorabl
   return new NotStorableError(steps.join('').replace(/^\./, ''), reason);
 }
 
-/** True for a local XState actor. References have the same methods, so they are excluded. */
+/**
+ * Whether the value is a local XState actor. References to remote actors and entities have the same
+ * methods, so they are excluded explicitly.
+ */
 export function isActor(value: object): value is AnyActorRef {
   return 'sessionId' in value && 'send' in value && !(value instanceof ActorRefBase);
 }
 
-/** True for references to actors outside the entity. `EntityReplyTo` belongs to the entity. */
+/**
+ * Whether the value is a reference to an actor outside the entity. An `EntityReplyTo` is not one,
+ * because the entity itself handles what is sent to it.
+ */
 export function isOutside(value: unknown): value is ActorRefBase {
   return value instanceof ActorRefBase && !(value instanceof EntityReplyTo);
 }
 
 /**
- * Accepts every reference. Used by checks that encode a value and discard the bytes, since only a
- * node knows which references it can store.
+ * A codec plug-in that accepts every actor reference. It is for checks that run without a node, and
+ * only encode a value to test it. Only a node knows which references it can really store.
  */
 export const ANY_REFERENCE: Foreign = {
   toParts: (value) => (isActor(value) || value instanceof ActorRefBase ? [value.id] : null),

@@ -12,7 +12,7 @@ import { machineAt } from '../../../xstate/machines.ts';
 import type { ActorPath } from '../../record/entity-record.ts';
 import { unmarked, type Warn, watchLeftOut } from './trimmed.ts';
 
-/** The last snapshot of an actor that has left the entity, as plain data. */
+/** The last snapshot of a child actor that has ended or was stopped, as plain data. */
 export interface EndedState {
   readonly status: string;
   readonly value?: StateValue;
@@ -24,7 +24,10 @@ export interface EndedState {
   readonly sources?: readonly string[];
 }
 
-/** The state of an ended actor in a format 1 record, which stores only the id. */
+/**
+ * The snapshot to assume for an ended actor in a record of storage format 1, which stores only the
+ * actor's id.
+ */
 const STOPPED: EndedState = { status: 'stopped' };
 
 /** Represents an actor of the entity in a stored value, until that actor has been restored. */
@@ -37,7 +40,10 @@ export class ActorPlaceholder {
   readonly givenId: ActorId;
   /** The last snapshot, from which a stub is built if the actor has ended. */
   readonly state: EndedState;
-  /** Placeholders in one record with the same identity are the same actor. Null if unknown. */
+  /**
+   * Identifies the actor within one record: placeholders with the same identity stand for the same
+   * actor. Null if the record does not say.
+   */
   readonly identity: string | null;
 
   constructor(
@@ -113,7 +119,10 @@ export function endedActor(place: ActorPlaceholder, root: AnyActorRef, warn: War
   return actor;
 }
 
-/** The stored state of a stub; undefined for a real actor. */
+/**
+ * If the actor is a stub that `endedActor` created, returns the stored state from which it was
+ * built. Returns undefined for a real actor.
+ */
 export function keptStateOf(actor: object): EndedState | undefined {
   return ended.get(actor);
 }
@@ -121,8 +130,9 @@ export function keptStateOf(actor: object): EndedState | undefined {
 type ActorAt = (place: ActorPlaceholder) => unknown;
 
 /**
- * Replaces each placeholder with its actor, and returns the same value if it contains none. `warn`
- * is called when the machine reads a field that a stored error has lost.
+ * Replaces each `ActorPlaceholder` in the value with its actor. A value without placeholders is
+ * returned as it is. The value may hold errors that lost fields when they were stored. `warn` is
+ * called if the machine later reads such a field.
  */
 export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
   return replaced(value, actorAt, warn) as T;

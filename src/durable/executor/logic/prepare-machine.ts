@@ -13,7 +13,10 @@ import { wrapStep } from './step-logic.ts';
 
 export { isMachine };
 
-/** Logic whose effects wait until the record is stored, and its actions by name. */
+/**
+ * A kind's machine, prepared for entities. `logic` is wrapped so that its effects wait until the
+ * record is stored, and `actions` finds its actions by their stored names.
+ */
 export interface PreparedMachine {
   /** The original logic, as the application passed it. */
   readonly source: AnyActorLogic;

@@ -9,7 +9,8 @@ export interface SourceWords {
   /** Property names and the words in strings, sorted. Minifiers keep them. */
   readonly literals: readonly string[];
   /**
-   * Variables, keys and numbers, sorted. Null for minified code, whose variables have been renamed.
+   * The names of variables, the keys of object literals and the numbers in the code, sorted. Null
+   * for minified code, whose variables have been renamed.
    */
   readonly variables: readonly string[] | null;
 }
@@ -42,8 +43,9 @@ const KEYWORDS = new Set(
 );
 
 /**
- * True if this package runs in a minified bundle, which renames the parameter below. The variables
- * of the application's machines have then lost their names, too.
+ * True if this package runs in a minified bundle. It is detected by whether the parameter below has
+ * kept its name. In such a bundle, the variables of the application's machines have been renamed
+ * too.
  */
 const IS_MINIFIED_BUNDLE = !String((unminified: unknown) => unminified).includes('unminified');
 
@@ -77,7 +79,10 @@ export function sourceWords(source: string): SourceWords {
  */
 function tokensOf(source: string): readonly string[] {
   const tokens: string[] = [];
-  /** For each open brace, whether it has begun an expression in a template. */
+  /**
+   * A stack with one entry for each open brace. The entry is true if that brace is the `${` of a
+   * template literal.
+   */
   const braces: boolean[] = [];
   TOKEN.lastIndex = 0;
   for (let match = TOKEN.exec(source); match !== null; match = TOKEN.exec(source)) {
@@ -94,7 +99,10 @@ function tokensOf(source: string): readonly string[] {
   return tokens;
 }
 
-/** Drops the strings in `__name(inner, "inner")`, which tsx puts around inner functions. */
+/**
+ * tsx wraps inner functions as `__name(inner, "inner")`. This drops the string argument of those
+ * calls, because other builds do not have it.
+ */
 function withoutNameHelpers(tokens: readonly string[]): readonly string[] {
   const callees: (string | undefined)[] = [];
   return tokens.filter((token, at) => {
@@ -104,7 +112,10 @@ function withoutNameHelpers(tokens: readonly string[]): readonly string[] {
   });
 }
 
-/** Whether the token names an imported module. Compilers call an import as `(0, module.name)()`. */
+/**
+ * Whether the token at index `at` is a variable that a compiler has generated for an imported
+ * module. It is recognised by its name, or by the call pattern `(0, module.name)()`.
+ */
 function isModule(tokens: readonly string[], at: number): boolean {
   if (tokens[at - 1] === '.') return false;
   const isCall = at >= 3 && tokens.slice(at - 3, at).join('') === '(0,' && tokens[at + 3] === ')';
@@ -112,8 +123,8 @@ function isModule(tokens: readonly string[], at: number): boolean {
 }
 
 /**
- * The words in a string literal. Only they are compared, because build tools choose other quotes
- * and escapes.
+ * Extracts the words from a string literal. Only the words are compared, because build tools may
+ * change the quotes and escapes.
  */
 function wordsIn(literal: string): readonly string[] {
   const text = literal.replace(ESCAPE, (_, point, unit, byte) => {

@@ -1,7 +1,7 @@
 /**
- * One attempt of a step in an entity, from its wait for admission until its outcome is stored. To
- * start, it needs a permit under the step's option `limit` or `concurrency`. Its shard's
- * `AttemptGate` must also admit it, which it may not while the shard is moving.
+ * One attempt of a step in an entity, from the time it starts waiting until its outcome is stored.
+ * To start, it needs a permit if the step has the option `limit` or `concurrency`. It must also
+ * pass its shard's `AttemptGate`, which holds attempts back while the shard moves to another node.
  */
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
@@ -23,28 +23,34 @@ export const STEP_EVENT = {
   failed: 'xstate.step.failed',
   /** The shard is moving, or the permit has expired: the attempt has to queue again. */
   handedOver: 'xstate.step.handedOver',
-  /** The step gets all its retries again. */
+  /** Resets the step's retry count, when `retry()` is called with `resetAttempts`. */
   reset: 'xstate.step.reset',
 } as const;
 
-/** The name of the step in `setup`, or its id if it is inline and so has a generated name. */
+/**
+ * The name by which errors and metrics refer to a step: its name in `setup`. An inline step has
+ * only a name that XState generated, so its id is used.
+ */
 export function stepName({ src, id }: AnyActorRef): string {
   return typeof src === 'string' && !src.startsWith('xstate.') ? src : id;
 }
 
-/** The latest attempt of each step. A restored step has none until it is queued again. */
+/**
+ * The latest attempt of each step, keyed by the step's actor. A restored step has none until it is
+ * queued again.
+ */
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * Getting a permit counts as progress (`advancedAt`) only after a wait longer than this. A shorter
- * wait cannot make an entity look stuck.
+ * Getting a permit updates `advancedAt` only after a wait longer than this. That update keeps an
+ * entity that has waited long from being reported as stuck. A short wait does not need it.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
 export class StepAttempt implements TicketHolder {
   /**
-   * When the attempt last made progress: it got its permit after a long wait, or called `report`.
-   * Null if it has done neither.
+   * When the attempt last made progress, in milliseconds since 1970. Progress means getting a
+   * permit after a long wait, or a call of `report`. Null if neither has happened.
    */
   advancedAt: number | null = null;
   readonly #place: Pick<Ticket, 'group' | 'queuedAt'>;
@@ -74,8 +80,8 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Requests admission. Returns true if it is granted at once; otherwise the step gets the event
-   * `admitted` later.
+   * Asks the shard's gate and the step's permits to let the attempt start. Returns true if it may
+   * start at once. Otherwise the step gets the event `admitted` later.
    */
   request(): boolean {
     const { gate, turns, clock } = this.#host;
@@ -137,8 +143,8 @@ export class StepAttempt implements TicketHolder {
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Close the attempt if it has not started. This is a `stop` effect, because only those run if
-    // the record is never stored.
+    // Close the attempt if the effect above has not started it. This must be a `stop` effect,
+    // because effects of that kind also run when the write fails and the execution is discarded.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -183,7 +189,10 @@ export class StepAttempt implements TicketHolder {
     });
   }
 
-  /** Ends the attempt for a hand-over. Returns whether it had started. */
+  /**
+   * Aborts the attempt because its shard is moving to another node. Returns true if the step's
+   * function had already been called.
+   */
   handOver(): boolean {
     this.#abortAs('hand_over');
     this.#close();
@@ -227,8 +236,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Ends the attempt's bookkeeping. An attempt that has started keeps its `concurrency` permit
-   * until the step's function settles.
+   * Stops counting the attempt as running in its gate and its entity. If the attempt never started,
+   * this also releases its permit. Otherwise the permit is held until the promise of the step's
+   * function settles.
    */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);

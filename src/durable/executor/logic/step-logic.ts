@@ -58,8 +58,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Puts a restored step back into its queue, which needs no write. Returns false if the step must
-   * resume at once, because it has got its permit or was not queued.
+   * Puts a restored step that was waiting for a permit back into its queue. Returns true if it
+   * still has to wait, in which case nothing has changed and no write is needed. Returns false if
+   * the step must resume now, because it got its permit or was not waiting for one.
    */
   const keepsWaiting = (state: CodeState, scope: AnyActorScope): boolean => {
     const { status, queuedAt } = state.step ?? {};
@@ -81,8 +82,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     const error = new StepError(state.key, step.attempt, 'interrupted');
     const interrupted = step.hasAdvanced ? withUncounted(step) : step;
     const maxAttempts = Math.max(rules.retries + 1, STEPS.attemptsDespiteCrashes);
-    // The step fails if crashes have used up its attempts. After a `retry` of a halted entity, it
-    // gets one more.
+    // The step was running when its process died. Fail it if that was its last allowed attempt. If
+    // an operator has just resumed the halted entity with `retry`, allow one more attempt anyway.
     const isLast = countOf(interrupted) >= maxAttempts && !hostOf(scope).wasHalted;
     if (isLast) return ended(state, { error });
     return queue(state, { ...interrupted, lastError: textOf(error) }, scope);
@@ -188,7 +189,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 }
 
-/** The attempts that count against `retries`. */
+/** The number of the step's attempts that count against its option `retries`. */
 function countOf({ attempt, uncounted = 0 }: StoredStep): number {
   return attempt - uncounted;
 }
@@ -197,7 +198,10 @@ function withUncounted(step: StoredStep): StoredStep {
   return { ...step, uncounted: (step.uncounted ?? 0) + 1 };
 }
 
-/** Resets the retry budget. A running attempt becomes the first one that counts. */
+/**
+ * Gives the step all its retries again, by marking its past attempts as uncounted. If an attempt is
+ * running, it counts as the first.
+ */
 function withAllRetries(step: StoredStep): StoredStep {
   return { ...step, uncounted: step.attempt - (step.status === 'running' ? 1 : 0) };
 }

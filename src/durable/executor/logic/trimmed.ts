@@ -27,16 +27,16 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Returns the snapshot for which `unmarked` has made this view, or else the argument itself.
- * Reading its fields causes no warning.
+ * Undoes `unmarked`: given a view that `unmarked` made, returns the original snapshot, whose fields
+ * can be read without a warning. Any other snapshot is returned as it is.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
 }
 
 /**
- * Returns a view of the snapshot for application code. Reading a field that was stored only in part
- * causes a warning, and returns that part.
+ * Returns a view of an ended child's snapshot for application code. If a field was stored without
+ * its unstorable parts, reading it through the view returns what was stored, and causes a warning.
  */
 export function unmarked<T extends object>(snapshot: T, id: string, warn: Warn): T {
   const view = { ...snapshot };

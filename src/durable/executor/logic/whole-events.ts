@@ -1,8 +1,9 @@
 /**
- * Distinguishes a machine that deliberately keeps a `replyTo` from one that keeps a whole event, as
- * `input: ({ event }) => event` does. Each event gets a marker, which object spread copies too. In
- * contexts and inputs, marked objects lose their `replyTo`. So a request stays pending only if the
- * machine has copied its `replyTo` by name.
+ * Decides which `replyTo` fields a machine keeps on purpose. A machine may keep a whole event, as
+ * `input: ({ event }) => event` does, without meaning to reply later. To detect that, each event
+ * gets a symbol as a marker, which object spread copies too. Marked objects in contexts and inputs
+ * lose their `replyTo`. So a request stays pending only if the machine has copied its `replyTo`
+ * explicitly.
  */
 import type { EventObject } from 'xstate';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -11,8 +12,8 @@ import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
- * The key of the marker. Its value is the event's original `replyTo`, which shows whether a copy
- * has overwritten that field.
+ * The key of the marker. The marker's value is the event's original `replyTo`. If a copy of the
+ * event has a different `replyTo`, the machine has set it on purpose, and it is kept.
  */
 const WHOLE = Symbol('event');
 
@@ -43,9 +44,10 @@ export function withoutInnerReplyTo(event: EventObject): EventObject {
 
 const WALK = {
   maxDepth: FIXED.maxDecodeDepth + 1,
-  // No limit is needed, because `Search` enters each object only once.
+  // The number of values needs no limit, because `Search` enters each object only once.
   maxValues: Number.POSITIVE_INFINITY,
-  // Leave a cycle or a value that is too deep as it is. The write refuses it, and reports its path.
+  // Return a cyclic or too deeply nested value unchanged. Writing the record refuses it later, with
+  // an error that gives its path.
   cut: (container: object) => container,
   keepsUnchanged: true,
 };

@@ -8,10 +8,10 @@ import { fieldsOf } from '../../../fields.ts';
 import { ActorPlaceholder } from '../logic/places.ts';
 
 /**
- * Records the references in a value before a migration can mutate it. The returned function checks
- * whether a result contains a copy of such a reference. An object with an entity's `kind` and `key`
- * may be ordinary data, so it counts as a copy only if the reference itself is missing from the
- * result.
+ * Call this before a migration function runs on `old`, since that function may mutate it. The
+ * returned function checks whether the migration's result has a plain copy of one of the references
+ * in `old`. An object with an entity's `kind` and `key` may be ordinary data, so it counts as a
+ * copy only if the reference itself has disappeared.
  */
 export function watchReferences(old: unknown): (result: unknown) => boolean {
   const before = objectsIn(old);

@@ -27,28 +27,36 @@ export interface Incompatibility {
   readonly reason: HaltingReason | WarningReason | 'not_started';
   /** The name of the affected version, state, actor, delay, action or field. */
   readonly name: string;
-  /** The message about one entity, used in its error. */
+  /**
+   * The description of the problem for a single entity, as it appears in that entity's error or
+   * warning.
+   */
   readonly ofOne: string;
   /**
-   * The message about many entities. It starts with a verb, because a report puts their count and
-   * state before it.
+   * The description of the problem for a group of entities, as `check` prints it. It starts with a
+   * verb, because the report puts the number of entities and their state before it.
    */
   readonly ofMany: string;
-  /** The remedy, in prose. */
+  /** How to fix the problem, in words. */
   readonly advice?: string;
-  /** The code that the user should add to a migration to fix this. */
+  /**
+   * The code that the user should add to a migration to fix the problem, such as `states: { ... }`.
+   */
   readonly part?: string;
   /** The path of the affected state. */
   readonly state?: string | null;
   readonly cause?: unknown;
   /**
-   * If true, loading the entity warns about this incompatibility. Otherwise it does so only for
-   * some reasons, such as `dropped`.
+   * If true, loading the entity emits a warning about this incompatibility. Without this flag, only
+   * a few values of `reason`, such as `dropped`, cause a warning on load.
    */
   readonly isTold?: boolean;
 }
 
-/** An incompatibility with its location in the entity and its complete remedy. */
+/**
+ * An incompatibility together with the child machine in which it occurs, and the full text of its
+ * remedy.
+ */
 export interface Placed extends Incompatibility {
   /** The names of the child machines on the path from the root. */
   readonly inside: readonly string[];
@@ -98,7 +106,10 @@ export function unreadable(id: string | null, misfits: readonly Placed[]): Unrea
   return new UnreadableRecordError(reason, cause === undefined ? undefined : { cause });
 }
 
-/** The warning for an entity that has lost something and continues without it. */
+/**
+ * Builds the warning for an entity that continues although it has lost something in a migration,
+ * such as a delay.
+ */
 export function loss(misfit: Placed): NotDurableError {
   return new NotDurableError(faultOf(misfit), `If that is not meant, ${misfit.remedy}.`);
 }
@@ -136,7 +147,10 @@ export function failedMigration(from: number, what: string, cause?: unknown): In
   };
 }
 
-/** All names in the record match the machine, but it cannot be restored or stored again. */
+/**
+ * The incompatibility of a record whose names all match the machine, but that throws when it is
+ * restored or encoded again.
+ */
 export function failedRestore(version: number, cause: unknown): Incompatibility {
   return {
     reason: 'threw',
@@ -236,8 +250,8 @@ const whichOf = (id: string, state: string, rival: string) =>
   `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /**
- * The result of a running invocation would go to the `invoke` in `state`, but its stored input
- * matches the `invoke` in the state `rival`.
+ * A running invocation was matched to the `invoke` in `state`. But its stored input matches the
+ * `invoke` in the state `rival`, so its result would probably go to the wrong state.
  */
 export function movedInvocation(
   src: string,
@@ -337,8 +351,8 @@ export function droppedDelay(name: string, state: string | null): Incompatibilit
 }
 
 /**
- * No state handles a delayed `raise` or `sendTo`. This is only a warning, since the old machine may
- * not have handled it either.
+ * No state of the new machine handles the event of a pending delayed `raise` or `sendTo`. This is
+ * only a warning, since the old machine may not have handled that event either.
  */
 export function untakenEvent(type: string): Incompatibility {
   return {
@@ -460,7 +474,10 @@ export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatib
   };
 }
 
-/** Aborts the reconciliation of an actor whose remaining parts cannot be checked. */
+/**
+ * Thrown for incompatibilities after which the rest of an actor's stored state cannot be checked.
+ * `Reconciler` catches it, and records them.
+ */
 export class IncompatibilityError extends Error {
   readonly misfits: readonly Incompatibility[];
 

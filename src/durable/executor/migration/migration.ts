@@ -27,7 +27,10 @@ type PathsBelow<TState> = 0 extends 1 & TState
       ? string
       : never;
 
-/** Extracts a part of `setup`, which a machine's type exposes only as the argument of `provide`. */
+/**
+ * The type of one part of a machine's `setup`, such as `actors`. A machine's type exposes those
+ * parts only through the argument of `provide`.
+ */
 type InSetup<TMachine, TPart extends string> = TMachine extends {
   provide(implementations: infer TParts): unknown;
 }
@@ -40,7 +43,8 @@ type DelayName<TMachine> = keyof InSetup<TMachine, 'delays'> & string;
 type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T : never;
 
 /**
- * Migrates from one version to the next. It runs no actions, and keeps whatever it does not name.
+ * Describes how a stored entity changes from one version of its machine to the next. A migration
+ * runs no actions, and leaves everything that it does not mention unchanged.
  */
 export interface Migration<TMachine = AnyStateMachine> {
   /**
@@ -58,7 +62,10 @@ export interface Migration<TMachine = AnyStateMachine> {
    * delay. A running delay keeps its deadline.
    */
   readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
-  /** Pending delays, by their new names, whose deadlines are computed again at the migration. */
+  /**
+   * The new names of the delays to restart. If such a delay is pending, its deadline is computed
+   * again when the entity is migrated.
+   */
   readonly reschedule?: readonly DelayName<TMachine>[];
   /** Converts the context. Annotate `old` with the type of the old context. */
   readonly context?: (old: never) => Context<TMachine>;
@@ -85,8 +92,8 @@ export interface Migration<TMachine = AnyStateMachine> {
 }
 
 /**
- * A `Migration` to a version whose machine is no longer in the code. TypeScript cannot check its
- * names, so only `check` can.
+ * A `Migration` whose target is an older version of the machine, which is no longer in the code.
+ * TypeScript cannot check the names in it. Only the command `check` can.
  */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;
@@ -121,9 +128,9 @@ export interface MigratedState {
 export type MigrationFunction = (old: OldState) => MigratedState;
 
 /**
- * Migrations keyed by the version that they start from. Each moves one version towards that of the
- * machine: an older version's entry upgrades, and a newer version's entry downgrades after a
- * deployment was rolled back.
+ * The migrations of a kind, keyed by the version that they start from. Each moves a record one
+ * version closer to the current one. So an entry for an older version upgrades. An entry for a
+ * newer version downgrades, which is needed after a deployment was rolled back.
  */
 export type Migrations = Readonly<Record<number, UntypedMigration | MigrationFunction>>;
 
@@ -136,8 +143,8 @@ export type MigrationsTo<TMachine, TVersion extends number> = {
 } & Migrations;
 
 /**
- * The union of `N - 1` and `N + 1`. The compiler counts with tuple lengths, which works up to about
- * 500.
+ * The union of the number types `N - 1` and `N + 1`. It is computed by growing a tuple, which works
+ * for `N` up to about 500.
  */
 type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
   ? never

@@ -1,14 +1,20 @@
-/** Applies migrations to stored names and values, version by version, without using the machine. */
+/**
+ * Applies migrations to the names and values in a stored record, one version at a time. This module
+ * never looks at the machine; `reconcile.ts` checks the result against it.
+ */
 import { fieldsOf } from '../../../fields.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { watchReferences } from './copied-references.ts';
 import { failedMigration, IncompatibilityError, noMigration } from './incompatibilities.ts';
 import type { MigrationFunction, Migrations, OldState, UntypedMigration } from './migration.ts';
 
-/** The migration of one actor from a version to the next. */
+/** One step of a chain of migrations: it takes one actor from the version `from` to the next. */
 export interface Stage {
   readonly from: number;
-  /** The declarative migration. Empty if the migration is a function. */
+  /**
+   * The migration if it is written as an object, with `states`, `actors` and so on. It is `{}` if
+   * the migration is a function, which is then in `change`.
+   */
   readonly names: UntypedMigration;
   readonly change: MigrationFunction | null;
 }
@@ -77,7 +83,10 @@ export function movedPath(path: Path, { states }: UntypedMigration): Path {
 /** An active state without active child states. */
 export interface Leaf {
   readonly path: Path;
-  /** The state's path before the last migration stage. */
+  /**
+   * The state's path before the last migration was applied. Error messages use it to say what to
+   * add to that migration.
+   */
   readonly before: Path;
 }
 
@@ -114,8 +123,8 @@ export function migratedContext(context: unknown, stages: readonly Stage[]): unk
 }
 
 /**
- * Applies the migrations to a stored child. Returns its new name and snapshot, with the stages for
- * its own states, or null if a migration drops it.
+ * Applies the migrations to a stored child. Returns its new name, its snapshot, and the migrations
+ * that `children` declares for it. Returns null if a migration drops the child.
  *
  * @throws IncompatibilityError
  */

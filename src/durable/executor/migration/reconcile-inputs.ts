@@ -1,6 +1,7 @@
 /**
- * Distinguishes the invokes of one actor by their inputs. A record does not contain the machine
- * that wrote it, but it has the input of running code, which often shows which `invoke` started it.
+ * When a machine invokes the same actor in several places, this module helps to find which `invoke`
+ * started a stored child. The old machine is not stored, but the child's input is, and it often
+ * matches only one `invoke`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StateNode } from '../../../xstate/machines.ts';
@@ -14,15 +15,16 @@ export function hasFixedInput({ input }: Definition): boolean {
 }
 
 /**
- * Whether the `invoke` would produce the running actor's stored input; null if that is unknown.
- * Without `state`, no application function is called.
+ * Whether this `invoke` would give the running actor the input that it has stored. Returns null if
+ * that cannot be determined. If the `input` is a function, it is called only if `state` is given.
  */
 export function givesInput(
   { input }: Definition,
   actor: StoredActor,
   state?: Pick<StoredActor, 'context'>,
 ): boolean | null {
-  // Only invoked code keeps its input, and only while it runs.
+  // Only a promise, callback, observable or step has its input stored, and only while it runs.
+  // Those are the actors with a `key`.
   if (actor.status !== 'active' || actor.key === undefined) return null;
   if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
   if (state === undefined) return null;

@@ -19,8 +19,8 @@ export interface Traced {
   /** The state's path after the migrations. Null for a custom id, which does not reveal a path. */
   readonly path: Path | null;
   /**
-   * The key under which the last migration would have to list this state in `states`, for the
-   * advice in error messages.
+   * The name by which the last migration would have to refer to this state in `states`. Error
+   * messages use it to suggest a fix.
    */
   readonly before: string;
 }
@@ -45,7 +45,7 @@ export class Chart {
     index: number;
     definition: StateNode['invoke'][number];
   }[];
-  /** The states with a transition from inside them to their own history state. */
+  /** The states that contain a transition to their own history state. `#mayOverlap` needs them. */
   readonly #loops: readonly StateNode[];
 
   constructor(root: StateNode) {
@@ -77,17 +77,18 @@ export class Chart {
   }
 
   /**
-   * Whether XState itself may enter two child states of this state at once. That happens when one
-   * event takes both a transition to a history state from inside its parent, and another transition
-   * in a parallel region.
+   * Whether XState may make two child states of this state active at once, although it is not
+   * parallel. That happens when one event triggers two transitions: one to a history state from
+   * inside the history state's parent, and another in a parallel region.
    */
   #mayOverlap(node: StateNode): boolean {
     return this.#loops.some((loop) => isWithin(loop, node) || isWithin(node, loop));
   }
 
   /**
-   * The states that may have running work although the stored state value omits them. That happens
-   * when XState enters two children of a non-parallel state at once (see `#mayOverlap`).
+   * The states that may be active although the stored state value does not list them. They may have
+   * running delays and invocations. This happens when XState enters two children of a non-parallel
+   * state at once (see `#mayOverlap`).
    */
   hiddenBeside(present: readonly StateNode[]): readonly StateNode[] {
     if (this.#loops.length === 0) return [];
@@ -99,11 +100,11 @@ export class Chart {
   }
 
   /**
-   * Returns a function that looks up the stored state ids of one machine. A generated id is the
-   * machine id plus the state's path, joined by dots. An earlier machine id may itself have
-   * contained dots, and a record does not say where it ends. So if the usual split finds no state,
-   * each prefix is tried as the machine id, shortest first, until all ids lead to states that
-   * `suit` accepts.
+   * Returns a function that maps the stored state ids of one machine to its current states. XState
+   * generates an id from the machine's id and the state's path, joined by dots. The machine's id
+   * may have changed since, and may itself have contained dots, so it is unknown where the path
+   * begins. If the usual split finds no state, longer and longer prefixes are tried as the
+   * machine's id, until all `ids` lead to states that `suit` accepts.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -125,7 +126,8 @@ export class Chart {
   }
 
   /**
-   * Looks up a state id, which is the machine id plus the path unless the state has a custom id.
+   * Finds the current state for a stored state id, by applying the migrations. The id is either one
+   * that the application has set, or the machine's id followed by the state's path.
    */
   #trace(id: string, stages: readonly Stage[], machine = this.#root.id): Traced {
     const rest = id.startsWith(`${machine}.`) ? id.slice(machine.length) : id;
@@ -176,16 +178,18 @@ export class Chart {
     let node = this.#root;
     for (const [depth, key] of path.entries()) {
       const child: StateNode | undefined = own(node.states, key);
-      // Name the outermost missing state, since migrating it also migrates the states inside it.
+      // If this state is missing, the error suggests migrating `old`: the stored path, cut off at
+      // this depth. Migrating that outer state also moves the states inside it.
       const old = before.slice(0, Math.max(1, before.length - (path.length - 1 - depth))).join('.');
       if (child === undefined || isHistory(child)) {
         return unknownState(path.slice(0, depth + 1).join('.'), old, false);
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // Two children of a non-parallel state are normally incompatible. Allow them if XState itself
-      // may have entered both (see `#mayOverlap`) and no migration has moved them. XState never
-      // lists a second sibling after an atomic state.
+      // Two active children of a non-parallel state are normally an error. Allow them if XState
+      // itself may have entered both (see `#mayOverlap`) and no migration has moved them. That
+      // cannot be the case if the first child is atomic, because XState's state value then lists
+      // only that child.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
         return twoStates(pathString(other), pathString(child), old);
@@ -197,8 +201,8 @@ export class Chart {
   }
 
   /**
-   * Reconciles the stored history values, and reports the states that are missing. XState would
-   * silently omit them, and later enter the initial state instead.
+   * Maps the states that each history state remembers to the current chart, and reports those that
+   * no longer exist. XState would silently ignore them, and later enter the initial state.
    */
   history(
     stored: StoredHistory,
@@ -238,8 +242,9 @@ export class Chart {
   }
 
   /**
-   * Finds the new name of a stored history state: the only unmatched history state with the same
-   * parent.
+   * Finds the history state that a stored one was probably renamed to. That is the history state in
+   * `free` with the same parent, if there is exactly one. `free` has those that no stored one has
+   * matched.
    */
   #heirOf({ path }: Traced, remembered: readonly Traced[], free: readonly StateNode[]) {
     const heirs = free.filter(({ parent }) =>
@@ -251,8 +256,9 @@ export class Chart {
   }
 
   /**
-   * Returns an incompatibility if the parent of a stored history state seems to have been renamed:
-   * it is gone, and an unmatched history state has a parent with similar children.
+   * Detects that the parent of a stored history state was probably renamed, and returns the
+   * incompatibility for that. The sign is that the old parent is gone, while a history state in
+   * `free` has a sibling with the name of a state that was remembered.
    */
   #renamedParent({ path, before }: Traced, gone: readonly Traced[], free: readonly StateNode[]) {
     const outer = path?.slice(0, -1);
@@ -265,9 +271,9 @@ export class Chart {
 }
 
 /**
- * Finds an active final state that should have finished the running machine or triggered an
- * `onDone`, as when a new version has made the state final. A machine may legitimately stay in a
- * final state if `onDone` has a guard or no target.
+ * Finds an active state that a new version has made final. XState reacts to a final state only on
+ * entering it, so the machine would never finish or take its `onDone`. A final state is not
+ * returned if that `onDone` has a guard or no target, because a machine can then stay in it anyway.
  */
 export function unfinishedIn(nodes: readonly StateNode[]): StateNode | undefined {
   const finals = nodes.filter(({ type }) => type === 'final');

@@ -26,13 +26,18 @@ import {
 import { givesInput, hasFixedInput } from './reconcile-inputs.ts';
 import { chartOf, pathString, type Traced } from './reconcile-states.ts';
 
-/** What is known about one actor of an entity while it is reconciled. */
+/**
+ * Everything that is needed to match one actor's stored delays and children to its current machine.
+ */
 export interface Scene {
   /** The actor's current machine. Null for logic without states. */
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
-  /** The stored leaf states. The current machine may have new states inside them. */
+  /**
+   * The innermost active states according to the record, after the migrations. The current machine
+   * may have added child states to them.
+   */
   readonly leaves: readonly Leaf[];
   /**
    * States that XState may have entered although the stored value omits them (see
@@ -48,16 +53,17 @@ export interface Scene {
   /** True for a downgrade: a newer version wrote the record, and may be deployed again. */
   readonly isWayDown: boolean;
   /**
-   * True for `check`, which also searches for ambiguous invocations that would not halt the entity.
-   * A normal load skips that search.
+   * If true, input functions are called to look for invocations that may have been matched to the
+   * wrong `invoke`. The command `check` sets this. A normal load skips that search, because its
+   * findings would not halt the entity.
    */
   readonly reportsAmbiguities: boolean;
   tell(incompatibility: incompatibilities.Incompatibility): void;
 }
 
 /**
- * Pairs stored delays or children one-to-one with their places in the chart: its `after` or
- * `invoke` entries.
+ * A one-to-one matching between stored work (delays or children) and places in the chart (`after`
+ * or `invoke` entries). `free` has the places that are not matched yet.
  */
 class Pairs<TWork, TPlace> {
   readonly placeOf = new Map<TWork, TPlace>();
@@ -71,7 +77,10 @@ class Pairs<TWork, TPlace> {
     if (!this.placeOf.has(work) && this.free.delete(place)) this.placeOf.set(work, place);
   }
 
-  /** Pairs each unpaired item with the free place that suits it, if there is exactly one. */
+  /**
+   * Matches each unmatched item of `all` to the free place that `suits` accepts for it, provided
+   * that there is exactly one such place.
+   */
   pairSingle(all: readonly TWork[], suits: (work: TWork, place: TPlace) => boolean): void {
     for (const work of all) {
       if (this.placeOf.has(work)) continue;
@@ -90,7 +99,7 @@ function traceIn({ machine, nodes, stages }: Scene, stateId: string): Traced {
 
 // ---- delays -------------------------------------------------------------------------------------
 
-/** An `after` of an active state. */
+/** One `after` delay that an active state declares in the current chart. */
 export interface After {
   readonly name: string;
   /** The type of the event that the delay sends. */
@@ -99,7 +108,10 @@ export interface After {
 }
 
 interface FittedDelays {
-  /** Maps each stored event type to its current `after`. A delay that is not listed is dropped. */
+  /**
+   * For each pending delay, this maps its stored event type to the `after` that now handles it. A
+   * delay that is not listed is dropped.
+   */
   readonly afters: ReadonlyMap<string, After>;
   /** The current event types of the delays that have already fired. */
   readonly spent: readonly string[];
@@ -124,14 +136,16 @@ export function reconcileDelays(
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
-    // Delay names and state ids may both contain dots, so prefer an `after` with this exact type.
+    // The event type joins the delay's name and the state's id with a dot. Both may contain dots
+    // themselves, so the split is ambiguous. If a current `after` has exactly this type, use its
+    // name.
     const same = [...places, ...hidden].find((place) => place.type === type);
     const { delay, stateId } = afterIn(type, same ? [same.name] : known);
     const name = renamed('delays', delay, stages);
     return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
   };
-  // Deduplicate the event types. They may repeat, because XState starts a delay again when it
-  // re-enters its state without leaving it.
+  // Deduplicate the event types. A delay can be stored twice, because XState starts it again when
+  // it enters a state that is already active.
   const [running, fired] = [[...new Set(waiting)].flatMap(read), [...new Set(spent)].flatMap(read)];
   const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
   pairs.pairSingle(
@@ -209,7 +223,7 @@ function distanceOf(one: Path | null, other: Path): number {
 
 // ---- children -----------------------------------------------------------------------------------
 
-/** An `invoke` of an active state. */
+/** One `invoke` that an active state declares in the current chart. */
 export interface Invocation {
   readonly definition: StateNode['invoke'][number];
   readonly logic: AnyActorLogic | undefined;
@@ -217,7 +231,10 @@ export interface Invocation {
   readonly index: number;
 }
 
-/** A stored child under its current names. Its own states and work are not reconciled yet. */
+/**
+ * A stored child whose id and logic have been matched to the current machine. If it is a machine,
+ * its own states, delays and children have yet to be matched.
+ */
 export interface ReconciledChild {
   readonly storedId: string;
   readonly id: string;
@@ -266,8 +283,9 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
     place && { index: place.index, ...traceIn(scene, place.stateId) };
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
-  // Storage format 1 has no `isInvoked`, so infer it from the id that XState generates for an
-  // `invoke`. In such a record, children with custom ids count as spawned.
+  // Records of storage format 1 do not say whether a child was invoked or spawned. For those, treat
+  // a child as invoked if its id or `src` has the form that XState generates for an `invoke`. A
+  // child with a custom id cannot be recognised that way, and counts as spawned.
   const machineIds = [scene.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -277,10 +295,9 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
 }
 
 /**
- * Assigns a child to the root state if the child's generated id names an unknown state, and no
- * other state could own it. The id of an invoke at the root contains only the machine id, which a
- * new version may have changed. This matters when the root invokes one actor several times, because
- * such invokes are matched by their state.
+ * Handles a renamed machine whose root state invokes one actor several times. XState builds the ids
+ * of those children from the machine's id, so after the rename they name no known state. Such a
+ * child is assigned to the root state, if no other active state lacks a child of that actor.
  */
 function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -298,8 +315,9 @@ function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Ch
  * keys.
  */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// Whether a child's generated id points to this `invoke`. An unknown state id without a path may be
-// the machine's previous id, and so matches the root state.
+// Whether the state and index in a child's generated id are those of this `invoke`. If the id names
+// no known state and has no path, it may be the machine's previous id. It then matches the root
+// state.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, place: Invocation) =>
@@ -324,15 +342,17 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
     const child = all.find((each) => !isTaken && isSame(each, place));
     if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
   }
-  // Match the remaining invoked children to invokes that have moved, starting with running ones.
+  // The remaining invoked children did not match by id, so their `invoke` may have moved. Match
+  // them by their actor, and let running children choose first.
   const movable = all
     .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
   pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
-  // Finally match by id alone, since the state may invoke another actor now. A running child then
-  // continues with the old logic, which `setup` must still have. An ended child is matched only if
-  // its logic is gone, since that logic may have been renamed.
+  // Finally match by id alone, for an `invoke` that now names a different actor. A running child
+  // then continues with its old logic, which must still be in `setup`. An ended child is matched
+  // this way only if its old logic is no longer in `setup`, which suggests that the logic was
+  // renamed.
   const keepsPlace = (child: Child) =>
     isRunning(child)
       ? child.byId === null || scene.removedWork === 'continues'
@@ -342,8 +362,9 @@ function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invo
 }
 
 /**
- * Whether an `invoke` of an inactive state suits the child equally well, as when its state was
- * split into several that use the same actor. The child's result must not go to the wrong `invoke`.
+ * Whether the child could just as well belong to an `invoke` in another state than that of `place`.
+ * That happens when a new version splits a state into several that invoke the same actor. The child
+ * is then not matched to `place`, so that its result cannot go to the wrong `invoke`.
  */
 function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): boolean {
   const has = (around: StateNode | null | undefined, isRival: (id: string) => boolean) =>
@@ -361,13 +382,14 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
 }
 
 /**
- * Reports a running child that may belong to another `invoke` than the one it was paired with. A
- * new version may have split work among states anywhere in the machine, so every other `invoke` of
- * the same actor is a candidate.
+ * Checks that a running child was matched to the right `invoke`, which is `place`, and reports it
+ * if there is doubt. Doubt arises when the machine invokes the same actor in several states,
+ * because a new version may have moved that work from one state to another.
  *
- * A pairing that an id or a migration confirms is trusted, unless the stored input points to
- * another candidate. Any other pairing needs a stored input that matches. In an unchanged machine
- * the ids match, so ordinary loads report nothing.
+ * If the child's id or a migration confirms the match, it is reported only when the child's stored
+ * input fits another `invoke` and not this one. Without such confirmation, it is reported unless
+ * the input fits this `invoke` alone. In an unchanged machine the ids match, so ordinary loads
+ * report nothing.
  */
 function reportAmbiguities(
   scene: Scene,
@@ -385,13 +407,15 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // Accept a child that has not moved if its input matches. Also accept it if it has no stored
-  // input, since its `invoke` may simply have gained an input.
+  // The child is still at its old id or state. Accept the match if its stored input agrees. Also
+  // accept it if no input is stored, since the new version may simply have added an `input` to the
+  // `invoke`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.placeOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // Leave out other invokes without ids in the same state, since `pairDuplicates` reports those.
+  // Do not count the other id-less invokes of the same state as candidates. `pairDuplicates`
+  // already reports the ambiguity among those.
   const isTwin = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const rivals = all.filter((each) => !served.includes(each.definition) && !isTwin(each));
@@ -400,9 +424,10 @@ function reportAmbiguities(
   const fitsHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const rival = likely[0] ?? rivals[0];
   if (fitsHere || rival === undefined) return;
-  // Halt only if the child certainly belongs to another `invoke`, and otherwise just warn. If the
-  // child's id or state is unchanged, only constant inputs can prove that, since an input function
-  // may return something else by now. A matching explicit id never halts.
+  // Halt only if the child certainly belongs to another `invoke`, and otherwise just warn. For a
+  // child that is still at its old id or state, only constant inputs can prove that, because an
+  // input function may return something else by now. If the child matches an `id` that the
+  // application has set, never halt.
   const isSure = hasStayed
     ? scene.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -470,8 +495,9 @@ function pairInOrder(
     const place = places[at];
     if (place && suits(twin, place)) pairs.pair(twin, place);
   }
-  // Move a child to another invoke only if the invoke at its position has a different constant
-  // input. If that invoke has an input function, an equal input elsewhere may be a coincidence.
+  // Reassign a child only if the `invoke` at its position has a constant input that differs from
+  // the child's. If that `invoke` has an input function, the child may well belong to it, even if
+  // another `invoke` happens to have an equal input.
   const moved = twins.filter((twin, at) => places[at] && suits(twin, places[at]) === false);
   pairs.pairSingle(moved, (twin, place) => places.includes(place) && suits(twin, place) === true);
   const free = places.filter((place) => pairs.free.has(place));

@@ -1,8 +1,8 @@
 /**
- * Migrates a record, and reconciles all its parts with the current machine. Loading an entity,
- * `check` and `migrateAll` all call `reconcileRecord`, so they cannot disagree. The only
- * application code that runs is that of migrations, and of input functions where they are needed to
- * tell invokes apart.
+ * Migrates a stored record, and matches its states, delays, children and actions to the current
+ * machine. Loading an entity, `check` and `migrateAll` all call `reconcileRecord`, so they cannot
+ * disagree. No actions or guards run. The only application code that is called is that of the
+ * migrations and, to tell similar invokes apart, their input functions.
  */
 
 import type { AnyActorLogic } from 'xstate';
@@ -72,7 +72,7 @@ export interface Start {
 
 export interface Reconciliation {
   /**
-   * The record with current names. If an incompatibility halts the entity, this record can be
+   * The migrated record. If one of the incompatibilities halts the entity, this record may be
    * displayed but must not be run.
    */
   readonly record: EntityRecord;
@@ -96,7 +96,10 @@ export function reconcileRecord(
   return new Reconciler(record, version, kind, reportsAmbiguities, now).run();
 }
 
-/** The entry of `migrate` in which a fix for a record of this version belongs. */
+/**
+ * The entry of the option `migrate` to which the user should add a fix for records of this version.
+ * Error messages name it.
+ */
 export function entryFor(version: number, kind: ReconciledKind): Entry {
   const last = kind.version + Math.sign(version - kind.version);
   const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
@@ -116,8 +119,8 @@ interface FittedActor extends Spot {
   /** Maps the stored event type of each `after` to the current one. */
   readonly afters: ReadonlyMap<string, After>;
   /**
-   * The actor's chart, for checking its delayed events. Null if the chart does not show which
-   * events the actor handles.
+   * The actor's chart, which is used to warn about delayed events that no state handles. Null if
+   * that cannot be read from the chart, as with an `always` transition.
    */
   readonly chart: Chart | null;
 }
@@ -143,7 +146,10 @@ class Reconciler {
   readonly #spent: SpentDelay[] = [];
   /** The reconciled actors by stored path. An actor that is missing here was dropped. */
   readonly #actors = new Map<string, FittedActor>();
-  /** Some actor was dropped or has a new id, so the placeholders in values need an update. */
+  /**
+   * True if a migration has dropped an actor or changed its id. References to actors inside stored
+   * values must then be updated.
+   */
   #hasMoved = false;
 
   constructor(
@@ -216,9 +222,10 @@ class Reconciler {
     const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // XState can run work in states that the stored value omits, and `hiddenBeside` finds those.
-    // Allow no such states after a migration function. The function may have moved the machine out
-    // of them, and their work must then be reported as incompatible.
+    // XState may have running work in states that the stored state value does not list, and
+    // `hiddenBeside` finds those states. Assume that there are none if a migration is a function.
+    // It may have moved the machine out of them, and their work must then be reported as
+    // incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -239,7 +246,8 @@ class Reconciler {
     if (!chart || !states) return migrated;
     const final = isActive && unfinishedIn(nodes);
     if (final) tell(notFinished(pathString(final)));
-    // A finished machine never enters a history state, so its history needs no reports.
+    // Report problems with history states only for a running machine. A finished one never enters
+    // them again.
     const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
     return { ...migrated, value: states.value, historyValue, children };
   }
@@ -302,12 +310,17 @@ class Reconciler {
     return { ...moved, id: after.type, event: { ...delay.event, type: after.type } };
   }
 
-  /** Restarts the delay if a migration says so, and otherwise reports a changed `cron` pattern. */
+  /**
+   * If a migration lists the delay under `reschedule`, schedules it anew and returns true.
+   * Otherwise it reports a deadline that no longer matches the delay's `cron` pattern, and returns
+   * false.
+   */
   #reschedule({ path, inside, stages }: FittedActor, after: After, due: number): boolean {
-    // Use no time earlier than those in the record, because this node's clock may be behind that of
-    // the node that wrote it.
+    // Take the latest of this node's time and the times in the record, because this node's clock
+    // may be behind that of the node that wrote the record.
     const now = Math.max(this.#now ?? 0, this.#record.at, this.#record.firedAt ?? 0);
-    // A delay that is due keeps its deadline, so that no run is lost.
+    // Do not reschedule a delay that is already due. It must still fire, or one scheduled run would
+    // be lost.
     if (due > now && rescheduled(stages).includes(after.name)) {
       this.#starts.push({ at: path, delays: [after], invocations: [] });
       return true;
@@ -356,7 +369,10 @@ class Reconciler {
   }
 }
 
-/** Migrates an action name from `ActionNames`, without the kind's prefix. Null if dropped. */
+/**
+ * Applies a migration's renames of states and actors to a stored action name, which is given
+ * without the kind's name at its start. Returns null if the migration drops the action's actor.
+ */
 function movedAction(name: string, names: Stage['names']): string | null {
   const move = (path: string) => movedPath(path.split('.'), names).join('.');
   const [, src, below] = /^\/([^/:.]+)(.*)$/s.exec(name) ?? [];

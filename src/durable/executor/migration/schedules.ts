@@ -7,9 +7,9 @@ import { pathString } from './reconcile-states.ts';
 import type { After } from './reconcile-work.ts';
 
 /**
- * How far a stored deadline may differ from a match of its `cron` pattern. A deadline is computed
- * from two reads of the clock, and is off by the time between them. Matches are at least a minute
- * apart, so this tolerance cannot confuse two of them.
+ * How far a stored deadline may differ from the time that its `cron` pattern gives. The clock is
+ * read once to compute the delay and again to store the deadline, so the two differ slightly. A
+ * pattern's times are at least a minute apart, so this tolerance cannot confuse two of them.
  */
 const TOLERANCE_MS = 30_000;
 

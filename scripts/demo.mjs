@@ -1,7 +1,8 @@
 // `npm run demo`: three processes form a cluster, an order is paid, its node is killed, and the
 // order ships. That node then returns, and another one leaves. With `npm run demo -- --stay`, all
 // processes keep running, and a fourth node may join. `npm run demo -- --durable` shows a payment
-// that is under way when its service is killed.
+// that is under way when its service is killed. `--transitions` also prints each transition of the
+// nodes' charts.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
@@ -10,7 +11,14 @@ import { fileURLToPath } from 'node:url';
 import { freePort } from '../campaigns/support/free-port.mjs';
 import { flag, readOptions } from '../campaigns/support/options.mjs';
 import { showDurable } from './demo/durable.mjs';
-import { chapterLine, failureLine, MOVE_HEADER, moveLine, resultLine } from './demo/lines.mjs';
+import {
+  chapterLine,
+  failureLine,
+  MOVE_HEADER,
+  moveLine,
+  peerLine,
+  resultLine,
+} from './demo/lines.mjs';
 import { servePage } from './demo/page.mjs';
 import { SECRET } from './demo/secret.mjs';
 import { PACKING_MS } from './demo/shipping.mjs';
@@ -23,7 +31,7 @@ const SETTLING_MS = 100;
 /** For a step of the order, also on a busy machine. */
 const ORDER_MS = 20_000;
 
-const options = readOptions({ stay: flag, durable: flag });
+const options = readOptions({ stay: flag, durable: flag, transitions: flag });
 const openedAtMs = clockMs();
 const sinceOpened = (atMs = clockMs()) => atMs - openedAtMs;
 const chapter = (text) => console.log(chapterLine(sinceOpened(), text));
@@ -32,9 +40,15 @@ const chapter = (text) => console.log(chapterLine(sinceOpened(), text));
 const reached = new Map();
 const onMove = (node, { chart, from, to, atMs }) => {
   reached.set(to, { node, chart, atMs });
-  console.log(moveLine({ atMs: sinceOpened(atMs), node, chart, from, to }));
+  if (options.transitions)
+    console.log(moveLine({ atMs: sinceOpened(atMs), node, chart, from, to }));
 };
-const stage = new Stage(onMove, options.stay || options.durable ? [] : ['--store', newStore()]);
+/** With `--stay` the user starts and kills nodes, so the story is what the nodes report. */
+const onPeer = (node, report) => {
+  if (options.stay) console.log(peerLine({ ...report, atMs: sinceOpened(report.atMs), node }));
+};
+const nodeArgs = options.stay || options.durable ? [] : ['--store', newStore()];
+const stage = new Stage({ onMove, onPeer }, nodeArgs);
 let isInterrupted = false;
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupted);
 
@@ -60,7 +74,7 @@ async function show() {
   await result(`${paid.chart} is paid, and SQLite has its state and its deadline`, paid.atMs);
 
   chapter('b is killed (SIGKILL): no goodbye, only its sockets close');
-  const life = a.peers.get('b').uid;
+  const uid = a.peers.get('b').uid;
   const killedAtMs = clockMs();
   b.child.kill('SIGKILL');
   const lost = await stage.until('a and c notice that b is gone', () => downAt([a, c], 'b'));
@@ -71,16 +85,16 @@ async function show() {
   await result(`${shipped.node} has shipped ${shipped.chart}, ${packingS} s after its payment`);
   await pause(READING_MS);
 
-  chapter('b is started again: the same name and port, a new life');
+  chapter('b is started again: a new process with the same name and port');
   const { port } = new URL(`tcp://${b.id}`);
   const newB = await stage.start('b', port, []);
   const backAtMs = await stage.until('b is up everywhere', () => meshedAtMs([a, newB, c]));
   const backMs = backAtMs - newB.startedAtMs;
-  const newLife = a.peers.get('b').uid;
-  if (newLife === life) throw new Error('b came back as the same life');
+  const newUid = a.peers.get('b').uid;
+  if (newUid === uid) throw new Error('b came back with the same uid');
   await result(
     `b is up everywhere ${whole(backMs)} after its process began; ` +
-      `life ${life.slice(0, 8)} became ${newLife.slice(0, 8)}`,
+      `uid ${uid.slice(0, 8)} became ${newUid.slice(0, 8)}`,
     backAtMs,
   );
   await pause(READING_MS);
@@ -136,7 +150,7 @@ async function meet() {
   const seedsFor = ({ id }) => (options.stay ? [id] : []);
   chapter(
     options.stay
-      ? 'a starts alone, b is told of a, c is told of b'
+      ? 'a starts alone, b has the seed a, and c has the seed b'
       : 'a, b and c start with the same SQLite file, and find each other through it',
   );
   const a = await stage.start('a', ports[0], []);
@@ -156,10 +170,11 @@ function newStore() {
 }
 
 function announce(plan) {
+  console.log(`chartmesh demo: ${plan}`);
   console.log(
-    `chartmesh demo: ${plan}\n` +
-      'Each line is a move of a statechart: when, on which node, which chart, from -> to.\n' +
-      `\n${MOVE_HEADER}`,
+    options.transitions
+      ? `\n${MOVE_HEADER}`
+      : 'To see each transition of the statecharts: npm run demo -- --transitions',
   );
 }
 

@@ -21,7 +21,13 @@ export function moveLine({ atMs, node, chart, from, to }) {
   return `${seconds(atMs)}  ${name}  ${chart.padEnd(8)}  ${move}`;
 }
 
-export const MOVE_HEADER = '   time  node  chart     move';
+export const MOVE_HEADER = '   time  node  chart     transition';
+
+/** A node's report that a peer is up or down. */
+export function peerLine({ atMs, node, type, id, reason }) {
+  const state = type === 'up' ? paint('green', 'up') : paint('red', `down (${reason})`);
+  return `${seconds(atMs)}  ${paint(NODE_COLOURS[node] ?? 'white', node)} reports ${id} ${state}`;
+}
 
 /** Announces the next step. */
 export function chapterLine(atMs, text) {

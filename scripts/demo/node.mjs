@@ -1,7 +1,7 @@
 // One node of the demo. Started by demo.mjs, the node reports to its parent. Started by hand, the
 // node prints its events:
 //
-//   node scripts/demo/node.mjs --name d --seed a@127.0.0.1:4369 [--port 4372]
+//   node scripts/demo/node.mjs --name d --seed a@127.0.0.1:4369 [--port 4372] [--transitions]
 //
 // Every node may run orders, and the parent chooses the one that takes them.
 import { parseArgs } from 'node:util';
@@ -9,7 +9,7 @@ import { freePort } from '../../campaigns/support/free-port.mjs';
 import { sqliteStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
 import { watchCharts } from './charts.mjs';
-import { MOVE_HEADER, moveLine } from './lines.mjs';
+import { moveLine, peerLine } from './lines.mjs';
 import { order, takeOrders } from './orders.mjs';
 import { SECRET } from './secret.mjs';
 import { serveOrders } from './shipping.mjs';
@@ -20,6 +20,7 @@ const { values: options } = parseArgs({
     port: { type: 'string' },
     store: { type: 'string' },
     seed: { type: 'string', multiple: true, default: [] },
+    transitions: { type: 'boolean' },
   },
 });
 if (!options.name) {
@@ -80,9 +81,12 @@ function print(message) {
   const atMs = clockMs() - startedMs;
   switch (message.type) {
     case 'move':
-      return console.log(moveLine({ ...message, atMs, node: options.name }));
+      return options.transitions && console.log(moveLine({ ...message, atMs, node: options.name }));
+    case 'up':
+    case 'down':
+      return console.log(peerLine({ ...message, atMs, node: options.name }));
     case 'running':
-      return console.log(`\n${message.id} is running; Ctrl+C ends it.\n\n${MOVE_HEADER}`);
+      return console.log(`${message.id} is running; Ctrl+C ends it.`);
     case 'failed':
       return console.error(message.message);
     default:

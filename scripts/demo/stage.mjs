@@ -10,12 +10,17 @@ export class Stage {
   #players = new Map();
   #waiting = new Set();
   #onMove;
+  #onPeer;
   #args;
 
-  /** `onMove(name, message)` is called for every state change of a chart. All nodes get `args`. */
-  constructor(onMove, args = []) {
+  /**
+   * `onMove(name, message)` is called for every transition of a chart, and `onPeer` whenever a node
+   * reports another as up or down. All nodes get `args`.
+   */
+  constructor({ onMove, onPeer }, args = []) {
     this.#args = args;
     this.#onMove = onMove;
+    this.#onPeer = onPeer;
     // The end of this process ends all child processes.
     process.on('exit', () => {
       for (const { child } of this.#players.values()) child.kill('SIGKILL');
@@ -111,11 +116,13 @@ export class Stage {
       case 'up': {
         const peer = player.peers.get(nameOf(message.id));
         player.peers.set(nameOf(message.id), { uid: '', ...peer, upAtMs: message.atMs });
+        this.#onPeer(player.name, message);
         break;
       }
       case 'down':
         player.peers.delete(nameOf(message.id));
         player.downs.push({ name: nameOf(message.id), ...message });
+        this.#onPeer(player.name, message);
         break;
       default:
     }

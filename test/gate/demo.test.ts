@@ -31,17 +31,11 @@ test('the demo shows an order that outlives its node, which returns, and a node 
   expect(stdout.split('\n')[0]).toBe(
     'chartmesh demo: a cluster forms, an order is paid, its node is killed, and the order ships.',
   );
-  expect(stdout).toMatch(/ a {5}cluster {3}starting\.binding {5}-> starting\.joining\n/);
-  expect(stdout).toMatch(/ c {5}cluster {3}starting\.joining {5}-> running\n/);
-  for (const [node, peer] of ['ab', 'ac', 'ba', 'bc', 'ca', 'cb']) {
-    expect(stdout).toMatch(new RegExp(` ${node} +peer ${peer} +\\S+ +-> connected\\.alive\n`));
-  }
+  expect(stdout).not.toContain(' -> ');
   expect(stdout).toMatch(/=> all three see each other, \d+ ms after the process of c began\n/);
   expect(stdout).toMatch(/=> a and c report b down \(connection_closed\) after \d+ ms\n/);
-  expect(stdout).toMatch(
-    / b {5}(o-\d+) +open +-> paid\n.*SIGKILL.* [ac] {5}\1 +paid +-> shipped\n/s,
-  );
-  expect(stdout).toMatch(/=> b is up everywhere \d+ ms after its process began; life \w+ became/);
+  expect(stdout).toMatch(/=> (o-\d+) is paid, .*SIGKILL.*=> [ac] has shipped \1, /s);
+  expect(stdout).toMatch(/=> b is up everywhere \d+ ms after its process began; uid \w+ became/);
   expect(stdout).toMatch(/=> a and b report c down \(graceful_shutdown\) after \d+ ms; c exited/);
   expect(stdout).toMatch(
     /\nShown in \d+\.\d s: mesh complete \d+ ms after .*,\na killed node noticed in \d+ ms, back in \d+ ms, a goodbye heard in \d+ ms\.\n$/,
@@ -49,6 +43,20 @@ test('the demo shows an order that outlives its node, which returns, and a node 
   // Plain lines that fit a terminal, since this is a pipe.
   expect(stdout).not.toContain('\u001b');
   expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
+});
+
+test('with --transitions the demo also prints each transition', { tags: 'full' }, async () => {
+  const demo = run(['scripts/demo.mjs', '--transitions']);
+  expect(await demo.exit(20_000), demo.log).toBe(0);
+  const { stdout } = demo;
+  expect(stdout).toMatch(/ a {5}cluster {3}starting\.binding {5}-> starting\.joining\n/);
+  expect(stdout).toMatch(/ c {5}cluster {3}starting\.joining {5}-> running\n/);
+  for (const [node, peer] of ['ab', 'ac', 'ba', 'bc', 'ca', 'cb']) {
+    expect(stdout).toMatch(new RegExp(` ${node} +peer ${peer} +\\S+ +-> connected\\.alive\n`));
+  }
+  expect(stdout).toMatch(
+    / b {5}(o-\d+) +open +-> paid\n.*SIGKILL.* [ac] {5}\1 +paid +-> shipped\n/s,
+  );
 });
 
 const DURABLE = 'with %s an order outlives its service, on what `npm install` has brought';
@@ -73,12 +81,12 @@ test('with --stay a fourth node joins by the command line that is printed', asyn
   );
   expect((await fetch(page)).status).toBe(200);
   const [, command = ''] = await demo.until(/\n {2}node (\S.+)\n/);
-  const d = run(command.split(' '));
+  const d = run([...command.split(' '), '--transitions']);
   const [, secret = '', ls = ''] = await demo.until(/ {2}CHARTMESH_SECRET='(.+)' node (.+)\n/);
   await run(ls.split(' '), { CHARTMESH_SECRET: secret }).until(/order/);
 
   for (const node of ['a', 'b', 'c']) {
-    await demo.until(new RegExp(` ${node} +peer d +\\S+ +-> connected\\.alive\n`));
+    await demo.until(new RegExp(` ${node} reports d@\\S+ up\n`));
     await d.until(new RegExp(` d +peer ${node} +\\S+ +-> connected\\.alive\n`));
   }
 
@@ -86,6 +94,7 @@ test('with --stay a fourth node joins by the command line that is printed', asyn
   expect(await demo.exit(), demo.log).toBe(0);
   for (const node of ['a', 'b', 'c']) {
     await d.until(new RegExp(` d +peer ${node} +connected\\.alive +-> disconnected\\.left\n`));
+    await d.until(new RegExp(` d reports ${node}@\\S+ down \\(graceful_shutdown\\)\n`));
   }
   d.child.kill('SIGINT');
   expect(await d.exit(), d.log).toBe(0);
@@ -94,7 +103,8 @@ test('with --stay a fourth node joins by the command line that is printed', asyn
 
 test('a demo that cannot start a node says so, ends the others and exits with 1', async () => {
   const code = "if(process.argv.includes('b'))process.exit(3)";
-  const demo = run(['scripts/demo.mjs'], { NODE_OPTIONS: `--import=data:text/javascript,${code}` });
+  const env = { NODE_OPTIONS: `--import=data:text/javascript,${code}` };
+  const demo = run(['scripts/demo.mjs', '--transitions'], env);
   expect(await demo.exit(), demo.log).toBe(1);
   expect(demo.stderr).toBe('demo failed: node b ended (3)\n');
   expect(demo.stdout).toMatch(/ a +cluster +stopping\.closing +-> stopped\n$/);

@@ -45,14 +45,17 @@ async function generate() {
     out,
   });
   const errors = new ErrorPage(typedoc);
+  const hidden = [];
   app.converter.on(typedoc.Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
     const source = context.getSymbolFromReflection(reflection)?.declarations?.[0];
     if (reflection.kindOf(typedoc.ReflectionKind.Module)) {
       reflection.name = modules.get(source.fileName.slice(process.cwd().length + 1));
     } else errors.see(context, reflection, source);
+    if (isForXState(reflection, source)) hidden.push(reflection);
   });
   const found = new Map();
   app.converter.on(typedoc.Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
+    for (const member of hidden) project.removeReflection(member);
     found.set('errors.md', errors.takeFrom(project));
     // The bounds of type parameters would hide the parameters behind them.
     for (const each of project.getReflectionsByKind(typedoc.ReflectionKind.TypeParameter)) {
@@ -66,6 +69,14 @@ async function generate() {
   } finally {
     rmSync(out, { recursive: true });
   }
+}
+
+/**
+ * Whether a member exists only for XState or the runtime: `_send`, symbols, and the stubs that make
+ * a reference a target of `sendTo`. Other internal members have the tag `@internal`.
+ */
+function isForXState({ name }, source) {
+  return name === '_send' || name.startsWith('[') || source?.parent?.name?.text === 'ActorRefBase';
 }
 
 /** The name under which programs import each source file. */

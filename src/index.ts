@@ -1,4 +1,4 @@
-/** The public exports of `chartmesh`. */
+// The public exports of `chartmesh`.
 export type { SpawnOptions } from './actors/actors.ts';
 export type { AskOptions } from './actors/association/association.ts';
 export type { NodeBusy } from './actors/association/pressure.ts';

@@ -346,5 +346,6 @@ export interface ClusterStore {
   readonly name: string;
   /** Whether nodes on different hosts can share this store. */
   readonly spansMachines?: boolean;
+  /** @internal */
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<NodeList>;
 }

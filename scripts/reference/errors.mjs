@@ -21,19 +21,36 @@ export class ErrorPage {
     const hints = new Map();
     const visit = (node) => {
       if (ts.isIdentifier(node) && /(?:ADVICE|HINTS)$/.test(node.text)) {
-        const table = checker.getTypeAtLocation(node);
-        const inner = table.getProperty('hints');
-        for (const { name, valueDeclaration } of (inner
-          ? checker.getTypeOfSymbol(inner)
-          : table
-        ).getProperties()) {
-          hints.set(name, valueDeclaration?.initializer?.text ?? '');
-        }
+        const table = this.#constant(checker, node);
+        for (const [reason, hint] of Object.entries(table.hints ?? table)) hints.set(reason, hint);
       }
       ts.forEachChild(node, visit);
     };
     visit(source);
     this.#hints.set(reflection, hints);
+  }
+
+  /** The value of a constant expression of strings and objects. Arrays are left out. */
+  #constant(checker, node) {
+    const { TypeScript: ts } = this.#typedoc;
+    const evaluate = (part) => this.#constant(checker, part);
+    if (ts.isStringLiteralLike(node)) return node.text;
+    if (ts.isArrayLiteralExpression(node)) return undefined;
+    if (ts.isAsExpression(node) || ts.isSatisfiesExpression(node)) return evaluate(node.expression);
+    if (ts.isBinaryExpression(node)) return evaluate(node.left) + evaluate(node.right);
+    if (ts.isTemplateExpression(node)) {
+      const spans = node.templateSpans.map((span) => evaluate(span.expression) + span.literal.text);
+      return node.head.text + spans.join('');
+    }
+    if (ts.isObjectLiteralExpression(node)) {
+      const entries = node.properties.map((each) => [each.name.text, evaluate(each.initializer)]);
+      return Object.fromEntries(entries);
+    }
+    const symbol = checker.getSymbolAtLocation(node);
+    const isImport = symbol && symbol.flags & ts.SymbolFlags.Alias;
+    const declared = (isImport ? checker.getAliasedSymbol(symbol) : symbol)?.valueDeclaration;
+    if (declared?.initializer) return evaluate(declared.initializer);
+    throw new Error(`A hint has a part that is not a constant: ${node.getText()}`);
   }
 
   /** Removes the errors from the project, and returns their page. */

@@ -1,4 +1,4 @@
-/** The public surface of `chartmesh/client`. It loads neither Node.js nor XState. */
+// The public surface of `chartmesh/client`. It loads neither Node.js nor XState.
 export { AskError } from './ask-error.ts';
 export type { Readable } from './cell.ts';
 export { type Client, connect } from './connect.ts';

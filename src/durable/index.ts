@@ -1,4 +1,4 @@
-/** The public surface of `chartmesh/durable`. */
+// The public surface of `chartmesh/durable`.
 export type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
 export { EventLoopBlockedError } from '../errors/blocked.ts';
 export {

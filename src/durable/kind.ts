@@ -85,7 +85,7 @@ export interface KindOptions<
   readonly version?: TVersion | undefined;
   /**
    * Migrations, keyed by the version that they start from. Each takes a stored state one version
-   * closer to `version`. Default: none.
+   * closer to `version`, and is an object of renamings or a function. Default: none.
    */
   readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
 }

@@ -1,4 +1,4 @@
-/** Requests and notifies to shards and keys, exported as `chartmesh/sharding`. */
+// Requests and notifies to shards and keys, exported as `chartmesh/sharding`.
 export type { Handler, Server } from '../actors/refs/behavior.ts';
 export type {
   SchemaIssue,

@@ -1,4 +1,4 @@
-/** The public surface of `chartmesh/web`. */
+// The public surface of `chartmesh/web`.
 export type { FirstState, Reason } from '../client/protocol.ts';
 export type { Exposed, Shape } from '../client/shape.ts';
 export { InvalidWebOptionError } from '../errors/web.ts';

@@ -27,3 +27,10 @@ test('the reference has each export, and the code of each error', async () => {
   expect(missing).toEqual([]);
   expect(errors).toContain('## EntityError\n\n`ENTITY_FAILED`');
 });
+
+test('the reference hides internals, and has the text of each hint', () => {
+  const pages = read('docs/reference/chartmesh.md') + read('docs/reference/chartmesh.durable.md');
+  expect(pages.match(/^#### (?:\\_send|lend|open|getSnapshot)\(/gm)).toBeNull();
+  expect(pages).not.toContain('The public surface');
+  expect(read('docs/reference/errors.md').match(/^\| `\w+` \| [A-Z_]* \|$/gm)).toBeNull();
+});

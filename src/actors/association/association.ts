@@ -29,7 +29,10 @@ export interface AssociationHost extends AnswerHost {
 }
 
 export interface AskOptions {
-  /** Timeout for the reply in milliseconds. Default 5,000. Capped at 24 days. */
+  /**
+   * Timeout for the reply in milliseconds, capped at 24 days. The default is 5,000 for actors and
+   * 10,000 for entities.
+   */
   readonly timeoutMs?: number | undefined;
   /** Cancels the ask when the signal is aborted. */
   readonly signal?: AbortSignal | undefined;

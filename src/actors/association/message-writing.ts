@@ -53,7 +53,7 @@ export function closeMessage(
 /** `error` is the error of the actor, if there is one. */
 export type AskFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
 
-/** Reasons unknown to release 0.1.0, with the substitutes for its nodes. */
+/** Reasons that the first release does not know, with the substitutes for its nodes. */
 const LATER: ReadonlyMap<AskReason, AskReason> = new Map([['no_transition', 'busy']]);
 
 /** Replaces an error with unsendable values, and has the error's text. */

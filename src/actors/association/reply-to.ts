@@ -23,12 +23,12 @@ export interface Asker extends Sender {
  * are dropped. Any machine can use a `ReplyTo` as the target of `sendTo`.
  */
 export class ReplyTo<TReply = unknown> extends ActorRefBase {
-  /** When the caller's timeout expires. Set while the ask is pending. */
+  /** When the caller's timeout expires. Set while the ask is pending. @internal */
   heldUntil = 0;
-  /** The tracing state of the ask, or null if it is not traced. */
+  /** The tracing state of the ask, or null if it is not traced. @internal */
   work: Work | null = null;
   readonly #association: Asker;
-  /** The number of the asked actor. */
+  /** The number of the asked actor. @internal */
   readonly by: number;
   readonly #ask: number;
   /** The caller's timeout in milliseconds. Time in transit is not subtracted. */
@@ -85,9 +85,10 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.send(event);
   }
 
-  /** Does nothing: XState expects the method. */
+  /** Does nothing: XState expects the method. @internal */
   stop(): void {}
 
+  /** @internal */
   fail(reason: AskReason, delivered: Delivered, error?: unknown): void {
     if (this.#isDone) return;
     this.work?.end(true, reason);
@@ -96,7 +97,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.#giveUp();
   }
 
-  /** Marks the ask as pending, because the actor did not reply during delivery. */
+  /** Marks the ask as pending, because the actor did not reply during delivery. @internal */
   hold(onDone: (() => void) | null): void {
     if (this.#isDone) return;
     this.#isHeld = true;
@@ -104,12 +105,13 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
     this.#association.hold(this.#ask, this);
   }
 
-  /** Calls `onClosed` when the ask is settled. Returns false if it is already settled. */
+  /** Calls `onClosed` when the ask is settled. Returns false if it is already settled. @internal */
   lend(onClosed: () => void): boolean {
     if (!this.#isDone) this.#onClosed = onClosed;
     return !this.#isDone;
   }
 
+  /** @internal */
   cancel(): void {
     if (this.#isDone) return;
     this.#finish();

@@ -11,7 +11,7 @@ import { RecordCodec } from './record-codec.ts';
  * The storage format of an envelope. An envelope is encoded as the array `[format, version,
  * inputPrint, isOver, state, since, due, record]`. `inputPrint` is the hash of the input; in format
  * 1, that position holds a copy of the column `halted`. An entity with a history or a feed appends
- * the `seq` and `at` of its last transition. CONTRIBUTING.md lists the formats.
+ * the `seq` and `at` of its last transition. docs/formats.md specifies the formats.
  *
  * Format 3 has the layout of format 2. It is written only while a record has parts that a reader of
  * format 2 would lose or misread, so that all other entities survive a rollback.

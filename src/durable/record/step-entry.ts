@@ -26,7 +26,10 @@ export interface HistoryEntry<
   TKind extends { readonly machine: AnyActorLogic } = { readonly machine: AnyActorLogic },
 > {
   readonly key: string;
-  /** The number of the transition within its entity, from 1 and without gaps. */
+  /**
+   * The number of the transition within its entity, from 1. A history lacks the numbers of expired
+   * entries, and of transitions that ran while the kind kept no history.
+   */
   readonly seq: number;
   readonly at: Date;
   /** The sender: `kind/key` for an event from an entity; null for delays and invocations. */

@@ -481,18 +481,26 @@ export interface SimulationHooks {
   planned(entity: string, at: number | null): void;
 }
 
+/** The database of entities, as `postgresStore`, `sqliteStore` and `memoryStore` return it. */
 export interface EntityStore extends ClusterStore {
-  /** Set only in simulations. Entities then run extra checks that are too slow for production. */
+  /**
+   * Set only in simulations. Entities then run extra checks that are too slow for production.
+   *
+   * @internal
+   */
   readonly simulation?: SimulationHooks;
   /**
    * Opens a session on the data of one cluster, and creates any missing tables.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
+   * @internal
    */
   open(cluster: string, clock: Clock, options?: OpenOptions): Promise<StoreSession>;
   /**
    * The location of the tables, as found by the last `open`; null before the first `open`. The
    * method is absent if the application has wrapped the store and forwards only `open`.
+   *
+   * @internal
    */
   addressOf?(cluster: string): StoreAddress | null;
   /**
@@ -503,6 +511,7 @@ export interface EntityStore extends ClusterStore {
    * the store and forwards only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
+   * @internal
    */
   records?(cluster: string, kind: string, clock: Clock): AsyncIterable<readonly ScannedRecord[]>;
   /**
@@ -510,6 +519,7 @@ export interface EntityStore extends ClusterStore {
    * the application has wrapped the store and forwards only `open`.
    *
    * @throws StoreError, StoreSetupError, MissingPackageError
+   * @internal
    */
   clustersWith?(kind: string, clock: Clock): Promise<readonly string[]>;
 }

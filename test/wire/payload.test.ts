@@ -1,5 +1,6 @@
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
+import { Unpackr } from 'msgpackr/unpack';
 import { describe, expect, test } from 'vitest';
 import { decode, encode } from '../../src/wire/codec.ts';
 import type { Foreign } from '../../src/wire/payload/foreign.ts';
@@ -26,6 +27,7 @@ const foreign: Foreign = {
 const ofOtherRealm = (code: string): unknown => runInNewContext(code);
 
 const reader = new Reader(foreign, () => 0);
+const independentReader = new Unpackr({ useRecords: false, mapsAsObjects: true });
 
 function written(value: unknown): Uint8Array {
   const writer = new Writer(foreign);
@@ -318,18 +320,29 @@ test.each([
 });
 
 describe('as MessagePack', () => {
-  test('plain values are written so that others can read them, and the other way round', () => {
+  test('msgpackr reads the plain values that chartmesh writes, and the other way round', () => {
     const json = fc.jsonValue().filter((value) => !JSON.stringify(value).includes('"__proto__"'));
     const number = fc.oneof(fc.double({ noNaN: true }), fc.integer());
     fc.assert(
       fc.property(fc.tuple(json, number), (value) => {
         // Both write -0 as 0.
         const plain: unknown = JSON.parse(JSON.stringify(value));
+        expect(independentReader.unpack(written(plain))).toEqual(plain);
         expect(decode(written(plain))).toEqual({ ok: true, value: plain });
         expect(read(encode(plain))).toEqual(plain);
       }),
       { numRuns: inGate(500, 100) },
     );
+  });
+
+  test('msgpackr reads an object with the long header that chartmesh writes from 16 keys on', () => {
+    expect(independentReader.unpack(written([keyed(16), 'next']))).toEqual([keyed(16), 'next']);
+  });
+
+  // The default TextDecoder removes U+FEFF, and decoders often use it only for long strings.
+  test.each([1, 100, 100_000])('a byte order mark before %i characters is kept', (length) => {
+    const csv = `\uFEFF${'x'.repeat(length)}`;
+    expect(read(written(csv))).toBe(csv);
   });
 
   test.each([

@@ -14,6 +14,7 @@ describeBrowser('Mermaid', () => {
     const draw = (code: string) =>
       page.evaluate(`mermaid.render('drawn', ${JSON.stringify(code)}).then(({ svg }) => svg)`);
     const diagrams = [
+      ...everyBlockOf('README.md', 'mermaid'),
       ...everyBlockOf('ARCHITECTURE.md', 'mermaid'),
       ...everyBlockOf('docs/state-charts.md', 'mermaid'),
     ];

@@ -1,13 +1,16 @@
 /**
- * The README: its program runs as written, and its limits and figures are those of the other pages.
+ * The README: its programs run as written, and its limits and figures are those of the other pages.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import type { AnyStateNode } from 'xstate';
 import { FIXED, LIMITS } from '../../src/limits.ts';
+import { clusterMachine } from '../../src/machines/cluster.ts';
+import { peerMachine } from '../../src/machines/peer.ts';
 import { freePort } from '../support/free-port.ts';
 import { blockOf } from './blocks.ts';
-import { backticked, localLinks, section, tableRows } from './markdown.ts';
+import { backticked, section, tableRows } from './markdown.ts';
 import { runProgram } from './run-program.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -47,6 +50,50 @@ test('the first program of docs/membership.md does in three processes what the p
   expect([a.stderr, b.stderr, c.stderr]).toEqual(['', '', '']);
 });
 
+test('the cluster of the README prints what the README shows', { tags: 'slow' }, async () => {
+  const source = blockOf('README.md', '// cluster.mjs');
+  const session = blockOf('README.md', '$ node cluster.mjs')
+    .replaceAll(/\b4001\b/g, `${await freePort()}`)
+    .replaceAll(/\b4002\b/g, `${await freePort()}`);
+  const [first = '', second = ''] = session.match(/(?<=^\$ node cluster\.mjs ).*(?= &)/gm) ?? [];
+  const env = { ...process.env, CLUSTER_SECRET: 'as long as a secret ought to be' };
+  const a = runProgram(source, { args: first.split(' '), env });
+  await a.until(/running/);
+  const b = runProgram(source, { args: second.split(' '), env });
+  await b.until(/^up: /m);
+  a.child.kill('SIGTERM');
+  await b.until(/^down: .*\n/m);
+  expect(b.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
+  expect([await a.exit(), a.stderr, b.stderr]).toEqual([0, '', '']);
+});
+
+test('each arrow in the charts of the README is a transition of a node', () => {
+  const pathOf = (node: AnyStateNode) => node.path;
+  const arrowsOf = (node: AnyStateNode): string[] => {
+    const transitions = [...node.transitions.values(), node.always ?? []].flat();
+    const targets = transitions.flatMap(({ target = [] }) => target.flatMap(pathOf));
+    return [
+      ...node.path.flatMap((from) => targets.map((to) => `${from} --> ${to}`)),
+      ...Object.values(node.states).flatMap(arrowsOf),
+    ];
+  };
+  const real = [clusterMachine.root, peerMachine.root].flatMap(arrowsOf);
+  const drawn = blockOf('README.md', 'stateDiagram').match(/\w+ --> \w+/g) ?? [];
+  expect(drawn).toHaveLength(10);
+  expect(drawn.filter((arrow) => !real.includes(arrow))).toEqual([]);
+});
+
+test('the trace of the README is that of the tutorial, whose test runs it', () => {
+  expect(blockOf('README.md', 'Violated')).toBe(blockOf('docs/tutorial.md', 'Violated'));
+});
+
+test('the README names the supported versions of XState and RxJS', () => {
+  const { xstate, rxjs } = JSON.parse(read('package.json')).peerDependencies;
+  const text = section(readme, 'Installing').replace(/\s+/g, ' ');
+  expect(text).toContain(xstate.replace(/^\^((\d+)\..*)/, 'XState $2, from $1'));
+  expect(text).toContain(rxjs.replace(/^\^((\d+)\..*)/, 'RxJS $2, from $1'));
+});
+
 test('the README lists what can be imported', () => {
   const listed = tableRows(section(readme, 'Installing')).map(([path = '']) => backticked(path)[0]);
   const { exports }: { readonly exports: object } = JSON.parse(read('package.json'));
@@ -63,12 +110,22 @@ test('the limits that the README names are the limits', () => {
   );
 });
 
-test('each headline figure of the README stands on the page that has its method', () => {
+test('each headline figure of the README is a ratio of two rates in docs/performance.md', () => {
+  const tables = read('docs/performance.md').split('\n\n').map(tableRows);
+  const rateOf = (cell = '') => Number(cell.replaceAll(',', '').replace(/k$/, 'e3'));
+  const ratiosTo = (rival: string) =>
+    tables.flatMap((rows) => {
+      const [ours = [], theirs = []] = ['chartmesh', rival].map((name) =>
+        rows.find(([first]) => first?.startsWith(name)),
+      );
+      return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
+    });
   const figures = tableRows(section(readme, 'Headline figures'));
-  expect(figures.length).toBeGreaterThan(4);
-  const lost = figures.filter(([, result = '', page = '']) => {
-    const rows = tableRows(read(localLinks(page)[0]?.path ?? ''));
-    return !rows.some((cells) => cells.some((cell) => cell.split('; ')[0] === result));
-  });
-  expect(lost).toEqual([]);
+  expect(figures.length).toBeGreaterThan(3);
+  // Both pages round their figures.
+  const unfounded = figures.filter(
+    ([, rival = '', ratio]) =>
+      !ratiosTo(rival).some((found) => Math.abs(found / Number(ratio) - 1) < 0.06),
+  );
+  expect(unfounded).toEqual([]);
 });

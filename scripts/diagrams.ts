@@ -21,7 +21,7 @@ const CHARTS: readonly { readonly machine: AnyStateMachine; readonly about: stri
   {
     machine: clusterMachine,
     about:
-      'The life of the local node. Each `Cluster` object has one actor, through stop and start.',
+      'The lifecycle of this node. A `Cluster` object keeps the same actor across stop and start.',
   },
   {
     machine: peerMachine,

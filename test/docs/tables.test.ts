@@ -53,7 +53,7 @@ test('docs/sharding.md names exports and errors that exist', () => {
 });
 
 test('docs/sharding.md has the limits that hold', () => {
-  const rows = tableRows(section(read('sharding'), 'Promises'));
+  const rows = tableRows(section(read('sharding'), 'Guarantees'));
   expect(rows).toHaveLength(6);
   for (const [name = '', value = ''] of rows) {
     const limit = value === 'none' ? Number.POSITIVE_INFINITY : written(value);

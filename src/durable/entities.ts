@@ -306,7 +306,7 @@ export function entities<TMachine extends AnyActorLogic>(
  * `feeds`.
  *
  * @deprecated Use `entities(cluster, defineKind({ name, machine }), { store })`, which opens the
- * same records. Its defaults differ: see "Without `defineKind`" in docs/durable.md.
+ * same records. Its defaults differ: see "Entities without defineKind" in docs/upgrading.md.
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
 export function entities<TMachine extends AnyActorLogic>(

@@ -11,8 +11,11 @@ import { UsageError } from './failures.ts';
 import { type OpenStore, openStore } from './open-store.ts';
 import { counted, ProgressLine } from './progress.ts';
 
-/** The addresses of nodes that have stopped would only be dialled in vain. */
-const LEFT_BEHIND = [...OWN_TABLES, 'chartmesh_node'];
+/**
+ * The addresses and the permits of stopped nodes are of no use in the target. Nodes create
+ * `chartmesh_limit` there on first use.
+ */
+const LEFT_BEHIND = [...OWN_TABLES, 'chartmesh_node', 'chartmesh_limit'];
 
 export const copy: StoreCommand = {
   takes: ['FILE', 'URL'],

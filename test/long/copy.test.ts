@@ -5,6 +5,7 @@ import { assign, createMachine } from 'xstate';
 import { defineKind, entities, postgresStore, sqliteStore } from '../../src/durable/index.ts';
 import type { EntityStore } from '../../src/durable/store/entity-store.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { limit, step } from '../../src/machine.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { sampleOf } from '../durable/store/format-1/sample.ts';
 import { callProgram } from '../support/call-program.ts';
@@ -125,6 +126,28 @@ describePostgres('copy', () => {
       code: 1,
       stderr: expect.stringContaining('the target has an earlier copy of this file'),
     });
+  });
+
+  test('a file whose steps have used a limit is copied, and the limit works in PostgreSQL', async () => {
+    const src = step(async () => {}, { limit: limit('bank', { concurrency: 1 }) });
+    const states = {
+      charging: { invoke: { src, onDone: 'paid' } },
+      paid: { type: 'final' },
+    } as const;
+    const billKind = defineKind({
+      name: 'bills',
+      machine: createMachine({ initial: 'charging', states }),
+    });
+    async function pay(store: EntityStore, key: string): Promise<number> {
+      const { cluster } = await LocalNode.start({ nodeName: 'shop', store });
+      const bills = entities(cluster, billKind);
+      await (await bills.create(key)).result();
+      return bills.count({ in: 'paid' }).finally(() => cluster.stop());
+    }
+    const [file, { url, store }] = [newFile(), newTarget()];
+    await pay(sqliteStore(file), 'b-1');
+    expect(await callProgram(['copy', file, url])).toMatchObject({ code: 0, stderr: '' });
+    expect(await pay(store, 'b-2')).toBe(2);
   });
 
   test('a file of the first release is copied as it is, after its killed node has stayed silent', async () => {

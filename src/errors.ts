@@ -151,7 +151,13 @@ export class ClusterStartError extends ReasonError<ClusterStartReason> {
   readonly code = 'CLUSTER_START_FAILED';
 
   constructor(reason: ClusterStartReason, detail: string, options?: Cause) {
-    super(`Cluster could not start (${reason}): ${detail}`, reason, START_ADVICE, options);
+    const cause = options?.cause;
+    // A store that is set up wrongly knows its own remedy, and fails again on a retry.
+    const advice =
+      reason === 'store' && ClusterError.is(cause) && cause.code === 'STORE_SETUP'
+        ? { hints: { ...START_ADVICE.hints, store: cause.hint }, retryable: [] }
+        : START_ADVICE;
+    super(`Cluster could not start (${reason}): ${detail}`, reason, advice, options);
   }
 }
 

@@ -194,7 +194,7 @@ const ENTITY_ADVICE = {
     unexpected: 'Read the state, and decide again.',
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
     overloaded: 'Send less at once, or wait for the answers of asks.',
-    no_transition: 'See `cause`; ask again when the entity is in another state.',
+    no_transition: 'Send it in a state that handles it, or let this state defer it.',
     too_many_deferred: 'Send it again when the entity has left the state that defers it.',
     once_conflict: 'Give each event an id of its own.',
     store: 'See `cause`.',

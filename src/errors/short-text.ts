@@ -20,12 +20,12 @@ export function shortened(text: string, maxLength = MAX_LENGTH): string {
 
 /** Describes a thrown value in a short string. Never throws, even if a getter does. */
 export function textOf(thrown: unknown): string {
-  return safely(() => String(thrown));
+  return safely(() => stringOf(thrown));
 }
 
 /** Like `textOf`, but without the error's name. */
 export function thrownText(thrown: unknown): string {
-  return safely(() => (isError(thrown) ? thrown.message : String(thrown)));
+  return safely(() => (isError(thrown) ? thrown.message : stringOf(thrown)));
 }
 
 /**
@@ -46,13 +46,25 @@ export function explainedText(thrown: unknown, start = ''): string {
       // Node.js throws an `AggregateError` without a message when all addresses of a host fail.
       each = cause ?? (Array.isArray(errors) ? errors[0] : undefined);
     }
-    return text || String(thrown);
+    return text || stringOf(thrown);
   });
 }
 
 /** Appends the offending value, if any, to the description of a broken rule. */
 export function withGiven(rule: string, given: readonly unknown[]): string {
   return given.length === 0 ? rule : `${rule}, got ${preview(given[0])}`;
+}
+
+/**
+ * Like `String`, but describes a plain object, such as the response of an HTTP client. It shows no
+ * other field than `message` or `status`, since the others may hold secrets.
+ */
+function stringOf(thrown: unknown): string {
+  const text = String(thrown);
+  if (text !== '[object Object]' || typeof thrown === 'string') return text;
+  const { message, status } = fieldsOf(thrown);
+  if (typeof message === 'string') return message;
+  return `an object ${typeof status === 'number' ? `with the status ${status}` : 'without a message'}`;
 }
 
 function safely(read: () => string): string {

@@ -106,7 +106,8 @@ export class EntitiesLeftBehindError extends ClusterError {
 
 /** The error for a process that only opens existing tables, such as a guest, and finds none. */
 export function unusedStore(store: string, table = 'chartmesh_node'): StoreSetupError {
-  const hint = 'Name the store of the nodes, or start a node with Cluster.start({ store }).';
+  const hint =
+    'Name the store of the nodes, including its schema, or start a node with Cluster.start({ store }).';
   return new StoreSetupError(store, 'tables', `it has no table ${table}`, hint);
 }
 

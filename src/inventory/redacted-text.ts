@@ -14,7 +14,7 @@ const FORMS = [
   URL_PASSWORD,
   /(\bBearer )[\w.~+/=-]{8,}/g,
   // All values in a query string: signed URLs give their secrets names such as `sig` or `key`.
-  /([?&][\w.%[\]-]{1,64}=)[^\s&#"'<>\\]*[^\s&#"'<>\\.,:;)]/g,
+  /([?&][\w.%[\]-]{1,64}=)(?:Basic )?[^\s&#"'<>\\]*[^\s&#"'<>\\.,:;)]/g,
   // JSON Web Tokens, and keys such as `sk_live_...`.
   /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
   /()\b[a-z]{2}_(?:live|test)_\w+/g,

@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import type { FirstState } from '../client/protocol.ts';
 import type { Exposed } from '../client/shape.ts';
 import { shortened } from '../errors/short-text.ts';
+import { ClusterError } from '../errors.ts';
 import { withoutRequests } from '../inventory/http-requests.ts';
 import { isSecretName } from '../inventory/redaction.ts';
 import { bodyOf } from './body.ts';
@@ -186,6 +187,11 @@ function refused({ failure, status }: Refusal): Response {
 
 /** Warns on a single line, since the error may quote a key or an event from the caller. */
 function warn(error: unknown, id: string): void {
-  const text = JSON.stringify(shortened(inspect(withoutRequests(error, isSecretName))));
+  // The stack of an error of this package shows none of the application's code.
+  const isOwn = ClusterError.is(error) && error.cause === undefined;
+  const described = isOwn
+    ? `${error.code}: ${error.message}. ${error.hint}`
+    : inspect(withoutRequests(error, isSecretName));
+  const text = JSON.stringify(shortened(described));
   process.emitWarning(`A web request failed (${id}): ${text}`, { code: 'CHARTMESH_WEB_FAILED' });
 }

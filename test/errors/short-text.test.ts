@@ -27,3 +27,11 @@ test('an error of another realm is an error', () => {
     ...[false, true, 'far'],
   ]);
 });
+
+test.each([
+  [{ status: 402, config: { data: 'card=4242' } }, 'an object with the status 402'],
+  [{ message: 'declined', card: '4242' }, 'declined'],
+  [{ card: '4242' }, 'an object without a message'],
+])('the thrown object %j is described without its other fields', (thrown, text) => {
+  expect([textOf(thrown), thrownText(thrown)]).toEqual([text, text]);
+});

@@ -11,6 +11,7 @@ test.each([
   ['Error: password: "a b" is wrong', 'Error: password: [hidden] is wrong'],
   ['sent {"token":"a\\"b","cents":5}', 'sent {"token":[hidden],"cents":5}'],
   ['Authorization: Basic YTpi refused', 'Authorization: [hidden] refused'],
+  ['GET /a?authorization=Basic YTpi failed', 'GET /a?authorization=[hidden] failed'],
   ['sent Bearer abcdefgh12', 'sent Bearer [hidden]'],
   ['no postgres://ann:p@ss@db/shop', 'no postgres://ann:[hidden]@db/shop'],
   ['sk_live_4eC39 or eyJhb.eyJzd.c2ln', '[hidden] or [hidden]'],

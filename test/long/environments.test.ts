@@ -42,7 +42,11 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     await expect(LocalNode.start({ store, environment: 'staging' })).rejects.toThrow(
       'it belongs to the environment "production", and this node has "staging"',
     );
-    await expect(LocalNode.start({ store })).rejects.toThrow('has no `environment`');
+    await expect(LocalNode.start({ store })).rejects.toMatchObject({
+      message: expect.stringContaining('has no `environment`'),
+      hint: expect.stringContaining('chartmesh adopt'),
+      retryable: false,
+    });
     const { cluster } = await LocalNode.start({ nodeName: 'own', environment: 'staging' });
     const asOwnStore = entities(cluster, kind, { store }).started;
     await expect(asOwnStore).rejects.toMatchObject({ reason: 'environment' });

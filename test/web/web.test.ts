@@ -1,5 +1,6 @@
 /** What the handler lets in and out. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ClusterNotStartedError } from '../../src/errors.ts';
 import { WEB_LIMITS } from '../../src/limits.ts';
 import { SECRET } from './orders.ts';
 import { requestOf, Shop } from './shop.ts';
@@ -368,4 +369,15 @@ test.each([
   expect(warn.mock.calls).toEqual([
     [expect.stringMatching(line), { code: 'CHARTMESH_WEB_FAILED' }],
   ]);
+});
+
+test('an error of this package is logged with its code and hint, and without a stack', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const caller = () => Promise.reject(new ClusterNotStartedError());
+  const shop = await Shop.open(Object.assign({ caller }, { onError: undefined as never }));
+  await shop.ask('ann', ADD.event);
+  expect(warn.mock.calls[0]?.[0]).toMatch(
+    /: "CLUSTER_NOT_STARTED: [^\\]+\. Call Cluster\.start\(\) and await it first\."$/,
+  );
 });

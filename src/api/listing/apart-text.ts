@@ -51,7 +51,11 @@ function causeOfSelf({ self, other }: MissingLink): string {
 function remedyOf(link: MissingLink, reason: ConnectReason): string {
   if (reason === 'already_connected') return 'disconnect() has ended the link: call connect().';
   if (!ASTRAY.has(reason)) return new ConnectError(link.other, reason).hint;
-  if (link.hasStoreLinks && link.other === link.self) return 'Give each node its own nodeName.';
+  if (link.hasStoreLinks) {
+    return link.other === link.self
+      ? 'Give each node its own nodeName.'
+      : 'The link through the store has failed too: give all nodes the option links, and check whether they or the store are overloaded.';
+  }
   const remedy = networkRemedyOf(link, reason);
   if (!link.store.spansMachines) return remedy;
   return `${remedy} If the instances share only the database, give all nodes links: 'auto'.`;

@@ -2,8 +2,15 @@ import { expect, test } from 'vitest';
 import { apartText } from '../../../src/api/listing/apart-text.ts';
 import { type ConnectReason, NodeId } from '../../../src/index.ts';
 
-function textOf(self: string, other: string, reason: ConnectReason, spansMachines = true): string {
+function textOf(
+  self: string,
+  other: string,
+  reason: ConnectReason,
+  spansMachines = true,
+  hasStoreLinks = false,
+): string {
   return apartText({
+    hasStoreLinks,
     store: { name: 'postgres', spansMachines, open: () => Promise.reject(new Error('unused')) },
     isProven: true,
     self: NodeId.parse(`${self}:4369`),
@@ -30,4 +37,10 @@ test.each([
 test('the option is not named where it would not help', () => {
   expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'auth')).not.toContain('links');
   expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'timeout', false)).not.toContain('links');
+});
+
+test('a node that has the option is not advised to fix its network', () => {
+  expect(textOf('a@127.0.0.1', 'b@127.0.0.1', 'timeout', true, true)).toMatch(
+    /\)\. The link through the store has failed too: .* overloaded\.$/,
+  );
 });

@@ -91,7 +91,7 @@ describe('one line has the entity, the cause and the remedy', () => {
     await send(['orders/o-2'], { type: 'bad' });
     expect(lines).toEqual([
       expect.stringMatching(
-        /^chartmesh \[ENTITY_FAILED_NO_TRANSITION] entity orders\/o-1: dead letter "settled" from n1@.*open.*ask again/,
+        /^chartmesh \[ENTITY_FAILED_NO_TRANSITION] entity orders\/o-1: dead letter "settled" from n1@.*open.*let this state defer it/,
       ),
       expect.stringMatching(
         /^chartmesh \[ENTITY_FAILED_THREW] entity orders\/o-2: dead letter "bad" .*end of JSON input/,

@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config';
+import { COMPILED, compiledSources } from './test/support/compiled-sources.ts';
 
 /**
  * The folder and the tags of a test decide when it runs. `npm test` has the project `unit` without
@@ -25,6 +26,14 @@ const users = below('examples', 'package', 'seeds');
 /** Today's build with nodes and programs of the releases. */
 const compatibility = below('compatibility');
 
+/** Tests that mock or reset modules, and so need Vitest to load the sources. */
+const mocking = [
+  'test/{actors/contexts,api/copies,sharding/messages}.test.ts',
+  'test/durable/store/sqlite/{connection,no-driver}.test.ts',
+];
+
+const plugins = [compiledSources];
+
 const CHILDREN = 'test/support/child-bundle.ts';
 
 /**
@@ -37,10 +46,11 @@ export default defineConfig({
   test: {
     environment: 'node',
     tags: [
-      { name: 'slow', description: 'Takes over 300 ms, so `npm test` leaves it to the gate.' },
+      { name: 'slow', description: 'Takes over 250 ms, so `npm test` leaves it to the gate.' },
       { name: 'full', description: 'Runs only in `.ci/run --full`.' },
     ],
     pool: 'forks',
+    server: { deps: { external: [COMPILED] } },
     setupFiles: 'test/support/loopback-setup.ts',
     // One more than the cores that a small machine has: tests between processes often wait.
     maxWorkers: 3,
@@ -67,17 +77,20 @@ export default defineConfig({
     projects: [
       {
         extends: true,
+        plugins,
         test: {
           name: 'unit',
           env,
           include: ['test/**/*.test.ts'],
           globalSetup: CHILDREN,
-          exclude: [...quiet, ...long, ...users, ...compatibility],
+          exclude: [...quiet, ...long, ...users, ...compatibility, ...mocking],
         },
       },
-      { extends: true, test: { name: 'gate', include: users } },
+      { extends: true, test: { name: 'unit-mocking', env, include: mocking } },
+      { extends: true, plugins, test: { name: 'gate', include: users } },
       {
         extends: true,
+        plugins,
         test: {
           name: 'gate-compatibility',
           env,
@@ -87,6 +100,7 @@ export default defineConfig({
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'gate-long',
           include: long,
@@ -96,6 +110,7 @@ export default defineConfig({
       },
       {
         extends: true,
+        plugins,
         test: {
           name: 'gate-quiet',
           include: quiet,

@@ -62,7 +62,7 @@ test('a group has the same members, in the same order, on every node', async () 
   expect(groupOf(here, 'others').members).toEqual([]);
 });
 
-test('who leaves or ends is a member nowhere', async () => {
+test('who leaves or ends is a member nowhere', { tags: 'slow' }, async () => {
   const { here, there, a, b, c } = await startWorkers();
   expect(await groupOf(there).leave(a)).toBe(true);
   expect(await groupOf(there).leave(a)).toBe(false);

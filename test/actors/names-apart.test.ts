@@ -130,7 +130,9 @@ test('a node that stops, cut off, knows no names any more', async () => {
   await sim.dispose();
 });
 
-test('the same name given on both sides at the same moment has one holder in the end', async () => {
+test('the same name given on both sides at the same moment has one holder in the end', {
+  tags: 'slow',
+}, async () => {
   const { sim, told } = world(6);
   sim.start();
   await sim.waitForConvergence();

@@ -109,7 +109,9 @@ describe('spawn', () => {
     expect((await here.actors.spawn('counter', { on })).nodeId).toBe(there.id);
   });
 
-  test('says that a node is busy with other starts, or passes it over', async () => {
+  test('says that a node is busy with other starts, or passes it over', {
+    tags: 'slow',
+  }, async () => {
     const there = await startEnd('there', { limits: { maxPendingAsks: 1 } });
     const here = await startEnd('here', { seeds: [there.id] });
     await here.node.journal.waitForUp(there.id, 2_000);

@@ -50,26 +50,30 @@ async function noters(seed: number, limits: { readonly closeTimeoutMs?: number }
 }
 
 describe('while one link takes the place of another', () => {
-  test.each(SEEDS)('messages arrive in order, once, and all of them (world %d)', async (seed) => {
-    const { world, a, b, toA, toB, changeSecret, opened } = await noters(seed);
-    const letters: unknown[] = [];
-    for (const { node } of [a, b]) {
-      node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
-    }
-    changeSecret();
-    let sent = 0;
-    for (; sent < 1_000; sent += 1) {
-      toA.send(sent);
-      toB.send(sent);
-      await world.advance(1);
-    }
-    await world.advance(3_000);
-    const all = Array.from({ length: sent }, (_, i) => i);
-    expect(opened()).toBe(1);
-    expect(b.heard).toEqual(all);
-    expect(a.heard).toEqual(all);
-    expect(letters).toEqual([]);
-  });
+  test.each(SEEDS)(
+    'messages arrive in order, once, and all of them (world %d)',
+    { tags: 'slow' },
+    async (seed) => {
+      const { world, a, b, toA, toB, changeSecret, opened } = await noters(seed);
+      const letters: unknown[] = [];
+      for (const { node } of [a, b]) {
+        node.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
+      }
+      changeSecret();
+      let sent = 0;
+      for (; sent < 1_000; sent += 1) {
+        toA.send(sent);
+        toB.send(sent);
+        await world.advance(1);
+      }
+      await world.advance(3_000);
+      const all = Array.from({ length: sent }, (_, i) => i);
+      expect(opened()).toBe(1);
+      expect(b.heard).toEqual(all);
+      expect(a.heard).toEqual(all);
+      expect(letters).toEqual([]);
+    },
+  );
 
   test.each(SEEDS)('asks under way are answered (world %d)', async (seed) => {
     const { world, toA, toB, changeSecret } = await noters(seed);
@@ -142,31 +146,35 @@ describe('while one link takes the place of another', () => {
     ['stops', 'b'],
     ['disconnects', 'a'],
     ['disconnects', 'b'],
-  ])('what was sent arrives before a node %s (%s), whenever it does', async (end, name) => {
-    for (let afterMs = 0; afterMs < 80; afterMs += inGate(10, 20)) {
-      const { world, a, b, toA, toB, changeSecret } = await noters(1);
-      const [leaving, other, ref] = name === 'a' ? [a, b, toB] : [b, a, toA];
-      let hasBegun = false;
-      for (const { node } of [a, b]) {
-        node.cluster.events$.subscribe(({ type }) => {
-          if (type === 'session.opened') hasBegun = true;
-        });
+  ])(
+    'what was sent arrives before a node %s (%s), whenever it does',
+    { tags: 'slow' },
+    async (end, name) => {
+      for (let afterMs = 0; afterMs < 80; afterMs += inGate(10, 20)) {
+        const { world, a, b, toA, toB, changeSecret } = await noters(1);
+        const [leaving, other, ref] = name === 'a' ? [a, b, toB] : [b, a, toA];
+        let hasBegun = false;
+        for (const { node } of [a, b]) {
+          node.cluster.events$.subscribe(({ type }) => {
+            if (type === 'session.opened') hasBegun = true;
+          });
+        }
+        changeSecret();
+        let sent = 0;
+        for (let leftMs = afterMs; !hasBegun || leftMs > 0; sent += 1) {
+          ref.send(sent);
+          await world.advance(5);
+          if (hasBegun) leftMs -= 5;
+        }
+        const { cluster } = leaving.node;
+        void (end === 'stops' ? cluster.stop() : cluster.disconnect(ref.nodeId));
+        await world.advance(3_000);
+        expect(other.heard).toEqual(Array.from({ length: sent }, (_, i) => i));
+        expect(other.node.cluster.getConnectedNodeCount()).toBe(0);
+        expect([A, B].map((host) => world.network.linkCount(host))).toEqual([0, 0]);
       }
-      changeSecret();
-      let sent = 0;
-      for (let leftMs = afterMs; !hasBegun || leftMs > 0; sent += 1) {
-        ref.send(sent);
-        await world.advance(5);
-        if (hasBegun) leftMs -= 5;
-      }
-      const { cluster } = leaving.node;
-      void (end === 'stops' ? cluster.stop() : cluster.disconnect(ref.nodeId));
-      await world.advance(3_000);
-      expect(other.heard).toEqual(Array.from({ length: sent }, (_, i) => i));
-      expect(other.node.cluster.getConnectedNodeCount()).toBe(0);
-      expect([A, B].map((host) => world.network.linkCount(host))).toEqual([0, 0]);
-    }
-  });
+    },
+  );
 
   test('a malformed record that has waited for the older link ends the session', async () => {
     const { world, a, b, toA, changeSecret } = await noters(1);
@@ -221,13 +229,17 @@ describe.each(['a', 'b'] as const)('a flood from %s over a narrow line', (from) 
     return { world, b, receiver, letters, sizes, renew, floodUntilRenewed };
   }
 
-  test.each(SEEDS)('loses nothing when new links follow at once (world %d)', async (seed) => {
-    const { world, receiver, letters, sizes, renew } = await flooded(seed);
-    for (const first of [NEW, OLD, NEW, OLD]) await renew([first, first === NEW ? OLD : NEW]);
-    await world.advance(10_000);
-    expect(letters).toEqual([]);
-    expect(receiver.heard).toEqual(sizes);
-  });
+  test.each(SEEDS)(
+    'loses nothing when new links follow at once (world %d)',
+    { tags: 'slow' },
+    async (seed) => {
+      const { world, receiver, letters, sizes, renew } = await flooded(seed);
+      for (const first of [NEW, OLD, NEW, OLD]) await renew([first, first === NEW ? OLD : NEW]);
+      await world.advance(10_000);
+      expect(letters).toEqual([]);
+      expect(receiver.heard).toEqual(sizes);
+    },
+  );
 
   test.each(['a new secret', 'a pause'])('loses nothing in a pause after %s', async (cause) => {
     const { world, b, receiver, letters, sizes, renew, floodUntilRenewed } = await flooded(1);

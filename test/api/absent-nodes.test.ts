@@ -46,7 +46,9 @@ it('an address that answers is dialled in time, however many do not', {
   await sim.dispose();
 });
 
-it('a name that no node has met is dialled for `hearsayRetentionMs`, and no longer', async () => {
+it('a name that no node has met is dialled for `hearsayRetentionMs`, and no longer', {
+  tags: 'slow',
+}, async () => {
   const { sim, dialsMs } = watched(3, { limits: { hearsayRetentionMs: 60_000 } });
   sim.cut('n1', 'n3');
   sim.start();
@@ -64,7 +66,7 @@ it('a name that no node has met is dialled for `hearsayRetentionMs`, and no long
   await sim.dispose();
 });
 
-it('a node that others confirm is dialled until it can be reached', async () => {
+it('a node that others confirm is dialled until it can be reached', { tags: 'slow' }, async () => {
   const { sim } = watched(3, { limits: { hearsayRetentionMs: 60_000 } });
   sim.cut('n1', 'n3');
   sim.start();

@@ -37,7 +37,7 @@ function movable(world: World, from: string, to: string) {
   return { node: world.node(from, { network }), move };
 }
 
-it('two nodes that started without a network meet through a third', async () => {
+it('two nodes that started without a network meet through a third', { tags: 'slow' }, async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A, hidden), world.node(B), world.node(C, hidden)];
   const events: string[] = [];
@@ -96,6 +96,7 @@ it('a node whose address changes is dialled at the new one, also by nodes that j
 
 it.each([1, 2, 3, 4, 5, 6])(
   'nodes whose addresses change at any time end as one cluster (%d)',
+  { tags: 'slow' },
   async (seed) => {
     const world = virtualWorld(seed, { min: 1, max: 20 });
     const random = seededRandom(seed);

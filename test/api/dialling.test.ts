@@ -13,7 +13,9 @@ function deadSeeds(world: World): string[] {
   });
 }
 
-it('lets connect and ping through while many dead seeds are dialled', async () => {
+it('lets connect and ping through while many dead seeds are dialled', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(b, { host: B });

@@ -145,7 +145,7 @@ describe('a guest', () => {
     expect(await settled(guest.actors.whereis('echo')?.ask(2))).toBe(2);
   });
 
-  it('is reached by all nodes while it has actors', async () => {
+  it('is reached by all nodes while it has actors', { tags: 'slow' }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     const guest = await visit();
     const links = () => clusters.map((node) => node.getGuests().length);
@@ -185,7 +185,7 @@ describe('a guest', () => {
     expect(names(guest)).toEqual(['a', 'b', 'c']);
   });
 
-  it('starts actors on any node that it can reach', async () => {
+  it('starts actors on any node that it can reach', { tags: 'slow' }, async () => {
     const { network, clusters, settled, visitor, join } = await cluster([A, B, C], {
       guestsMayManage: true,
     });
@@ -200,7 +200,7 @@ describe('a guest', () => {
     }
   });
 
-  it('gives up soon on any node when it can reach none', async () => {
+  it('gives up soon on any node when it can reach none', { tags: 'slow' }, async () => {
     const hosts = [A, B, C, '10.0.0.4', '10.0.0.5'];
     const { world, network, settled, visit } = await cluster(hosts);
     const guest = await visit();
@@ -268,7 +268,7 @@ describe('a guest', () => {
     expect(heard).toEqual(['hello', 'and more']);
   });
 
-  it('asks for keys and entities, and serves none', async () => {
+  it('asks for keys and entities, and serves none', { tags: 'slow' }, async () => {
     const { clusters, settled, visit } = await cluster([A, B, C]);
     const store = memoryStore();
     const serving = clusters.map(async (node, at) => {
@@ -304,22 +304,27 @@ describe('a guest', () => {
   it.each([
     ['serves entities', 0],
     ['serves none', 1],
-  ])('finds new owners of entities soon when its first node %s', async (_, others) => {
-    const slow = { heartbeatIntervalMs: 5_000, heartbeatMissThreshold: 3 };
-    const { world, nodes, clusters, settled, visit } = await cluster([A, B, C], slow);
-    const store = memoryStore();
-    const serving = clusters.slice(others);
-    const kinds = serving.map((node) => entities(node, { name: 'x', machine: counter, store }));
-    await settled(Promise.all(kinds.map(({ started }) => started)));
-    const all = entities<typeof counter>(await visit(slow), { name: 'x' });
-    const keys = Array.from({ length: 30 }, (_, at) => `key ${at}`);
-    const add = () => Promise.all(keys.map((key) => all.get(key).ask({ type: 'add', number: 1 })));
-    expect(await settled(add())).toEqual(keys.map(() => 1));
-    nodes[2]?.clock.freeze();
-    const before = world.clock.now();
-    expect(await settled(add())).toEqual(keys.map(() => 2));
-    expect(world.clock.now() - before).toBeLessThan(9_000);
-  });
+  ])(
+    'finds new owners of entities soon when its first node %s',
+    { tags: 'slow' },
+    async (_, others) => {
+      const slow = { heartbeatIntervalMs: 5_000, heartbeatMissThreshold: 3 };
+      const { world, nodes, clusters, settled, visit } = await cluster([A, B, C], slow);
+      const store = memoryStore();
+      const serving = clusters.slice(others);
+      const kinds = serving.map((node) => entities(node, { name: 'x', machine: counter, store }));
+      await settled(Promise.all(kinds.map(({ started }) => started)));
+      const all = entities<typeof counter>(await visit(slow), { name: 'x' });
+      const keys = Array.from({ length: 30 }, (_, at) => `key ${at}`);
+      const add = () =>
+        Promise.all(keys.map((key) => all.get(key).ask({ type: 'add', number: 1 })));
+      expect(await settled(add())).toEqual(keys.map(() => 1));
+      nodes[2]?.clock.freeze();
+      const before = world.clock.now();
+      expect(await settled(add())).toEqual(keys.map(() => 2));
+      expect(world.clock.now() - before).toBeLessThan(9_000);
+    },
+  );
 
   it('leaves without more work for the store of entities', async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
@@ -401,23 +406,27 @@ describe('a guest', () => {
     ['has died', 1_000],
     // The silence limit, and a dial.
     ['stands still', 3_200],
-  ])('has its news from another node soon when its only seed %s', async (how, limitMs) => {
-    const { world, network, nodes, settled, visitor, join } = await cluster([A, B, C]);
-    const guests = Array.from({ length: 8 }, (_, at) => visitor(numbered(at)));
-    await settled(Promise.all(guests.map((guest) => join(guest))));
-    expect(guests.flatMap((guest) => names(guest.cluster))).toEqual(Array(8).fill('a'));
-    nodes[0]?.clock.freeze();
-    if (how === 'has died') network.crash(A);
-    const actors = nodes[1]?.cluster.actors;
-    actors?.behaviors.register('echo', (message: unknown) => message);
-    const echo = actors && (await settled(actors.spawn('echo')));
-    if (echo) void actors.register('news', echo);
-    await world.advance(limitMs);
-    const heard = guests.map((guest) => guest.cluster.actors.whereis('news')?.id);
-    expect(heard).toEqual(Array(8).fill(echo?.id));
-  });
+  ])(
+    'has its news from another node soon when its only seed %s',
+    { tags: 'slow' },
+    async (how, limitMs) => {
+      const { world, network, nodes, settled, visitor, join } = await cluster([A, B, C]);
+      const guests = Array.from({ length: 8 }, (_, at) => visitor(numbered(at)));
+      await settled(Promise.all(guests.map((guest) => join(guest))));
+      expect(guests.flatMap((guest) => names(guest.cluster))).toEqual(Array(8).fill('a'));
+      nodes[0]?.clock.freeze();
+      if (how === 'has died') network.crash(A);
+      const actors = nodes[1]?.cluster.actors;
+      actors?.behaviors.register('echo', (message: unknown) => message);
+      const echo = actors && (await settled(actors.spawn('echo')));
+      if (echo) void actors.register('news', echo);
+      await world.advance(limitMs);
+      const heard = guests.map((guest) => guest.cluster.actors.whereis('news')?.id);
+      expect(heard).toEqual(Array(8).fill(echo?.id));
+    },
+  );
 
-  it('harms nobody when it goes silent', async () => {
+  it('harms nobody when it goes silent', { tags: 'slow' }, async () => {
     const { world, clusters, events, settled, visitor, join } = await cluster([A, B, C]);
     const guests = Array.from({ length: 5 }, (_, at) => visitor(numbered(at)));
     await settled(Promise.all(guests.map((guest) => join(guest))));
@@ -465,7 +474,7 @@ describe('a guest', () => {
     expect(counters.get('records.out') - before).toBe(20);
   });
 
-  it('does not join two clusters that it has met', async () => {
+  it('does not join two clusters that it has met', { tags: 'slow' }, async () => {
     const { world, nodes, clusters, settled, visit } = await cluster([A]);
     const other = world.node(B);
     await world.start(other, { nodeName: 'b', host: B });
@@ -479,7 +488,7 @@ describe('a guest', () => {
     expect(names(guest)).toEqual([]);
   });
 
-  it('goes on with a new secret, or has to leave', async () => {
+  it('goes on with a new secret, or has to leave', { tags: 'slow' }, async () => {
     const [old, fresh] = ['an old secret of the cluster', 'a new secret of the cluster'];
     const limits = { secretGraceMs: 10_000 };
     const { world, clusters, settled, visitor, join } = await cluster([A, B], {
@@ -520,7 +529,7 @@ describe('nodes', () => {
   });
 
   const CROWD = inGate(200, 20);
-  it(`serve ${CROWD} guests beside five members`, async () => {
+  it(`serve ${CROWD} guests beside five members`, { tags: 'slow' }, async () => {
     const five = [A, B, C, '10.0.0.4', '10.0.0.5'];
     const { world, clusters, events, settled, visitor, join } = await cluster(five);
     const [a] = clusters;
@@ -541,7 +550,9 @@ describe('nodes', () => {
 });
 
 describe('createGuest', () => {
-  it('has its link to any of the seeds, so that no node serves all guests', async () => {
+  it('has its link to any of the seeds, so that no node serves all guests', {
+    tags: 'slow',
+  }, async () => {
     const { world, clusters, settled, visitor, join } = await cluster([A, B, C]);
     const seeds = [SEED, `b@${B}:4369`, `c@${C}:4369`];
     const guests = Array.from({ length: 12 }, (_, at) => visitor(numbered(at)));
@@ -552,7 +563,7 @@ describe('createGuest', () => {
     expect(Math.min(...counts)).toBeGreaterThan(0);
   });
 
-  it('says why no node took the guest', async () => {
+  it('says why no node took the guest', { tags: 'slow' }, async () => {
     const { settled, visitor, join } = await cluster([A], {
       clusterSecret: 'a secret of the nodes',
     });

@@ -7,7 +7,7 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 const A_ID = 'a@10.0.0.1:4369';
 const B_ID = 'b@10.0.0.2:4369';
 
-it('lasts no longer than the life that was hung up on', async () => {
+it('lasts no longer than the life that was hung up on', { tags: 'slow' }, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });
@@ -92,7 +92,9 @@ it('is no excuse for a node that has died since: nobody vouches for it, and it i
   expect(a.cluster.getNodeIds()).toEqual([]);
 });
 
-it('outlives that the other node had to be forgotten for another one', async () => {
+it('outlives that the other node had to be forgotten for another one', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const hosts = [A, B, C, '10.0.0.4', '10.0.0.5'];
   const [a, b, c, d, e] = hosts.map((host) => world.node(host));

@@ -71,7 +71,9 @@ test('only a node that can never run again is not alive', async () => {
   expect(await ask(`${address}/readyz`)).toEqual([503, { isReady: false, ...cause }]);
 });
 
-test('a node is not ready while others refuse it, and is when it may be the first', async () => {
+test('a node is not ready while others refuse it, and is when it may be the first', {
+  tags: 'slow',
+}, async () => {
   const clusterSecret = 'the secret of the other nodes';
   const other = await LocalNode.start({ nodeName: 'other', clusterSecret });
   const { cluster } = await LocalNode.start({

@@ -49,7 +49,7 @@ it('a secret with a line break at the seed is mentioned, too', async () => {
 it.each([
   ['a seed that never answers is printed after a minute, once', ['10.0.0.9:4369'], 1],
   ['a node whose only seed is itself prints nothing', ['10.0.0.2:4369'], 0],
-])('%s', async (_, seeds, count) => {
+])('%s', { tags: 'slow' }, async (_, seeds, count) => {
   const world = virtualWorld();
   const printed: string[] = [];
   const b = world.node(B, { warn: (message) => printed.push(message) });
@@ -61,7 +61,9 @@ it.each([
   expect(printed).toEqual(new Array(count).fill(expect.stringMatching(text)));
 });
 
-it('a seed that ends each connection is printed after a minute, once', async () => {
+it('a seed that ends each connection is printed after a minute, once', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const printed: string[] = [];
   const b = world.node(B, { warn: (message) => printed.push(message) });

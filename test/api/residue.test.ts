@@ -92,7 +92,7 @@ describe('after a node was forgotten', () => {
 });
 
 describe('after a session has ended', () => {
-  it('no renewal of it is planned any more', async () => {
+  it('no renewal of it is planned any more', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     const [fresh, old] = ['the new secret of us all', 'the old secret of us all'];

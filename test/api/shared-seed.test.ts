@@ -62,7 +62,9 @@ it('nodes meet whom the name of their seed leads to later', async () => {
   await sim.dispose();
 });
 
-it('a seed that is the address of a connected node costs no further dials', async () => {
+it('a seed that is the address of a connected node costs no further dials', {
+  tags: 'slow',
+}, async () => {
   let dials = 0;
   const sim = createSimulation({
     nodes: 3,

@@ -1,6 +1,7 @@
 /** A module of a user, for `chartmesh check`. Its kinds once had the states `new` and `old`. */
+
+import { defineKind } from 'chartmesh/durable';
 import { createMachine } from 'xstate';
-import { defineKind } from '../../src/durable/index.ts';
 
 const machine = createMachine({
   context: { guests: 1 },

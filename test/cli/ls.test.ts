@@ -8,7 +8,7 @@ import { virtualPair } from '../api/virtual-nodes.ts';
 
 const REFUSED = { lost: 'refused' } as const;
 
-test('a list says when a part of it is missing', async () => {
+test('a list says when a part of it is missing', { tags: 'slow' }, async () => {
   const { world, a, b } = await virtualPair();
   const printed: string[] = [];
   const warnings: string[] = [];

@@ -24,7 +24,7 @@ async function shopWith(count: number, config = {}) {
   return { ...shop, halt };
 }
 
-test('`retry` counts, and does nothing without a yes', async () => {
+test('`retry` counts, and does nothing without a yes', { tags: 'slow' }, async () => {
   const { cli, env, halt, provider } = await shopWith(4);
   await halt(['o-0', 'o-1'], '503 for order 17');
   await halt(['o-2'], '401');
@@ -50,7 +50,9 @@ test('`retry` counts, and does nothing without a yes', async () => {
   });
 });
 
-test('a repeated `send` with the same `--once` doubles nothing, on any page', async () => {
+test('a repeated `send` with the same `--once` doubles nothing, on any page', {
+  tags: 'slow',
+}, async () => {
   const { cli, stateOf } = await shopWith(205);
   const args = [
     'send',
@@ -103,7 +105,9 @@ test('failures that differ only in ids have one cause, as in `doctor`', async ()
   ]);
 });
 
-test('`doctor` and `send` count the errors beyond their largest groups', async () => {
+test('`doctor` and `send` count the errors beyond their largest groups', {
+  tags: 'slow',
+}, async () => {
   const { cli, halt } = await shopWith(22);
   for (const [at, key] of keys(22).entries()) await halt([key], `no ${'x'.repeat(at + 1)}`);
   expect((await cli('doctor')).stdout).toContain(
@@ -113,7 +117,7 @@ test('`doctor` and `send` count the errors beyond their largest groups', async (
   expect(stdout).toContain('  12 failed: other causes (such as ');
 });
 
-test('only a `send` is told to repeat its `--once`', async () => {
+test('only a `send` is told to repeat its `--once`', { tags: 'slow' }, async () => {
   const { cli, halt } = await shopWith(1);
   await halt(['o-0'], '503');
   const args = ['send', 'orders', 'order:note', '--halted', '--yes'];
@@ -190,7 +194,9 @@ test.each([
   expect(await stateOf('o-0')).toMatchObject({ halted: '503', context: { notes: 1 } });
 });
 
-test('a restart gives a step a further attempt under its key, also after its last one', async () => {
+test('a restart gives a step a further attempt under its key, also after its last one', {
+  tags: 'slow',
+}, async () => {
   const { cli, node } = await openShop();
   const attempts: string[] = [];
   const hang = step(({ key }) => new Promise(() => attempts.push(key)), { retries: 0 });

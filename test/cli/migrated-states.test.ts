@@ -46,7 +46,7 @@ const byFunction = ({ value, context }: { value: unknown; context: unknown }) =>
 test.each([
   ['an object', byObject],
   ['a function', byFunction],
-])('`--state` follows a migration by %s, oldest first', async (_, migration) => {
+])('`--state` follows a migration by %s, oldest first', { tags: 'slow' }, async (_, migration) => {
   const { listed, cli } = await deploy(['unpaid', 'paid'], migration);
   for (const name of ['unpaid', 'unpaidId']) expect(await listed(name)).toBe('abd');
   expect(await listed('order.paid')).toBe('c');

@@ -34,7 +34,9 @@ test('an event that only begins an entity warns, and one that is taken does not'
   expect(await cli('ls', 'entities', '--state', 'sent', '--strict', '--json')).toEqual(quiet);
 });
 
-test('a halted entity is listed under the head, and runs and awaits nothing', async () => {
+test('a halted entity is listed under the head, and runs and awaits nothing', {
+  tags: 'slow',
+}, async () => {
   const { cli, orders, stateOf, node, provider } = await openShop();
   const { machine } = provider;
   await entities(node.cluster, { name: 'claims', machine, store: memoryStore() }).started;

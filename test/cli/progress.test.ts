@@ -32,7 +32,9 @@ async function start() {
   return node;
 }
 
-test('`show` has the last report of a step without secrets, and the timeout of a question', async () => {
+test('`show` has the last report of a step without secrets, and the timeout of a question', {
+  tags: 'slow',
+}, async () => {
   const node = await start();
   const { stdout } = await callProgram(['show', 'imports/i', '--seed', node.id]);
   expect(stdout.split('\n').slice(1, 5)).toEqual([
@@ -43,7 +45,9 @@ test('`show` has the last report of a step without secrets, and the timeout of a
   ]);
 });
 
-test('the page has the last report of a step as text, without secrets', async () => {
+test('the page has the last report of a step as text, without secrets', {
+  tags: 'slow',
+}, async () => {
   const node = await start();
   const guest = await createGuest({ seeds: node.id });
   onTestFinished(() => guest.stop());

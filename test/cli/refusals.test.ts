@@ -28,7 +28,9 @@ async function refusedTransfer() {
   return (...args: readonly string[]) => callProgram([...args, '--seed', node.id]);
 }
 
-test('`resend` says before it asks that an asker has heard of the refusal', async () => {
+test('`resend` says before it asks that an asker has heard of the refusal', {
+  tags: 'slow',
+}, async () => {
   const cli = await refusedTransfer();
   const { code, stderr } = await cli('resend', 'accounts');
   expect(code).toBe(2);

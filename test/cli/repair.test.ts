@@ -103,7 +103,9 @@ test('a repair is shown first, and reaches the input of the invocation that has 
   });
 });
 
-test('the plan warns of the kept key, and `--new-key` makes a new call each time', async () => {
+test('the plan warns of the kept key, and `--new-key` makes a new call each time', {
+  tags: 'slow',
+}, async () => {
   const keys: unknown[] = [];
   const failing = fromPromise(async ({ self }) => {
     throw new Error(`down ${keys.push(invocationKey(self))}`);
@@ -431,7 +433,9 @@ test('the copy of a context gets only what the repair changes', async () => {
   expect(calls[1]?.context).toEqual({ price: 1000, bank: 'y' });
 });
 
-test('delayed events are decided on, and the plan says that they keep their time', async () => {
+test('delayed events are decided on, and the plan says that they keep their time', {
+  tags: 'slow',
+}, async () => {
   const later = (delay: number) => raise(booking, { delay });
   const { calls, repair } = await haltedByAction({
     on: { go: { actions: [later(1), later(7_200_000), 'pay'] }, book: { actions: 'pay' } },
@@ -447,7 +451,7 @@ test('delayed events are decided on, and the plan says that they keep their time
   await expect.poll(() => calls[2]?.event).toEqual({ type: 'book', cents: 10 });
 });
 
-test('the plan of many delays is short, and has the one in doubt', async () => {
+test('the plan of many delays is short, and has the one in doubt', { tags: 'slow' }, async () => {
   const ticks = Array.from({ length: 300 }, () => raise({ type: 'tick' }, { delay: 3_600_000 }));
   const { repair } = await haltedByAction({
     on: { go: { actions: [...ticks, raise(booking, { delay: 7_200_000 }), 'pay'] }, '*': {} },
@@ -458,7 +462,7 @@ test('the plan of many delays is short, and has the one in doubt', async () => {
   expect((await repair('{"price":10}', '--input', 'event:book={}')).code).toBe(0);
 });
 
-test('an event that waits for a callback is decided on', async () => {
+test('an event that waits for a callback is decided on', { tags: 'slow' }, async () => {
   const { heard, repair } = await haltedByAction({
     invoke: { id: 'listener', src: 'listener' },
     ...onGo('pay', sendTo('listener', booking)),
@@ -576,13 +580,17 @@ function failWrites(count: number) {
 test.each([
   [['repair', 'bills/b', '{"price":10}', '--yes'], 10],
   [['retry', 'bills/b'], 1000],
-])('%j is done only when a failing store has taken its write', async (args, cents) => {
-  const { cli, bill, inputs } = await haltedBill(byPrice);
-  failWrites(2);
-  expect((await cli(...args)).code).toBe(0);
-  expect(await bill.snapshot()).not.toHaveProperty('halted');
-  await expect.poll(() => inputs).toEqual([{ cents: 1000 }, { cents }]);
-});
+])(
+  '%j is done only when a failing store has taken its write',
+  { tags: 'slow' },
+  async (args, cents) => {
+    const { cli, bill, inputs } = await haltedBill(byPrice);
+    failWrites(2);
+    expect((await cli(...args)).code).toBe(0);
+    expect(await bill.snapshot()).not.toHaveProperty('halted');
+    await expect.poll(() => inputs).toEqual([{ cents: 1000 }, { cents }]);
+  },
+);
 
 test('an entity stays halted when the time of its repair runs out before the write', {
   tags: 'slow',

@@ -48,7 +48,9 @@ test('an error that has become plain data hides the secrets in its text', () => 
   expect(shown(value, isSecretName)).toEqual(expected);
 });
 
-test('`history` and the error of a command hide the `secretNames` in texts', async () => {
+test('`history` and the error of a command hide the `secretNames` in texts', {
+  tags: 'slow',
+}, async () => {
   const config = { secretNames: ['voucher'], store: memoryStore() };
   const { cli, node, orders, provider, stateOf } = await openShop(config);
   const text = 'no voucher=XMAS for token=abc';

@@ -134,7 +134,9 @@ test('`history` has each step with who caused it, also a repair', async () => {
   expect((await cli('history', 'orders/o-9')).stderr).toContain('there is no entity "orders/o-9"');
 });
 
-test('`--where` selects by indexed fields, for lists and for actions', async () => {
+test('`--where` selects by indexed fields, for lists and for actions', {
+  tags: 'slow',
+}, async () => {
   const { cli } = await shopOn();
   const found = async (...args: readonly string[]) =>
     facts((await cli('ls', 'entities', 'orders', '--json', ...args)).stdout).map(({ id }) => id);
@@ -158,7 +160,7 @@ test('a value stands for its text, and for the number that it spells exactly', (
   ]);
 });
 
-test('dead letters are listed, sent again and discarded', async () => {
+test('dead letters are listed, sent again and discarded', { tags: 'slow' }, async () => {
   const { cli, node, orders } = await shopOn();
   const machine = createMachine({
     entry: [

@@ -144,7 +144,9 @@ test('`doctor` tells of messages for a misspelt kind', async () => {
   });
 });
 
-test('steps that wait for a feed count as messages of their kind, served or not', async () => {
+test('steps that wait for a feed count as messages of their kind, served or not', {
+  tags: 'slow',
+}, async () => {
   const { node } = await claimsOn(memoryStore());
   const kind = defineKind({ name: 'bills', machine: createMachine({}), feeds: ['ledger'] });
   const bills = entities(node.cluster, kind);
@@ -177,7 +179,7 @@ test.each([
   });
 });
 
-test('`drain` warns of the kinds that only its node has served', async () => {
+test('`drain` warns of the kinds that only its node has served', { tags: 'slow' }, async () => {
   const store = memoryStore();
   const first = await LocalNode.start({ nodeName: 'a', guestsMayManage: true });
   const second = await LocalNode.start({ nodeName: 'b', seeds: first.id });

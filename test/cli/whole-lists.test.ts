@@ -67,14 +67,16 @@ async function auditsOn(store: EntityStore) {
   return node;
 }
 
-test('a filter judges a very long state by its record', async () => {
+test('a filter judges a very long state by its record', { tags: 'slow' }, async () => {
   const node = await auditsOn(memoryStore());
   const { stdout } = await callProgram([...LAST_PASSED, '--seed', node.id]);
   expect(keysIn(stdout)).toEqual(['b']);
   expect(stdout).toContain('complianceCheckNumber68.open, complianceCheckNumber69.passed');
 });
 
-test('`doctor` and `ls` say that their counts by state lack very long states', async () => {
+test('`doctor` and `ls` say that their counts by state lack very long states', {
+  tags: 'slow',
+}, async () => {
   const node = await auditsOn(memoryStore());
   const says = 'audits: 2 have a state of more than 2,000 bytes, and never count as stuck';
   const doctor = await callProgram(['doctor', '--strict', '--seed', node.id]);
@@ -85,7 +87,9 @@ test('`doctor` and `ls` say that their counts by state lack very long states', a
 });
 
 describeSqlite('while no node runs', () => {
-  test('very long states are judged by their records, and counted together', async () => {
+  test('very long states are judged by their records, and counted together', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     await (await auditsOn(sqliteStore(file))).cluster.stop();
     expect(keysIn((await callProgram([...LAST_PASSED, '--store', file])).stdout)).toEqual(['b']);

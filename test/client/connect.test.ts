@@ -107,7 +107,7 @@ describe('an entity', () => {
     expect(cents).toEqual(['loading', 0, 420]);
   });
 
-  test('is created, forgotten and created again', async () => {
+  test('is created, forgotten and created again', { tags: 'slow' }, async () => {
     const shop = await Shop.open({ nodes: 2 });
     const order = shop.client('ann').entity('orders', 'o-2');
     const cents = changes(order, centsOf);
@@ -410,22 +410,28 @@ describe('an event', () => {
     ['a gateway error', async () => new Response('<h1>Bad gateway</h1>', { status: 502 })],
     ['a reset', () => Promise.reject(new TypeError('fetch failed'))],
     ['the page of a portal', async () => new Response('<h1>Welcome</h1>')],
-  ])('whose answer is replaced by %s is repeated, and runs once', async (_, lost) => {
-    const shop = await Shop.open();
-    let losses = 2;
-    const fetch = async (url: string, init: RequestInit) => {
-      const response = await shop.fetch(url, init);
-      return losses-- > 0 ? lost() : response;
-    };
-    const order = shop.client('ann', { fetch }).entity('orders', 'o-1');
-    expect(await shop.settle(order.ask(ADD))).toBe(1);
-    losses = Number.POSITIVE_INFINITY;
-    const failure = { reason: 'timeout', delivered: 'maybe' };
-    await expect(shop.settle(order.ask(ADD))).rejects.toMatchObject(failure);
-    expect(await shop.stored()).toMatchObject({ cents: 2 });
-  });
+  ])(
+    'whose answer is replaced by %s is repeated, and runs once',
+    { tags: 'slow' },
+    async (_, lost) => {
+      const shop = await Shop.open();
+      let losses = 2;
+      const fetch = async (url: string, init: RequestInit) => {
+        const response = await shop.fetch(url, init);
+        return losses-- > 0 ? lost() : response;
+      };
+      const order = shop.client('ann', { fetch }).entity('orders', 'o-1');
+      expect(await shop.settle(order.ask(ADD))).toBe(1);
+      losses = Number.POSITIVE_INFINITY;
+      const failure = { reason: 'timeout', delivered: 'maybe' };
+      await expect(shop.settle(order.ask(ADD))).rejects.toMatchObject(failure);
+      expect(await shop.stored()).toMatchObject({ cents: 2 });
+    },
+  );
 
-  test('among many that have waited is not lost to the rate of its caller', async () => {
+  test('among many that have waited is not lost to the rate of its caller', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open({ limits: { requestBurst: 20, requestsPerSecond: 10 } });
     const { navigator } = browser();
     const order = shop.client('ann').entity('orders', 'o-1');
@@ -456,7 +462,7 @@ describe('an event', () => {
     expect(await shop.stored()).toMatchObject({ cents: 1 });
   });
 
-  test('is refused at once when a thousand wait', async () => {
+  test('is refused at once when a thousand wait', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     browser().navigator.onLine = false;
     const order = shop.client('ann').entity('orders', 'o-1');
@@ -531,7 +537,7 @@ describe('the connection', () => {
     expect([client.connection.getSnapshot().status, cents]).toEqual(['polling', ['loading', 0, 1]]);
   });
 
-  test('polls behind a proxy that passes only full buffers', async () => {
+  test('polls behind a proxy that passes only full buffers', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     const fetch = async (url: string, init: RequestInit) => {
       let held = Buffer.alloc(0);
@@ -576,7 +582,9 @@ describe('the connection', () => {
     expect([cents, shop.requests]).toEqual([['loading', 0], ['watch']]);
   });
 
-  test('gets all states on a line that takes longer for them than a stream lasts', async () => {
+  test('gets all states on a line that takes longer for them than a stream lasts', {
+    tags: 'slow',
+  }, async () => {
     const shop = await Shop.open({ limits: { streamMs: 10_000 } });
     const fetch = async (url: string, init: RequestInit) => {
       const slow = new TransformStream({
@@ -605,7 +613,7 @@ describe('the connection', () => {
     expect(client.connection.getSnapshot()).toEqual({ status: 'offline', cause });
   });
 
-  test('polls in a fifth tab, and while the page is hidden', async () => {
+  test('polls in a fifth tab, and while the page is hidden', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     const { document } = browser();
     const tabs = Array.from({ length: 5 }, () => shop.client('ann'));
@@ -704,7 +712,7 @@ describe('a page that adds entities faster than a request is answered', () => {
     return { shop, client, cents };
   }
 
-  test('goes on showing the states of old and new entities', async () => {
+  test('goes on showing the states of old and new entities', { tags: 'slow' }, async () => {
     const { shop, client, cents } = await busyPage();
     const row = (index: number) => client.entity('orders', `o-row-${index}`);
     for (let index = 0; index < 40; index += 1) {

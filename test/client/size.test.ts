@@ -18,7 +18,7 @@ function bundled() {
   return { code: outputFiles[0]?.text ?? '', inputs: Object.keys(metafile.inputs) };
 }
 
-test('the client has at most 6 kB, gzipped, and no other package', () => {
+test('the client has at most 6 kB, gzipped, and no other package', { tags: 'slow' }, () => {
   const { code, inputs } = bundled();
   expect(gzipSync(code).length).toBeLessThanOrEqual(6_000);
   expect(inputs.filter((path) => path.includes('node_modules'))).toEqual([]);

@@ -92,7 +92,9 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
   });
 
   describeSqlite('the command of each build', () => {
-    test('prints the fields that the release prints, whichever build runs the entity', async () => {
+    test('prints the fields that the release prints, whichever build runs the entity', {
+      tags: 'full',
+    }, async () => {
       const { a, keys } = await startBoth(sqliteSite(), OLD);
       for (const key of keys) {
         const ask = ['ask', `orders/${key}`, '{"type":"note","text":"typed"}', '--once', 'typed'];

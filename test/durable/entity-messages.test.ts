@@ -43,7 +43,9 @@ const machine = setup({ types: {} as Types }).createMachine({
   },
 });
 
-test('questions that are passed on or kept are answered, and delayed messages arrive', async () => {
+test('questions that are passed on or kept are answered, and delayed messages arrive', {
+  tags: 'slow',
+}, async () => {
   const first = await LocalNode.start({ nodeName: 'first' });
   const seeds = [first.cluster.getLocalNodeId().split('@')[1] ?? ''];
   const second = await LocalNode.start({ nodeName: 'second', seeds });

@@ -157,7 +157,9 @@ test('an instance as a whole shows what it waits for', () => {
   expect(JSON.parse(JSON.stringify(view))).toEqual(view);
 });
 
-test('with 100,000 instances one is found directly, and a page ends early', () => {
+test('with 100,000 instances one is found directly, and a page ends early', {
+  tags: 'slow',
+}, () => {
   const inventory = new Inventory(new TestClock());
   const record = inventory.machineOf('actor:light', light);
   if (record === null) throw new Error('the machine is the first');

@@ -14,7 +14,9 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
 });
 
 describeSqlite('entities of real processes, on SQLite', () => {
-  test('every event and delay comes once and in order while nodes die and freeze, and the file is locked', async () => {
+  test('every event and delay comes once and in order while nodes die and freeze, and the file is locked', {
+    tags: 'full',
+  }, async () => {
     const faults = 'kill,freeze,store';
     await expectGoals('entities/run.mjs', [
       ...['--seconds', '5', '--busy', '--faults', faults],

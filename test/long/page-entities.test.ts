@@ -159,7 +159,7 @@ describeBrowser('the page of 100,000 entities', () => {
     await leave(page, 'cluster');
   });
 
-  test('draws 70 states with their counts, beside the causes', async () => {
+  test('draws 70 states with their counts, beside the causes', { tags: 'full' }, async () => {
     const page = await open(ORDERS);
     await expect
       .poll(() => textOf(page, 'header p'))

@@ -39,7 +39,10 @@ async function expectAsShown(node: LocalNode, shown: string) {
   else await expect.poll(call).toEqual(expected);
 }
 
-test('five commands lead from the alert to all orders paid', { timeout: 400_000 }, async () => {
+test('five commands lead from the alert to all orders paid', {
+  timeout: 400_000,
+  tags: 'full',
+}, async () => {
   let isDown = true;
   const [refused, charged] = [new Set<unknown>(), [] as unknown[]];
   const charge = fromPromise(async ({ self }) => {

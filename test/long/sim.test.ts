@@ -6,7 +6,8 @@ import { simulate } from '../simulation/run.ts';
 
 const SEEDS = Array.from({ length: 12 }, (_, index) => 101 + index);
 
-describe('a small cluster to which everything happens', () => {
+// The step `simulation` of the gate has other seeds of the same kind.
+describe('a small cluster to which everything happens', { tags: 'full' }, () => {
   it.each(SEEDS)('keeps its promises with the seed %i', async (seed) => {
     const { breach, virtualMs } = await simulate(planOf(seed, { nodes: 4 }));
     expect(breach).toBeNull();

@@ -60,7 +60,9 @@ function startWatched() {
 const check = (run: (steps: Step[]) => void) =>
   fc.assert(fc.property(steps, run), { numRuns: inGate(100, 25) });
 
-it('holds a session exactly while greeting or connected, and closes each other one once', () => {
+it('holds a session exactly while greeting or connected, and closes each other one once', {
+  tags: 'slow',
+}, () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) {
@@ -74,7 +76,9 @@ it('holds a session exactly while greeting or connected, and closes each other o
   });
 });
 
-it('says up and down by turns, and unreachable at most once between two ups', () => {
+it('says up and down by turns, and unreachable at most once between two ups', {
+  tags: 'slow',
+}, () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) {
@@ -115,7 +119,9 @@ it('takes no notice of the end of a session it does not hold', () => {
   });
 });
 
-it('has one dial while dialling and none otherwise, and times nothing but what it must', () => {
+it('has one dial while dialling and none otherwise, and times nothing but what it must', {
+  tags: 'slow',
+}, () => {
   const timers: Record<string, readonly number[]> = {
     idle: [0],
     left: [0],

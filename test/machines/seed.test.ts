@@ -213,7 +213,9 @@ describe('a seed, after any events', () => {
   const wait = fc.constantFrom(1, 100, 8_000);
   const steps = fc.array(fc.oneof(event, wait), { maxLength: 40, size: 'max' });
 
-  it('makes one round at a time, has a timer when it needs one, and is never stuck', () => {
+  it('makes one round at a time, has a timer when it needs one, and is never stuck', {
+    tags: 'slow',
+  }, () => {
     fc.assert(
       fc.property(steps, (steps) => {
         const test = startSeed();

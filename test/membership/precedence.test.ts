@@ -7,7 +7,7 @@ const NODES = Array.from({ length: 100 }, (_, index) =>
 );
 
 describe('of two nodes', () => {
-  it('exactly one dials first', () => {
+  it('exactly one dials first', { tags: 'slow' }, () => {
     for (const a of NODES) {
       for (const b of NODES) {
         if (a !== b) expect(dialsFirst(a, b)).toBe(!dialsFirst(b, a));

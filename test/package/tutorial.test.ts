@@ -39,12 +39,12 @@ const NODE = Reflect.get(process.features, 'typescript')
 const problem = existsSync(NODE) ? namespaceProblem() : 'this Node.js does not run TypeScript';
 
 const SOURCES = {
-  'the tarball': () => {
+  tarball: () => {
     const tarball = packTarball();
     onTestFinished(() => tarball.remove());
     return tarball.path;
   },
-  'a git URL': () => {
+  gitUrl: () => {
     const clone = cloneOfSources();
     onTestFinished(() => rmSync(clone, { recursive: true, force: true }));
     return `git+file://${clone}`;
@@ -52,7 +52,11 @@ const SOURCES = {
 };
 
 describeUnless(problem, 'the first steps of a user', () => {
-  test.each(Object.entries(SOURCES))('from %s', { timeout: 600_000 }, async (_, source) => {
+  const timeout = 600_000;
+  test('from the tarball', { timeout }, () => followFrom(SOURCES.tarball));
+  test('from a git URL', { timeout, tags: 'full' }, () => followFrom(SOURCES.gitUrl));
+
+  async function followFrom(source: () => string) {
     const folder = emptyProject();
     rmSync(join(folder, 'package.json'));
     const terminalIn = (cwd: string) => {
@@ -67,7 +71,7 @@ describeUnless(problem, 'the first steps of a user', () => {
       followTutorial(folder, terminal),
       runShop(join(folder, 'readme'), terminalIn(join(folder, 'readme'))),
     ]);
-  });
+  }
 });
 
 async function runShop(folder: string, terminal: Terminal) {

@@ -45,6 +45,7 @@ class Member {
 
 test.each(inGate([1, 2, 3], [1]))(
   'with seed %i every request settles, and after cuts and kills all agree on the owners',
+  { tags: 'slow' },
   async (seed) => {
     const members = new Map<string, Member>();
     const sim = createSimulation({
@@ -98,5 +99,4 @@ test.each(inGate([1, 2, 3], [1]))(
     }
     await sim.dispose();
   },
-  30_000,
 );

@@ -214,7 +214,7 @@ describe('an observer that is itself unwell', () => {
     expect(ofA.since(unwellAt)).toEqual([]);
   });
 
-  it('waits longer before it calls others dead, but not for ever', async () => {
+  it('waits longer before it calls others dead, but not for ever', { tags: 'slow' }, async () => {
     const { world, a, ofA } = await three();
     // Late again and again, as a process that is starved of processor time.
     const stutter = async (times: number) => {
@@ -272,7 +272,7 @@ describe('a node that comes and goes', () => {
     expect(told().filter((what) => what.startsWith('up'))).toHaveLength(3);
   });
 
-  it('is announced every time without damping', async () => {
+  it('is announced every time without damping', { tags: 'slow' }, async () => {
     const { ofA, told } = await flapping({ flapDamping: false });
     expect(told().filter((what) => what.startsWith('up'))).toHaveLength(6);
     expect(ofA.of('node.held')).toEqual([]);

@@ -189,7 +189,7 @@ describe('a refusal that a child process swallows', () => {
     return spawnSync('env', ['-i', process.execPath, ...args], { cwd, encoding: 'utf8' });
   }
 
-  test('fails the campaign', () => {
+  test('fails the campaign', { tags: 'slow' }, () => {
     const { status, stderr } = runAlone('campaign.cjs');
     expect(stderr).toMatch(/has refused:\n {2}a lookup of shop\.example, by .*child\.cjs/);
     expect(status).toBe(1);

@@ -43,7 +43,9 @@ describe('the stretched secret', () => {
     );
   });
 
-  it('differs by secret and by cluster, and cannot be changed by who got it', () => {
+  it('differs by secret and by cluster, and cannot be changed by who got it', {
+    tags: 'slow',
+  }, () => {
     const first = systemKeys.stretch(bytes('s'), 'a');
     expect(systemKeys.stretch(bytes('s'), 'b')).not.toEqual(first);
     expect(systemKeys.stretch(bytes('sa'), '')).not.toEqual(first);

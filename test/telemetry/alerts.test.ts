@@ -78,7 +78,9 @@ test('a node that has stopped does not pass for one that counts', async () => {
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 1');
 });
 
-test('the other kinds of a store tell of one that no node serves, until one does', async () => {
+test('the other kinds of a store tell of one that no node serves, until one does', {
+  tags: 'slow',
+}, async () => {
   const { scrape, cluster, orders } = await shop();
   await entities(cluster, defineKind({ name: 'carts', machine: order })).started;
   await orders.stop();
@@ -88,7 +90,7 @@ test('the other kinds of a store tell of one that no node serves, until one does
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 0');
 });
 
-test('a message for a misspelt kind counts as an unserved entity', async () => {
+test('a message for a misspelt kind counts as an unserved entity', { tags: 'slow' }, async () => {
   const { scrape, cluster } = await shop();
   const machine = createMachine({ entry: sendTo(entity('odrers', 'o'), { type: 'pay' }) });
   await entities(cluster, defineKind({ name: 'carts', machine })).create('c');
@@ -108,7 +110,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
   const run = (...args: readonly string[]) =>
     execFileSync(promtool ?? '', args, { encoding: 'utf8' });
 
-  test('accepts the rules', () => {
+  test('accepts the rules', { tags: 'slow' }, () => {
     expect(run('check', 'rules', RULES)).toContain('SUCCESS: 9 rules found');
   });
 

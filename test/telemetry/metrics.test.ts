@@ -39,7 +39,7 @@ async function startPair() {
   return { a, b };
 }
 
-test('a node tells what it does, in seconds and without keys', async () => {
+test('a node tells what it does, in seconds and without keys', { tags: 'slow' }, async () => {
   const collected = new Collected();
   const { a, b } = await startPair();
   onTestFinished(telemetry(a.cluster));

@@ -93,7 +93,7 @@ test('a chunk that waits for its turn is not overwritten by the reads of another
   expect(await Promise.all(exchanges)).toEqual(Array(2).fill(Array(4).fill(true)));
 });
 
-test('a receiver may transfer its array at once', async () => {
+test('a receiver may transfer its array at once', { tags: 'slow' }, async () => {
   const moved = (bytes: Uint8Array) =>
     structuredClone(bytes, { transfer: [bytes.buffer as ArrayBuffer] });
   const { exchange } = await pair(NO_KEYS, moved);
@@ -119,7 +119,7 @@ test('uncaught errors in the turns of reads change no array', async () => {
   await vi.waitUntil(() => errors.length === 60, DEADLINE_MS);
 });
 
-test('timers get a turn after each full read', async () => {
+test('timers get a turn after each full read', { tags: 'slow' }, async () => {
   const { exchange, chunks } = await pair(NO_KEYS);
   const turns: number[] = [];
   const count = () => {

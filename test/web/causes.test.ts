@@ -80,7 +80,9 @@ test('a cluster that does not run is reported, for a stream and for an event', a
   expect(shop.errors).toHaveLength(2);
 });
 
-test('a stream that is shorter than `askMs` tells of an entity without a state', async () => {
+test('a stream that is shorter than `askMs` tells of an entity without a state', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open({ limits: { streamMs: 5_000 } });
   const client = shop.client('ann');
   const [shown, other] = [client.entity('orders', 'o-1'), client.entity('orders', 'o-2')];

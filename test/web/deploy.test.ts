@@ -49,12 +49,18 @@ test.each([
   ['a new version', [first, second(100)], 500],
   ['a new version with the same context', [first, second(1)], 5],
   ['a corrected migration', [first, second(10), second(100)], 500],
-])('a watcher that joins others after the deploy of %s gets its state', async (_, kinds, cents) => {
-  const seen = await seenAfter(kinds);
-  expect([seen?.version, seen?.state.context]).toEqual([2, { cents }]);
-});
+])(
+  'a watcher that joins others after the deploy of %s gets its state',
+  { tags: 'slow' },
+  async (_, kinds, cents) => {
+    const seen = await seenAfter(kinds);
+    expect([seen?.version, seen?.state.context]).toEqual([2, { cents }]);
+  },
+);
 
-test('a watcher that joins others after a corrected deploy gets the present delays', async () => {
+test('a watcher that joins others after a corrected deploy gets the present delays', {
+  tags: 'slow',
+}, async () => {
   const timed = (version: number, delays: Record<string, null> = {}) =>
     defineKind({
       name: 'tills',

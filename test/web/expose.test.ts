@@ -73,7 +73,7 @@ test.each([
     'asks for own ones',
     (context: object) => !['ann', 'bob'].some((n) => Object.hasOwn(context, n)),
   ],
-])('a rule that %s holds in the step of its event', async (_, isFree) => {
+])('a rule that %s holds in the step of its event', { tags: 'slow' }, async (_, isFree) => {
   const { shop, post } = await boards({
     send: (facts: { context: object }) => isFree(facts.context),
   });

@@ -77,7 +77,9 @@ test('an event or a creation is told as delivered, although its state cannot be 
   expect(await settle(client.entity('pads', 'q').create(TOO_LARGE))).toMatchObject(stored);
 });
 
-test('an event that rules have allowed does not run on another version', async () => {
+test('an event that rules have allowed does not run on another version', {
+  tags: 'slow',
+}, async () => {
   const { sim, pads, pad, errors, settle } = await open();
   // The entity moves to the next version between the read for the rules and the event.
   const live = liveKindOf(pads);

@@ -4,7 +4,9 @@ import { expose } from '../../src/web/index.ts';
 import { Chat, machine, TRANSCRIPT } from './chat.ts';
 import { statesIn } from './shop.ts';
 
-test('a report reaches the page without the unchanged view, and ends with its step', async () => {
+test('a report reaches the page without the unchanged view, and ends with its step', {
+  tags: 'slow',
+}, async () => {
   const chat = await Chat.open();
   const frames = await chat.watch('ann');
   const page = await chat.page('ann');
@@ -27,7 +29,7 @@ test('a report reaches the page without the unchanged view, and ends with its st
   expect(page.getSnapshot().progress).toEqual({});
 });
 
-test('a retry replaces the text, and a reloaded page gets it whole', async () => {
+test('a retry replaces the text, and a reloaded page gets it whole', { tags: 'slow' }, async () => {
   const chat = await Chat.open();
   const page = await chat.page('ann');
   await chat.report('Helo, An');

@@ -58,7 +58,9 @@ test('entities that leave a page do not keep a slow stream from telling the othe
   expect(other.getSnapshot()).toMatchObject({ context: 1, stale: false });
 });
 
-test('clicks do not keep a slow stream from telling the other entities', async () => {
+test('clicks do not keep a slow stream from telling the other entities', {
+  tags: 'slow',
+}, async () => {
   const { sim, own, other } = await open();
   for (let clicks = 0; clicks < 12; clicks += 1) {
     own.send({ type: 'add' });

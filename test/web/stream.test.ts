@@ -5,7 +5,9 @@ import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
 
-test('each caller gets its own view, and no frame for a step that it cannot see', async () => {
+test('each caller gets its own view, and no frame for a step that it cannot see', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open({ nodes: 2 });
   const ann = await shop.watch(ANN, ['o-1'], 'n2');
   const clerk = await shop.watch({ user: 'clerk' });
@@ -77,7 +79,7 @@ test('`forget` hides an entity, also a finished one, and the next one has anothe
   expect(second?.life).not.toBe(first?.life);
 });
 
-test('a slow reader gets the newest state, and delays no other', async () => {
+test('a slow reader gets the newest state, and delays no other', { tags: 'slow' }, async () => {
   const shop = await Shop.open();
   const slow = await shop.stream(ANN);
   const quick = await shop.watch(ANN);

@@ -42,7 +42,7 @@ async function guestOf(kind: typeof orderKind, options?: Options) {
   return { api, orders };
 }
 
-test('a guest serves a page: it creates, asks and watches', async () => {
+test('a guest serves a page: it creates, asks and watches', { tags: 'slow' }, async () => {
   const { api, orders } = await guestOf(orderKind);
   const url = await serve(toNode(api));
   const entity = connect<Api>(url, { headers: () => ({ user: 'ann' }) }).entity('orders', 'o-1');
@@ -71,7 +71,9 @@ test('the rules of a guest see no entity of another version', async () => {
   expect(String(errors[0])).toContain('has version 2, and the rules here are for 1');
 });
 
-test('the sender of too large a body gets the refusal, and a TRACE its own', async () => {
+test('the sender of too large a body gets the refusal, and a TRACE its own', {
+  tags: 'slow',
+}, async () => {
   const url = await serve(toNode((await guestOf(orderKind)).api));
   const statusOf = async (method: string, body: string) => {
     const sending = request(`${url}/ask`, { method, headers: HEADERS });

@@ -103,7 +103,7 @@ describe('an event', () => {
 });
 
 describe('`once`', () => {
-  test('runs an event once, on whichever node it is repeated', async () => {
+  test('runs an event once, on whichever node it is repeated', { tags: 'slow' }, async () => {
     const shop = await Shop.open({ nodes: 2 });
     for (const node of ['n1', 'n2', 'n1']) {
       expect(await shop.answerTo(requestOf('ask', ADD), node)).toMatchObject({ answer: 5 });
@@ -170,7 +170,7 @@ describe('a right', () => {
     expect(stored).toMatchObject({ intrusions: 0, cents: done });
   });
 
-  test('is not disturbed by changes that no rule has read', async () => {
+  test('is not disturbed by changes that no rule has read', { tags: 'slow' }, async () => {
     expect(await race(() => ({ type: 'review' }))).toMatchObject({ done: 60 });
   });
 });

@@ -29,7 +29,7 @@ const values = fc.letrec((tie) => ({
 })).value;
 
 describe('a value', () => {
-  test('comes back as it was', () => {
+  test('comes back as it was', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(values, (value) => {
         const decoded = decode(encode(value));

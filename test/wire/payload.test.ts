@@ -165,7 +165,7 @@ describe('arrives as it was', () => {
     expect(carried(error)).toMatchObject({ cause: { cause: { message: 'again' } } });
   });
 
-  test('32,500 numbers that need more than 64 bits', () => {
+  test('32,500 numbers that need more than 64 bits', { tags: 'slow' }, () => {
     const list = new Array(32_500).fill(2n ** 64n);
     expect(carried(list)).toEqual(list);
     expect(faultOf([...list, 2n ** 64n])).toBe(' holds more than 65000 values');

@@ -123,7 +123,7 @@ describe('what comes over the later of two links', () => {
     expect(present.cuts).toBe(1);
   });
 
-  test('is counted anew after the next move', () => {
+  test('is counted anew after the next move', { tags: 'slow' }, () => {
     const { inbound, former, present } = startMoved();
     for (let n = 0; n < 12; n += 1) inbound.received(present, recordOf('x'.padEnd(65_000)));
     former.isOver = true;

@@ -387,7 +387,7 @@ describe('the snapshots of an actor on another node', () => {
     await new Listener(mine.snapshots$).until(open(0));
   });
 
-  test('come one at a time: over a slow link few, and the latest', async () => {
+  test('come one at a time: over a slow link few, and the latest', { tags: 'slow' }, async () => {
     const world = virtualWorld(1, { min: 50, max: 50 });
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(a, { host: A });

@@ -6,7 +6,9 @@ import { measure } from '../../support/timing.ts';
 
 const WAITING = 200_000;
 
-it('handles a long mailbox in order, at the same cost per message as a short one', async () => {
+it('handles a long mailbox in order, at the same cost per message as a short one', {
+  tags: 'slow',
+}, async () => {
   const from: Sender = { nodeId: NodeId.parse('a@10.0.0.1:1') };
   let expected = 0;
   const server = new ServerActor(

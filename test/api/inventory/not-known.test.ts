@@ -5,7 +5,9 @@ import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { counter } from '../../durable/entities/machines.ts';
 import { B, virtualPair } from '../virtual-nodes.ts';
 
-test('an entity of a lost node is unknown until another node serves it', async () => {
+test('an entity of a lost node is unknown until another node serves it', {
+  tags: 'slow',
+}, async () => {
   const { world, a, b } = await virtualPair();
   const store = memoryStore();
   const kinds = [a, b].map(({ cluster }) =>

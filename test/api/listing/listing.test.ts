@@ -110,21 +110,25 @@ describe('nodes with one store', () => {
     await expect(start(A, { port: 4369 })).rejects.toMatchObject({ reason: 'port_in_use' });
   });
 
-  test.each([1, 2, 3, 4])('end in one cluster after a start at one moment (%d)', async (seed) => {
-    const random = seededRandom(seed);
-    const fate = () => ({ delayMs: random.float() * 80, replyMs: random.float() * 80 });
-    const { store, create, settle, pass } = lab(seed, { fate });
-    const hosts = [A, A, A, B, B, C];
-    const nodes = hosts.map((host) => create(host));
-    const config = { store, clusterSecret: SECRET };
-    await settle(
-      Promise.all(nodes.map(({ cluster }, at) => cluster.start({ ...config, host: hosts[at] }))),
-    );
-    await pass(100);
-    expect(peers(...nodes)).toEqual([5, 5, 5, 5, 5, 5]);
-    expect(reasons(...nodes)).toEqual([null, null, null, null, null, null]);
-    expect(nodes.flatMap(({ said }) => said)).toEqual([]);
-  });
+  test.each([1, 2, 3, 4])(
+    'end in one cluster after a start at one moment (%d)',
+    { tags: 'slow' },
+    async (seed) => {
+      const random = seededRandom(seed);
+      const fate = () => ({ delayMs: random.float() * 80, replyMs: random.float() * 80 });
+      const { store, create, settle, pass } = lab(seed, { fate });
+      const hosts = [A, A, A, B, B, C];
+      const nodes = hosts.map((host) => create(host));
+      const config = { store, clusterSecret: SECRET };
+      await settle(
+        Promise.all(nodes.map(({ cluster }, at) => cluster.start({ ...config, host: hosts[at] }))),
+      );
+      await pass(100);
+      expect(peers(...nodes)).toEqual([5, 5, 5, 5, 5, 5]);
+      expect(reasons(...nodes)).toEqual([null, null, null, null, null, null]);
+      expect(nodes.flatMap(({ said }) => said)).toEqual([]);
+    },
+  );
 
   test('serve a node that only asks, and a guest, also after all nodes were replaced', async () => {
     const { store, create, start, settle, pass, addAll, listed } = lab();
@@ -161,24 +165,28 @@ describe('nodes with one store', () => {
     );
   });
 
-  test.each(['stopped', 'killed'])('let a guest post after the last was %s', async (end) => {
-    const { store, create, start, settle, pass, addAll } = lab();
-    const first = await start(A);
-    await addAll(first);
-    if (end === 'killed') first.kill();
-    else await settle(first.cluster.stop());
-    const guest = create(D, { isGuest: true });
-    await settle(joinAsGuest(guest.cluster, { store, clusterSecret: SECRET, ...PACE }));
-    const counter = entities(guest.cluster, { name: 'counters' }).get('k-0');
-    await settle(counter.post({ type: 'add' }));
-    await expect(settle(counter.ask({ type: 'add' }, { timeoutMs: 100 }))).rejects.toMatchObject({
-      reason: 'not_served',
-      cause: { message: expect.stringContaining('it lists no running node') },
-    });
-    entities((await start(B)).cluster, counters);
-    await pass(6_000);
-    expect(await settle(counter.ask({ type: 'add' }))).toBe(3);
-  });
+  test.each(['stopped', 'killed'])(
+    'let a guest post after the last was %s',
+    { tags: 'slow' },
+    async (end) => {
+      const { store, create, start, settle, pass, addAll } = lab();
+      const first = await start(A);
+      await addAll(first);
+      if (end === 'killed') first.kill();
+      else await settle(first.cluster.stop());
+      const guest = create(D, { isGuest: true });
+      await settle(joinAsGuest(guest.cluster, { store, clusterSecret: SECRET, ...PACE }));
+      const counter = entities(guest.cluster, { name: 'counters' }).get('k-0');
+      await settle(counter.post({ type: 'add' }));
+      await expect(settle(counter.ask({ type: 'add' }, { timeoutMs: 100 }))).rejects.toMatchObject({
+        reason: 'not_served',
+        cause: { message: expect.stringContaining('it lists no running node') },
+      });
+      entities((await start(B)).cluster, counters);
+      await pass(6_000);
+      expect(await settle(counter.ask({ type: 'add' }))).toBe(3);
+    },
+  );
 
   test('refuse a guest with a wrong cluster name, whose posts would never run', async () => {
     const { store, create, start, settle, addAll } = lab();
@@ -228,7 +236,7 @@ describe('nodes with one store', () => {
 });
 
 describe('a node without a link to the living nodes of its store', () => {
-  test('says why, is alone in being not ready, and takes no shard', async () => {
+  test('says why, is alone in being not ready, and takes no shard', { tags: 'slow' }, async () => {
     const { start, pass, addAll } = lab();
     const a = await start(A);
     entities(a.cluster, counters);
@@ -266,7 +274,9 @@ describe('a node without a link to the living nodes of its store', () => {
     expect([await addAll(server), server.said]).toEqual([all(1), []]);
   });
 
-  test('displaces no cluster: not in a majority, and not as the oldest node', async () => {
+  test('displaces no cluster: not in a majority, and not as the oldest node', {
+    tags: 'slow',
+  }, async () => {
     const { start, settle, pass } = lab();
     const a = await start(A);
     const wrong = { clusterSecret: OTHER_SECRET };

@@ -31,7 +31,9 @@ async function withoutNetwork(options: SimulationOptions = {}) {
   return { sim, clusters, downs, warnings, storeLinks, peers };
 }
 
-test('nodes link through the store, and move to TCP unnoticed once it works', async () => {
+test('nodes link through the store, and move to TCP unnoticed once it works', {
+  tags: 'slow',
+}, async () => {
   const { sim, downs, storeLinks, peers } = await withoutNetwork();
   expect(storeLinks()).toEqual([2, 2, 2]);
   sim.restore();

@@ -182,7 +182,9 @@ test('an event with a getter that throws is printed as a dead letter', async () 
 describe('a flood', () => {
   const heads = (lines: readonly string[]) => lines.map((line) => line.split(/:| is /, 1)[0]);
 
-  test('is cut after 8 entities, hides no other code or kind, and is counted', async () => {
+  test('is cut after 8 entities, hides no other code or kind, and is counted', {
+    tags: 'slow',
+  }, async () => {
     const { sim, lines, send } = await shop();
     await send(orders(20), { type: 'pay' });
     expect(lines.splice(0)).toHaveLength(8);
@@ -212,7 +214,9 @@ describe('a flood', () => {
 });
 
 describe('nothing is printed', () => {
-  test('by healthy nodes through a start, a rolling deploy and a stop', async () => {
+  test('by healthy nodes through a start, a rolling deploy and a stop', {
+    tags: 'slow',
+  }, async () => {
     const { sim, lines, send } = await shop({ nodes: 2 });
     for (const name of ['n1', 'n2']) {
       await send(orders(4), { type: 'work' });

@@ -128,26 +128,30 @@ test('a browser that takes nothing is dropped, and others go on', () => {
   expect(quick.got).toEqual(['event: whole\ndata: {"nodes":3}\n\n']);
 });
 
-test.each(['identity', 'gzip'])('a connection that reads no %s is closed', async (encoding) => {
-  let round = 0;
-  /** Random text, which no part on the way can shorten. */
-  const noise = () => {
-    round += 1;
-    const part = (_: unknown, index: number) =>
-      createHash('sha512').update(`${round} ${index}`).digest('base64');
-    return Array.from({ length: 40_000 }, part).join('');
-  };
-  const source = standIn({ counts: async () => countsOf([machine(`entity:${noise()}`, {})]) });
-  const address = await serve({ source });
-  await new Promise<void>((resolve, reject) => {
-    const headers = { 'accept-encoding': encoding };
-    const asked = request(`${address}live`, { agent: false, headers }, (response) => {
-      response.pause();
-      response.on('error', () => {});
-      response.on('close', resolve);
-      // The test hears of the end while it does not read.
-      response.socket.on('close', resolve);
+test.each(['identity', 'gzip'])(
+  'a connection that reads no %s is closed',
+  { tags: 'slow' },
+  async (encoding) => {
+    let round = 0;
+    /** Random text, which no part on the way can shorten. */
+    const noise = () => {
+      round += 1;
+      const part = (_: unknown, index: number) =>
+        createHash('sha512').update(`${round} ${index}`).digest('base64');
+      return Array.from({ length: 40_000 }, part).join('');
+    };
+    const source = standIn({ counts: async () => countsOf([machine(`entity:${noise()}`, {})]) });
+    const address = await serve({ source });
+    await new Promise<void>((resolve, reject) => {
+      const headers = { 'accept-encoding': encoding };
+      const asked = request(`${address}live`, { agent: false, headers }, (response) => {
+        response.pause();
+        response.on('error', () => {});
+        response.on('close', resolve);
+        // The test hears of the end while it does not read.
+        response.socket.on('close', resolve);
+      });
+      asked.on('error', reject).end();
     });
-    asked.on('error', reject).end();
-  });
-});
+  },
+);

@@ -3,7 +3,9 @@ import { Watch } from '../../../src/cli/page/watch.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { countsOf, inState, instance, machine, row, standIn } from './stand-in.ts';
 
-test('of many stuck states twenty are compared, and not every second', async () => {
+test('of many stuck states twenty are compared, and not every second', {
+  tags: 'slow',
+}, async () => {
   const clock = new TestClock();
   const names = Array.from({ length: 30 }, (_, index) => `order.s${index}`);
   const stuck = inState(9, { stuck: 9, usualMs: 1 });

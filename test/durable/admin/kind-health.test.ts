@@ -72,7 +72,9 @@ test('halted entities are counted by cause', async () => {
   });
 });
 
-test('an entity that does not fit looks unreadable, before and after it wakes', async () => {
+test('an entity that does not fit looks unreadable, before and after it wakes', {
+  tags: 'slow',
+}, async () => {
   const fail = () => {
     throw new Error('no currency');
   };
@@ -124,7 +126,9 @@ test('more than a thousand unreadable entities are told once each, and have one 
   expect(await readerOf(site).total()).toMatchObject({ trouble });
 });
 
-test('posts that wait for a place among the awake entities are late after a minute', async () => {
+test('posts that wait for a place among the awake entities are late after a minute', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(() => [{ name: 'orders', machine: order, maxAwake: 2 }]);
   for (const key of ['a', 'b']) await tell(site, key, 'hang');
   for (const key of ['x', 'y', 'y']) {
@@ -139,7 +143,7 @@ test('posts that wait for a place among the awake entities are late after a minu
   expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 0 });
 });
 
-test('unfinished work that waits for a place is told once', async () => {
+test('unfinished work that waits for a place is told once', { tags: 'slow' }, async () => {
   const site = await Site.start(({ lives }) => [
     { name: 'orders', machine: order, maxAwake: lives === 1 ? 4 : 1 },
   ]);
@@ -152,7 +156,7 @@ test('unfinished work that waits for a place is told once', async () => {
   ]);
 });
 
-test('a queue for places that keeps moving is not told', async () => {
+test('a queue for places that keeps moving is not told', { tags: 'slow' }, async () => {
   const slow = setup({ actors: { hang: fromPromise(() => new Promise(() => {})) } }).createMachine({
     initial: 'open',
     states: {
@@ -216,7 +220,9 @@ test('a long wait for a place is told, though an earlier one ends and later ones
   expect(clock.pending).toBe(0);
 });
 
-test('a planned wait is not stuck, but a stay without a plan and hanging work are', async () => {
+test('a planned wait is not stuck, but a stay without a plan and hanging work are', {
+  tags: 'slow',
+}, async () => {
   const site = await shop();
   for (const type of ['wait', 'nap', 'hang']) {
     for (const n of upTo(21)) await tell(site, `${type}-${n}`, type);

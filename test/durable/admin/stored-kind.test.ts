@@ -98,7 +98,7 @@ test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, as
   expect(await reader.show({ machine: 'entity:orders', key: 'none' })).toBeUndefined();
 });
 
-test('a list follows an entity into a state that was empty', async () => {
+test('a list follows an entity into a state that was empty', { tags: 'slow' }, async () => {
   const { reader, tell } = await shop();
   const listed = async () => {
     const { rows } = await reader.list({ machine: 'entity:orders' });
@@ -120,7 +120,9 @@ test('a list needs no count, which takes long in a large store', async () => {
   expect(rows.map(({ key, state }) => [key, state])).toEqual([['a', 'paying.asked']]);
 });
 
-test('a sleeping entity of an earlier version is in the state that it had', async () => {
+test('a sleeping entity of an earlier version is in the state that it had', {
+  tags: 'slow',
+}, async () => {
   const store = memoryStore();
   const before = await LocalNode.start({ nodeName: 'one' });
   await entities(before.cluster, { name: 'orders', machine, store }).get('a').ask({ type: 'add' });
@@ -154,7 +156,7 @@ test('an entity counts, and is stuck, under the new name of its renamed state', 
   });
 });
 
-test('an entity in very many states at once is listed, too', async () => {
+test('an entity in very many states at once is listed, too', { tags: 'slow' }, async () => {
   const names = Array.from({ length: 60 }, (_, index) => `region ${index} ${'x'.repeat(40)}`);
   const region = { initial: 'on', states: { on: {} } };
   const many = createMachine({
@@ -171,7 +173,7 @@ test('an entity in very many states at once is listed, too', async () => {
   expect(rows.map(({ key }) => key)).toEqual(['a']);
 });
 
-test('an entity that has halted says why', async () => {
+test('an entity that has halted says why', { tags: 'slow' }, async () => {
   const { reader, tell } = await shop();
   await tell('a', 'add');
   await tell('b', 'add');

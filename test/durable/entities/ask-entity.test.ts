@@ -104,15 +104,19 @@ test('a question keeps its place among the messages, also in the first state', {
   expect([site.told, site.letters]).toEqual([[], []]);
 });
 
-test.each([0, 1, 2, 4, 8, 16])('it runs once when all nodes die after %i ms', async (ms) => {
-  const { site, result } = await startClerk(() => clerkOf(ask('desks', 'count')), 2);
-  await site.sim.settle(site.get('clerks', 'c').ask({ type: 'go' }));
-  await site.sim.advance(ms);
-  site.sim.kill(['n1', 'n2']);
-  site.sim.start();
-  await site.sim.advance(15_000);
-  expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
-});
+test.each([0, 1, 2, 4, 8, 16])(
+  'it runs once when all nodes die after %i ms',
+  { tags: 'slow' },
+  async (ms) => {
+    const { site, result } = await startClerk(() => clerkOf(ask('desks', 'count')), 2);
+    await site.sim.settle(site.get('clerks', 'c').ask({ type: 'go' }));
+    await site.sim.advance(ms);
+    site.sim.kill(['n1', 'n2']);
+    site.sim.start();
+    await site.sim.advance(15_000);
+    expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
+  },
+);
 
 test('an open question is shown, and an answer after a week wakes the asker', async () => {
   const { site, tell, result, state } = await startClerk(() => clerkOf(ask('desks', 'later')));
@@ -217,7 +221,9 @@ test('a running promise that has become a question asks', async () => {
   expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
 });
 
-test('addresses lie in contexts and events, and a key that no store takes is refused', async () => {
+test('addresses lie in contexts and events, and a key that no store takes is refused', {
+  tags: 'slow',
+}, async () => {
   const clerk = createMachine({
     context: { to: at('desks', 'first') },
     on: {

@@ -49,7 +49,9 @@ const machine = setup({
   states: { young: { after: { 20000: 'no\0text' } }, 'no\0text': {} },
 });
 
-test('an event with `once` runs although the one before it cannot be stored', async () => {
+test('an event with `once` runs although the one before it cannot be stored', {
+  tags: 'slow',
+}, async () => {
   const service = await Service.start({
     kinds: () => [{ name: 'counters', machine }],
     // The store looks for an earlier answer while the write of the other events fails.
@@ -119,19 +121,23 @@ test.each([
 test.each([
   ['after a bad event', true],
   ['at the first failure', false],
-])('an open question is not to blame when own work cannot be stored, %s', async (_, isSpoiled) => {
-  const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
-  const { simulation } = service;
-  const counter = service.of<typeof machine>('counters').get('a');
-  const question = counter.ask({ type: 'keep' }, { timeoutMs: 60_000 }).catch((error) => error);
-  await simulation.advance(100);
-  if (isSpoiled) await simulation.settle(counter.ask({ type: 'spoil' }).catch(() => {}));
-  await simulation.advance(25_000);
-  await expect(simulation.settle(counter.ask({ type: 'add' }))).rejects.toMatchObject({
-    reason: 'halted',
-  });
-  expect(await simulation.settle(question)).toMatchObject({ reason: 'halted' });
-});
+])(
+  'an open question is not to blame when own work cannot be stored, %s',
+  { tags: 'slow' },
+  async (_, isSpoiled) => {
+    const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
+    const { simulation } = service;
+    const counter = service.of<typeof machine>('counters').get('a');
+    const question = counter.ask({ type: 'keep' }, { timeoutMs: 60_000 }).catch((error) => error);
+    await simulation.advance(100);
+    if (isSpoiled) await simulation.settle(counter.ask({ type: 'spoil' }).catch(() => {}));
+    await simulation.advance(25_000);
+    await expect(simulation.settle(counter.ask({ type: 'add' }))).rejects.toMatchObject({
+      reason: 'halted',
+    });
+    expect(await simulation.settle(question)).toMatchObject({ reason: 'halted' });
+  },
+);
 
 test.each(
   ['delay', 'promise'].flatMap((work) => ['value', 'name', 'row'].map((part) => [work, part])),

@@ -45,7 +45,7 @@ test('10,000 sends at once are all stored, and their receipts do not fill the re
 });
 
 test('the messages of 10,000 senders leave nothing in the record of their receiver', {
-  tags: 'slow',
+  tags: ['slow', 'full'],
 }, async () => {
   const site = await Site.start(({ to }) => {
     const report = sendTo(to('counters', 'c'), { type: 'add' });
@@ -90,7 +90,9 @@ test('no answer is dropped while a slow link is full', { tags: 'slow' }, async (
   expect(await site.outcome(Promise.all(asks).then((all) => all.length))).toBe(80);
 });
 
-test('600 overdue delays, each with an action, all end in their order', async () => {
+test('600 overdue delays, each with an action, all end in their order', {
+  tags: 'slow',
+}, async () => {
   const mailed: number[] = [];
   const machine = createMachine({
     context: { open: upTo(600) },
@@ -117,7 +119,9 @@ test('600 overdue delays, each with an action, all end in their order', async ()
   expect(mailed).toEqual(upTo(600));
 });
 
-test('16 MiB are stored; a reader is told their size, and a larger state is refused by its path', async () => {
+test('16 MiB are stored; a reader is told their size, and a larger state is refused by its path', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(counters);
   const ref = site.get('counters', 'c');
   expect(await site.outcome(ref.ask({ type: 'fill', bytes: 16 * 2 ** 20 }))).toBeUndefined();
@@ -133,7 +137,9 @@ test('16 MiB are stored; a reader is told their size, and a larger state is refu
   expect(await site.context('counters', 'c')).toEqual({ n: 0, text: 'x' });
 });
 
-test('300 watchers of a key share one read for a change, and each begins with the present state', async () => {
+test('300 watchers of a key share one read for a change, and each begins with the present state', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
   const ref = site.get('counters', 'c', 'n2');
   const over = new Subject<void>();
@@ -190,7 +196,9 @@ test('entities that are due at once wake a thousand at a time', { tags: 'slow' }
   expect(await startReminders(3_000)).toEqual({ running: 0, most: 1_000, done: 3_000 });
 });
 
-test('with maxAwake, no more entities run at once, and all get their turn', async () => {
+test('with maxAwake, no more entities run at once, and all get their turn', {
+  tags: 'slow',
+}, async () => {
   expect(await startReminders(200, { maxAwake: 7 })).toEqual({ running: 0, most: 7, done: 200 });
 });
 

@@ -145,7 +145,9 @@ async function start(first: Options = {}) {
   };
 }
 
-test('a webhook that comes before the result of its step runs after it, with its `by`', async () => {
+test('a webhook that comes before the result of its step runs after it, with its `by`', {
+  tags: 'slow',
+}, async () => {
   const { sim, order, send, state, letters } = await start();
   await send('pay');
   await sim.settle(order.post({ type: 'settled' }, { by: 'bank' }));
@@ -161,7 +163,9 @@ test('a webhook that comes before the result of its step runs after it, with its
   ]);
 });
 
-test('posts and sends keep their order through a crash, and run before a later event', async () => {
+test('posts and sends keep their order through a crash, and run before a later event', {
+  tags: 'slow',
+}, async () => {
   const { sim, order, post, state, crash } = await start();
   await post({ type: 'note', n: 0 });
   await sim.advance(100);
@@ -173,7 +177,9 @@ test('posts and sends keep their order through a crash, and run before a later e
   expect(await state()).toEqual(['awaiting', [0, 1, 2, 3]]);
 });
 
-test('a delay releases events, and a deferral beats the transition of the root', async () => {
+test('a delay releases events, and a deferral beats the transition of the root', {
+  tags: 'slow',
+}, async () => {
   const { send, post, state } = await start();
   await send('wait');
   await post({ type: 'cancel' });
@@ -181,7 +187,9 @@ test('a delay releases events, and a deferral beats the transition of the root',
   expect(await state(1_000)).toEqual(['cancelled', []]);
 });
 
-test('an event runs in a state that running code enters and leaves in one tick', async () => {
+test('an event runs in a state that running code enters and leaves in one tick', {
+  tags: 'slow',
+}, async () => {
   const { send, post, state } = await start();
   await post({ type: 'note', n: 1 });
   await state();
@@ -191,6 +199,7 @@ test('an event runs in a state that running code enters and leaves in one tick',
 
 test.each(['post', 'send'] as const)(
   'the key of a %s counts while its event waits, and afterwards',
+  { tags: 'slow' },
   async (how) => {
     const { sim, order, send, state, crash, letters } = await start();
     const note = async () => {
@@ -306,7 +315,7 @@ test('a request from the web is refused, and does not reach the transition of th
   expect(await state()).toEqual(['held', []]);
 });
 
-test('at most 100 events wait', async () => {
+test('at most 100 events wait', { tags: 'slow' }, async () => {
   const { sim, order, send, state, letters } = await start();
   await sim.settle(Promise.all(upTo(101).map((n) => order.post({ type: 'note', n }))));
   expect(await letters()).toEqual([[{ type: 'note', n: 100 }, 'too_many_deferred']]);

@@ -19,7 +19,9 @@ function failure(promise: Promise<unknown>): Promise<EntityError> {
   );
 }
 
-test('an event with `once` runs once, also after a sleep, and another one with its id is refused', async () => {
+test('an event with `once` runs once, also after a sleep, and another one with its id is refused', {
+  tags: 'slow',
+}, async () => {
   const service = await Service.start({ kinds: counters });
   const { simulation } = service;
   const order = service.of<typeof counter>('counters').get('a');
@@ -32,7 +34,9 @@ test('an event with `once` runs once, also after a sleep, and another one with i
   expect(await simulation.settle(order.snapshot())).toMatchObject({ context: { numbers: [1] } });
 });
 
-test('the first event of a sleeping entity costs one read and one write, also with `once`', async () => {
+test('the first event of a sleeping entity costs one read and one write, also with `once`', {
+  tags: 'slow',
+}, async () => {
   const statements: string[] = [];
   const fate = (statement: string) => {
     if (statement === 'read' || statement === 'write') statements.push(statement);
@@ -50,7 +54,9 @@ test('the first event of a sleeping entity costs one read and one write, also wi
   }
 });
 
-test('an answer that cannot be stored fails again when its event is repeated', async () => {
+test('an answer that cannot be stored fails again when its event is repeated', {
+  tags: 'slow',
+}, async () => {
   const machine = setup({ types: {} as { events: { readonly type: 'ask' } } }).createMachine({
     on: { ask: { actions: reply(() => () => {}) } },
   });
@@ -241,7 +247,9 @@ interface Slam {
   readonly type: 'slam';
 }
 
-test('messages wait for a receiver that has halted, and arrive once and in order', async () => {
+test('messages wait for a receiver that has halted, and arrive once and in order', {
+  tags: 'slow',
+}, async () => {
   let isRepaired = false;
   const door = setup({
     types: {} as { context: { readonly numbers: readonly number[] }; events: Parcel | Slam },

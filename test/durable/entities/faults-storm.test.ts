@@ -31,7 +31,9 @@ async function longestWait(fault: (service: Service) => void, forMs: number): Pr
   return longestMs;
 }
 
-test('the entities of a killed process are served again within 500 ms', async () => {
+test('the entities of a killed process are served again within 500 ms', {
+  tags: 'slow',
+}, async () => {
   expect(await longestWait(({ simulation }) => simulation.kill('n1'), 1_000)).toBeLessThan(500);
 });
 
@@ -41,7 +43,7 @@ test('those of a silent machine within 6 s', { tags: 'slow' }, async () => {
   expect(waitMs).toBeLessThan(6_000);
 });
 
-test('nobody notices that a node leaves', async () => {
+test('nobody notices that a node leaves', { tags: 'slow' }, async () => {
   expect(await longestWait(({ simulation }) => simulation.stop('n1'), 2_000)).toBeLessThan(100);
 });
 

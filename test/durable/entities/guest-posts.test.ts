@@ -30,7 +30,9 @@ test('a guest stores no post where it knows that the kind does not live', {
   await expect(tab.post({ type: 'add', n: 1 }, brief)).rejects.toMatchObject({ delivered: 'no' });
 });
 
-test('a guest that could not know tells of its posts when the kind is served', async () => {
+test('a guest that could not know tells of its posts when the kind is served', {
+  tags: 'slow',
+}, async () => {
   const { far, guest, tabs } = await start();
   const told: string[] = [];
   guest.events$.subscribe((event) => {

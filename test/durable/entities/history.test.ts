@@ -179,7 +179,7 @@ describe('a history', () => {
     expect(Number(entries[5]?.at) - Number(entries[4]?.at)).toBeCloseTo(1_000, -1);
   });
 
-  test('has nothing of refused and repeated events in a batch', async () => {
+  test('has nothing of refused and repeated events in a batch', { tags: 'slow' }, async () => {
     const site = await start();
     await site.create();
     const types = ['add', 'bad', 'add', 'unknown', 'unstorable', 'add'];
@@ -207,7 +207,9 @@ describe('a history', () => {
     ]);
   });
 
-  test('has the events of children for their parent, and logic without states', async () => {
+  test('has the events of children for their parent, and logic without states', {
+    tags: 'slow',
+  }, async () => {
     const child = createMachine({
       entry: [emit({ type: 'inner' }), sendParent({ type: 'hello' })],
     });
@@ -257,7 +259,9 @@ describe('a history', () => {
     expect((await site.fed('sales')).slice(1)).toMatchObject(expected);
   });
 
-  test('counts on through migrations, with the steps that their new work causes', async () => {
+  test('counts on through migrations, with the steps that their new work causes', {
+    tags: 'slow',
+  }, async () => {
     const child = createMachine({ entry: sendParent({ type: 'hello' }) });
     const machine = setup({ actors: { child } }).createMachine({
       context: { count: 0, kept: null },
@@ -315,7 +319,7 @@ describe('a history', () => {
     expect(history.map(({ seq, at }) => `${seq} ${at}`)).toEqual(['9 5000', '10 6000', '11 6000']);
   });
 
-  test('is read by a guest, and wakes nobody', async () => {
+  test('is read by a guest, and wakes nobody', { tags: 'slow' }, async () => {
     const store = memoryStore();
     const first = await LocalNode.start({ nodeName: 'first', store });
     await entities(first.cluster, orders()).create('o');
@@ -342,7 +346,9 @@ describe('a history', () => {
     expect(await site.history('o', { after: 2_109 })).toHaveLength(4);
   });
 
-  test('hides secrets before the write, also in errors, maps and emitted events', async () => {
+  test('hides secrets before the write, also in errors, maps and emitted events', {
+    tags: 'slow',
+  }, async () => {
     const site = await start();
     const failure = Object.assign(new Error('declined'), { headers: { Authorization: 'S3' } });
     result = { failure, jar: new Map([['cookie', 'S4']]) };
@@ -406,7 +412,7 @@ describe('a history', () => {
     ]);
   });
 
-  test('is erased by forget, and the next life begins at 1', async () => {
+  test('is erased by forget, and the next life begins at 1', { tags: 'slow' }, async () => {
     const site = await start();
     await site.create('o', 'first');
     await site.ask({ type: 'add' });
@@ -487,7 +493,9 @@ describe('a history', () => {
 });
 
 describe('the rows of feeds', () => {
-  test('have each step with nothing hidden, the stored context, and the end', async () => {
+  test('have each step with nothing hidden, the stored context, and the end', {
+    tags: 'slow',
+  }, async () => {
     const site = await start(orders({ history: undefined, feeds: ['sales', 'search'] }));
     await site.create('o', { password: 'S1' });
     await site.ask({ type: 'keep', value: { card: 'S2', other: entity('orders', 'p') } }, 'ada');
@@ -511,7 +519,7 @@ describe('the rows of feeds', () => {
     expect(await site.fed('sales')).toEqual(fed);
   });
 
-  test('refuse an event whose steps no write can hold, and say why', async () => {
+  test('refuse an event whose steps no write can hold, and say why', { tags: 'slow' }, async () => {
     const site = await start(orders({ feeds: upTo(16).map(String) }));
     await site.create();
     const error = await site.ask({ type: 'grow', bytes: 9_000_000 });
@@ -523,7 +531,9 @@ describe('the rows of feeds', () => {
     expect(lines(await site.fed('16')).slice(1)).toEqual(['2 add open>open null']);
   });
 
-  test('begin with later steps, and go on under a program that lacks the feed', async () => {
+  test('begin with later steps, and go on under a program that lacks the feed', {
+    tags: 'slow',
+  }, async () => {
     const site = await start();
     await site.create();
     await site.deploy(orders({ feeds: ['sales'] }));

@@ -35,7 +35,9 @@ async function statementsWith(sleepers: number): Promise<Readonly<Record<string,
   return counts;
 }
 
-test('an idle cluster costs the store little more than a statement per node and second, however many sleep', async () => {
+test('an idle cluster costs the store little more than a statement per node and second, however many sleep', {
+  tags: 'slow',
+}, async () => {
   const counts = await statementsWith(200);
   expect(counts).toEqual({ renew: 360, shards: 12, due: 6, clean: 6, waitingKinds: 24 });
   expect(await statementsWith(1)).toEqual(counts);
@@ -63,7 +65,9 @@ async function statementsOfKinds(kinds: number): Promise<Readonly<Record<string,
   return counts;
 }
 
-test('the statements of an idle node do not grow with its kinds and feeds', async () => {
+test('the statements of an idle node do not grow with its kinds and feeds', {
+  tags: 'slow',
+}, async () => {
   const counts = await statementsOfKinds(1);
   expect(counts).toEqual({
     renew: 60,

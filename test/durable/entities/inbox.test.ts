@@ -113,7 +113,9 @@ test('messages wait for a halted receiver, and come before what is asked after i
   expect(site.letters).toEqual([]);
 });
 
-test('parked messages run without a further call when the node dies right after a retry', async () => {
+test('parked messages run without a further call when the node dies right after a retry', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(kinds);
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
@@ -180,7 +182,9 @@ test('messages reach a kind in another store once and in order, through crashes'
   expect(await site.outcome(passed)).toEqual(upTo(1_200));
 });
 
-test('a message that is larger than a link takes reaches another store in parts', async () => {
+test('a message that is larger than a link takes reaches another store in parts', {
+  tags: 'slow',
+}, async () => {
   const sizes = createMachine({
     context: { length: 0 },
     on: { text: { actions: assign({ length: ({ event }) => event.text.length }) } },
@@ -201,7 +205,9 @@ test('a message that is larger than a link takes reaches another store in parts'
   expect(await site.context('sizes', 'a')).toEqual({ length: 3_000_000 });
 });
 
-test('a passed question is answered by its receiver, or fails with the true reason', async () => {
+test('a passed question is answered by its receiver, or fails with the true reason', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(kinds, 3);
   const pass = (as: string) =>
     site.outcome(site.get('senders', 's').ask({ type: 'pass', to: 'a', as }));

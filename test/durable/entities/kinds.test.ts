@@ -121,7 +121,9 @@ const creation = (input: unknown) => ({ type: 'create', input });
 const refused = (reason: string) => ({ reason, delivered: 'no', retryable: false });
 
 describe('create', () => {
-  test('stores the first state, and only an equal input may repeat it', async () => {
+  test('stores the first state, and only an equal input may repeat it', {
+    tags: 'slow',
+  }, async () => {
     const { create, context, crash } = await start(orderKind);
     expect(await create('a', { seats: 2, customer: 'ann' })).toBe('orders/a');
     await crash();
@@ -144,7 +146,7 @@ describe('create', () => {
     });
   });
 
-  test('keeps its order with the calls of the same moment', async () => {
+  test('keeps its order with the calls of the same moment', { tags: 'slow' }, async () => {
     const { atOnce } = await start(orderKind);
     const pay = (cents: number) => ({ type: 'pay', cents });
     const calls = [pay(1), creation(1), pay(2), creation(2), creation(1), pay(3)];
@@ -244,7 +246,9 @@ describe('schema', () => {
     expect(await pass('a', { type: 'pay' })).toEqual([5, 1]);
   });
 
-  test('refuses asks and messages with the field, and begins no entity', async () => {
+  test('refuses asks and messages with the field, and begins no entity', {
+    tags: 'slow',
+  }, async () => {
     const { ask, pass, letters, context } = await start(kind);
     expect(await ask('a', { type: 'pay', cents: '5' })).toMatchObject({
       ...refused('invalid'),
@@ -337,7 +341,7 @@ test.each([
   expect(await sim.settle(of().get('asker').snapshot())).toMatchObject({ value });
 });
 
-test('a kind opens the records of the form with a store of its own', async () => {
+test('a kind opens the records of the form with a store of its own', { tags: 'slow' }, async () => {
   const { ask, crash, create } = await start(orderKind, { name: 'orders', machine: order });
   expect(await ask('a', { type: 'pay', cents: 1 })).toEqual([1]);
   await crash();
@@ -345,7 +349,9 @@ test('a kind opens the records of the form with a store of its own', async () =>
   expect([await create('a'), await create('a', 1)]).toMatchObject(['orders/a', refused('exists')]);
 });
 
-test('provide gives a kind with other implementations, and leaves the first as it is', async () => {
+test('provide gives a kind with other implementations, and leaves the first as it is', {
+  tags: 'slow',
+}, async () => {
   const machine = setup({ guards: { isOpen: () => false } }).createMachine({
     on: { pay: { guard: 'isOpen', actions: reply(() => 'paid') } },
   });

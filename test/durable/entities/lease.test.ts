@@ -133,6 +133,7 @@ describe('a node without the store', () => {
     [20_000, 16.5, 17.5],
   ])(
     'with %i ms aborts its step after %d to %d s, before another node starts it',
+    { tags: 'slow' },
     async (leaseMs, least, most) => {
       const { sim, events, secondsUntil } = await startExport({ leaseMs });
       sim.store.cut('n1');
@@ -155,7 +156,7 @@ describe('a node without the store', () => {
   });
 
   // Each round begins 200 ms later between two renewals.
-  test('keeps its step through silent outages of 1.9 s', async () => {
+  test('keeps its step through silent outages of 1.9 s', { tags: 'slow' }, async () => {
     const { sim, events } = await startExport();
     for (let round = 0; round < 5; round += 1) {
       sim.store.cut();
@@ -166,7 +167,7 @@ describe('a node without the store', () => {
     expect(events()).toEqual(['n1 starts']);
   });
 
-  test('keeps its step through restarts of 2.2 s', async () => {
+  test('keeps its step through restarts of 2.2 s', { tags: 'slow' }, async () => {
     const { sim, events } = await startExport();
     for (let round = 0; round < 10; round += 1) {
       sim.store.restart({ downMs: 2_200 });

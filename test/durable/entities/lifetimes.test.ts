@@ -48,7 +48,9 @@ test('a forgotten entity begins anew with its next event', async () => {
   expect(await numbers()).toEqual([2]);
 });
 
-test('an event with `once` is known for `onceForMs`, by default for a day', async () => {
+test('an event with `once` is known for `onceForMs`, by default for a day', {
+  tags: 'slow',
+}, async () => {
   const { simulation, ref, numbers } = await countersWith({ onceForMs: MINUTE_MS });
   const pay = () => simulation.settle(ref.ask(add(1), { once: 'payment' }));
   await pay();

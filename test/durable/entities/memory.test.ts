@@ -56,7 +56,9 @@ test('the budget never holds back work, and an evicted entity keeps its delay', 
   expect([attempts.length, await sim.settle(jobs().count({ in: 'done' }))]).toEqual([40, 20]);
 });
 
-test('the receipts of callers that never return expire while their entity sleeps', async () => {
+test('the receipts of callers that never return expire while their entity sleeps', {
+  tags: 'slow',
+}, async () => {
   const machine = createMachine({ on: { get: { actions: reply(() => 'x'.repeat(1_000)) } } });
   const carts = defineKind({ name: 'carts', machine, input: () => undefined, idleMs: 10 });
   const sim = createSimulation({

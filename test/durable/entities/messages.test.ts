@@ -96,7 +96,9 @@ async function begin({ isJammed }: Reader = { isJammed: () => false }) {
   };
 }
 
-test('a message that the receiver refuses leaves the record of its sender', async () => {
+test('a message that the receiver refuses leaves the record of its sender', {
+  tags: 'slow',
+}, async () => {
   const { simulation, writers, readers, rowOf } = await begin();
   await simulation.settle(writers.get('a').ask({ type: 'fail' }));
   await simulation.settle(writers.get('a').ask({ type: 'go' }));
@@ -142,7 +144,9 @@ test('a halted receiver gets its messages in order, whenever `retry` comes', asy
   expect(Object(state).context.numbers).toEqual([1, 2, 3]);
 });
 
-test('the message of a halted sender does not arrive again when `retry` comes days later', async () => {
+test('the message of a halted sender does not arrive again when `retry` comes days later', {
+  tags: 'slow',
+}, async () => {
   let isJammed = true;
   const { simulation, writers, readers } = await begin({ isJammed: () => isJammed });
   writers.get('a').send({ type: 'trip' });

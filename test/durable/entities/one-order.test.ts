@@ -245,7 +245,9 @@ test('a halt is stored and told once through restarts, whatever its text, and sn
   expect([calls, site.told.length]).toEqual([1, 1]);
 });
 
-test('an unreadable entity is marked and told once, and goes on by itself with a migration', async () => {
+test('an unreadable entity is marked and told once, and goes on by itself with a migration', {
+  tags: 'slow',
+}, async () => {
   let rang = 0;
   const machine = createMachine({ on: { hold: {} }, after: { 5000: { actions: () => rang++ } } });
   const site = await Site.start(({ lives }) => {

@@ -46,7 +46,9 @@ test('singletons may not take all places of maxAwake', async () => {
   expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });
 
-test('an entity that is kept awake starts by itself, runs once, and goes on elsewhere', async () => {
+test('an entity that is kept awake starts by itself, runs once, and goes on elsewhere', {
+  tags: 'slow',
+}, async () => {
   const started: string[] = [];
   const service = await Service.start({
     kinds: ({ name }) => {

@@ -60,7 +60,9 @@ async function depot() {
 }
 
 describeSqlite('a kind with its own store', () => {
-  test('exchanges messages with other kinds, and has history, lists and feeds', async () => {
+  test('exchanges messages with other kinds, and has history, lists and feeds', {
+    tags: 'slow',
+  }, async () => {
     const { node, parcels, main, own } = await depot();
     own.exec('create table audit (event text)');
     parcels.feed('audit', ({ event }, tx) =>
@@ -85,6 +87,7 @@ describeSqlite('a kind with its own store', () => {
 
   test.each(['node', 'guest'])(
     'takes the posts of a %s in transactions of its database',
+    { tags: 'slow' },
     async (by) => {
       const { node, files, parcels, main, own, isPacked } = await depot();
       const guest = await createGuest({ store: sqliteStore(files.main) });
@@ -111,14 +114,14 @@ describeSqlite('a kind with its own store', () => {
     },
   );
 
-  test('is reached by commands through the store of the nodes', async () => {
+  test('is reached by commands through the store of the nodes', { tags: 'slow' }, async () => {
     const { files, isPacked } = await depot();
     const args = ['send', 'parcels', 'pack', '--state', 'empty', '--yes', '--store', files.main];
     expect(await callProgram(args)).toMatchObject({ code: 0, stdout: '1 of 1 entity done\n' });
     await isPacked();
   });
 
-  test('is reached by browsers', async () => {
+  test('is reached by browsers', { tags: 'slow' }, async () => {
     const { parcels, isPacked } = await depot();
     const rules = { events: { pack: null }, read: () => true, send: () => true, view: () => ({}) };
     const api = web({ caller: () => ({ id: 'ann' }), kinds: { parcels: expose(parcels, rules) } });
@@ -136,7 +139,7 @@ describeSqlite('a kind with its own store', () => {
     await isPacked();
   });
 
-  test('is checked and migrated in that store', async () => {
+  test('is checked and migrated in that store', { tags: 'slow' }, async () => {
     const { node, parcels, store } = await depot();
     await parcels.stop();
     const next = defineKind({ ...options, version: 2, migrate: { 1: {} } });

@@ -128,15 +128,21 @@ test.each([
   { pause: 'beside other code', pauseMs: 5_000, beside: { invoke: { src: 'endless' } } },
   { pause: 'beside a heartbeat', pauseMs: 5_000, beside: heartbeat },
   { pause: 'in which the entity sleeps', pauseMs: 30_000 },
-])('work that is retried after a time limit and a pause $pause is found', async (shape) => {
-  const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.beside);
-  let deaths = 0;
-  while (deaths < 10 && (await killAtNextStart())) deaths += 1;
-  expect(deaths).toBeOneOf([6, 7]);
-  expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
-});
+])(
+  'work that is retried after a time limit and a pause $pause is found',
+  { tags: 'slow' },
+  async (shape) => {
+    const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.beside);
+    let deaths = 0;
+    while (deaths < 10 && (await killAtNextStart())) deaths += 1;
+    expect(deaths).toBeOneOf([6, 7]);
+    expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
+  },
+);
 
-test('work whose retry begins with the answer of another entity is found', async () => {
+test('work whose retry begins with the answer of another entity is found', {
+  tags: 'slow',
+}, async () => {
   let hasRun = false;
   const work = fromCallback(() => {
     hasRun = true;
@@ -210,7 +216,9 @@ test.each([
   },
 );
 
-test('an ask that ends its process also fails when a supervisor starts that node again', async () => {
+test('an ask that ends its process also fails when a supervisor starts that node again', {
+  tags: 'slow',
+}, async () => {
   const dead = new Set<number>();
   const site: Site = await Site.start(({ name, lives }) => {
     const exit = () => {
@@ -232,7 +240,7 @@ test('an ask that ends its process also fails when a supervisor starts that node
   expect(dead.size).toBe(3);
 });
 
-test('a step that waits for its turn beyond the probation is found', async () => {
+test('a step that waits for its turn beyond the probation is found', { tags: 'slow' }, async () => {
   let hasRun = false;
   const slow = async ({ input }: { input: string }) => {
     hasRun ||= input === 'bad';
@@ -334,7 +342,7 @@ test('kills from outside halt nothing when each process has lived through a prob
   expect(running.size).toBe(5);
 });
 
-test('deploys that follow each other quickly count as no attempts', async () => {
+test('deploys that follow each other quickly count as no attempts', { tags: 'slow' }, async () => {
   const { site, running } = await startJobs();
   site.get('jobs', 'good').send({ type: 'begin' });
   for (let deploys = 0; deploys < 10; deploys += 1) {
@@ -348,7 +356,9 @@ test('deploys that follow each other quickly count as no attempts', async () => 
   expect([site.told, running.size]).toEqual([[], 1]);
 });
 
-test('a message that kills its process becomes a dead letter, and its neighbours arrive', async () => {
+test('a message that kills its process becomes a dead letter, and its neighbours arrive', {
+  tags: 'slow',
+}, async () => {
   const { site, live } = await startJobs();
   for (const text of ['first', 'bad', 'last'])
     site.get('writers', 'w').send({ type: 'write', text });

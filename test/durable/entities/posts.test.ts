@@ -34,16 +34,21 @@ async function start() {
   return { sim, on, tabs, tab: tabs.get('a'), outcome, items, letters };
 }
 
-test.each(['n1', 'n3'])('a post of %s runs at once, with its `by` in the history', async (node) => {
-  const { sim, on, tab, items } = await start();
-  await sim.settle(on(node).get('a').post({ type: 'add', n: 1 }, { by: 'ann' }));
-  await sim.settle(on(node).get('a').post({ type: 'add', n: 2 }));
-  expect(await items(50)).toEqual([1, 2]);
-  expect((await sim.settle(tab.history())).map(({ by }) => by)).toEqual([null, 'ann', null]);
-});
+test.each(['n1', 'n3'])(
+  'a post of %s runs at once, with its `by` in the history',
+  { tags: 'slow' },
+  async (node) => {
+    const { sim, on, tab, items } = await start();
+    await sim.settle(on(node).get('a').post({ type: 'add', n: 1 }, { by: 'ann' }));
+    await sim.settle(on(node).get('a').post({ type: 'add', n: 2 }));
+    expect(await items(50)).toEqual([1, 2]);
+    expect((await sim.settle(tab.history())).map(({ by }) => by)).toEqual([null, 'ann', null]);
+  },
+);
 
 test.each(['n1', 'n3'])(
   'posts of %s run once and in order while the store is unreliable',
+  { tags: 'slow' },
   async (node) => {
     const { sim, on, items } = await start();
     sim.store.degrade({ lostReplies: 0.15, lostRequests: 0.05, lateRequests: 0.1 });
@@ -55,7 +60,7 @@ test.each(['n1', 'n3'])(
   },
 );
 
-test('a post while no node serves runs when one does', async () => {
+test('a post while no node serves runs when one does', { tags: 'slow' }, async () => {
   const { sim, tab, items } = await start();
   sim.kill(['n1', 'n2']);
   await sim.advance(15_000);
@@ -66,6 +71,7 @@ test('a post while no node serves runs when one does', async () => {
 
 test.each([2, 700])(
   '%i posts and the delays that waited for a node run by their dates',
+  { tags: 'slow' },
   async (n) => {
     const note = (word: string) => ({ actions: { type: 'note', params: word } }) as const;
     const machine = setup({
@@ -111,7 +117,7 @@ test.each([2, 700])(
   },
 );
 
-test('a post for a kind that was never served is not stored', async () => {
+test('a post for a kind that was never served is not stored', { tags: 'slow' }, async () => {
   const { sim, outcome } = await start();
   const other = defineKind({ name: 'tbas', machine: tabKind.machine });
   const typo = entities<typeof other>(sim.node('n3').cluster, { name: 'tbas' });
@@ -174,7 +180,7 @@ test.each([
   [{ type: 'add' }, { tx: null }, { reason: 'no_transaction' }],
   [{ type: 'add' }, { tx: { query: async () => ({ rows: [] }) } }, { reason: 'other_database' }],
   [{ type: 'add' }, { signal: AbortSignal.abort() }, { reason: 'cancelled', delivered: 'no' }],
-])('the post of %j with %j is rejected', async (event, options, error) => {
+])('the post of %j with %j is rejected', { tags: 'slow' }, async (event, options, error) => {
   const { tab, outcome } = await start();
   expect(await outcome(tab.post(event as never, options as never))).toMatchObject(error);
 });

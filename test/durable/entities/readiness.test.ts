@@ -36,7 +36,9 @@ test('a node without its store is not ready, and is again when the store answers
   expect(cluster.ready()).toEqual(READY);
 });
 
-test('a node is not ready from the call of stop on, while it still hands entities over', async () => {
+test('a node is not ready from the call of stop on, while it still hands entities over', {
+  tags: 'slow',
+}, async () => {
   const worker = (clock: Clock) =>
     setup({ actors: { work: fromPromise(() => pause(clock, 1_000)) } }).createMachine({
       initial: 'idle',

@@ -9,7 +9,9 @@ import { ASKER, Service } from './service.ts';
 const IDLE_MS = 100;
 const NEXT = { type: 'next' } as const;
 
-test('monitors and `snapshots$` go on while the entity sleeps and moves', async () => {
+test('monitors and `snapshots$` go on while the entity sleeps and moves', {
+  tags: 'slow',
+}, async () => {
   /** The nodes that have started the machine, in their order: each start has another `self`. */
   const starts = new Map<object, string>();
   const service = await Service.start({

@@ -230,7 +230,9 @@ test('an entity whose first event is still on its way is not `not_found`', async
   expect(await settle(tabs.get('a').result())).toEqual({ total: 0 });
 });
 
-test('a short `forgetAfterMs` robs no caller, wherever its requests are', async () => {
+test('a short `forgetAfterMs` robs no caller, wherever its requests are', {
+  tags: 'slow',
+}, async () => {
   const { sim, tabs, settle } = await start({ forgetAfterMs: 1 });
   // The first finishes before the call arrives, and others while a request is renewed.
   const times = [0, 500, ...Array.from({ length: 20 }, (_, ms) => 47_998 + ms)];
@@ -244,7 +246,9 @@ test('a short `forgetAfterMs` robs no caller, wherever its requests are', async 
   await expect(settle(tabs.get('t500').result())).rejects.toMatchObject({ reason: 'not_found' });
 });
 
-test('the wait outlasts a hand-over, kills, and a time without any owner', async () => {
+test('the wait outlasts a hand-over, kills, and a time without any owner', {
+  tags: 'slow',
+}, async () => {
   const { sim, tabs, settle } = await start({ nodes: 2 });
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
   const all = await settle(Promise.all(keys.map((key) => tabs.create(key, {}))));

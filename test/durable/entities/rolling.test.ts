@@ -105,11 +105,15 @@ describe('promises of 20 s', () => {
     ['a kind stops', (service) => service.of('orders', 'n1').stop()],
   ];
 
-  test.each(stops)('end before %s, if `handOverMs` is long enough', async (_, stop) => {
-    const { tookMs, charges, keys } = await handOver(60_000, stop);
-    expect(tookMs).toBeGreaterThan(18_000);
-    expect([charges, keys]).toEqual([8, 8]);
-  });
+  test.each(stops)(
+    'end before %s, if `handOverMs` is long enough',
+    { tags: 'slow' },
+    async (_, stop) => {
+      const { tookMs, charges, keys } = await handOver(60_000, stop);
+      expect(tookMs).toBeGreaterThan(18_000);
+      expect([charges, keys]).toEqual([8, 8]);
+    },
+  );
 
   test.each(stops)('run again elsewhere when %s, after half of `handOverMs`', async (_, stop) => {
     const { tookMs, charges, keys } = await handOver(1_000, stop);

@@ -4,7 +4,7 @@ import { createMachine } from 'xstate';
 import type { EntityOptions } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 
-test('a singleton that is forgotten begins anew by itself', async () => {
+test('a singleton that is forgotten begins anew by itself', { tags: 'slow' }, async () => {
   let starts = 0;
   const machine = createMachine({ context: () => ({ start: ++starts }) });
   const service = await Service.start({

@@ -18,6 +18,7 @@ test.each([
   ['later', 5_000],
 ])(
   'of a kind that begins %s, `started` waits for all owners, which then answer at once',
+  { tags: 'slow' },
   async (_, afterMs) => {
     const service = new Service({
       kinds: () => [{ name: 'first', machine: desk }],

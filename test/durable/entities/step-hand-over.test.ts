@@ -113,7 +113,7 @@ describe('a node that joins', () => {
     expect(repeated(attempts)).toEqual([]);
   });
 
-  test('and dies leaves no attempt waiting', async () => {
+  test('and dies leaves no attempt waiting', { tags: 'slow' }, async () => {
     const { sim, attempts, create } = await startJobs(
       ({ takes, input }) => takes(input.startsWith('j') ? 3_000 : 40_000),
       joining,

@@ -65,7 +65,9 @@ async function startJobs(
 
 const failing = ({ reject, attempt }: Call) => reject(new Error(`503 no. ${attempt}`));
 
-test('pauses double up to their limit, and onError gets the last error', async () => {
+test('pauses double up to their limit, and onError gets the last error', {
+  tags: 'slow',
+}, async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 4, maxDelayMs: 4_000 }, failing);
   await tell('go', 'a');
   await site.sim.advance(60_000);
@@ -94,7 +96,7 @@ test('pauses double up to their limit, and onError gets the last error', async (
   expect(site.told).toEqual([]);
 });
 
-test('an error that is not retryable ends the attempts', async () => {
+test('an error that is not retryable ends the attempts', { tags: 'slow' }, async () => {
   const declined = Object.assign(new Error('declined'), { retryable: false });
   const { site, calls, tell, state } = await startJobs({}, ({ reject }) => reject(declined));
   await tell('go', 'a');
@@ -105,7 +107,7 @@ test('an error that is not retryable ends the attempts', async () => {
   ]);
 });
 
-test('a pause is shown, and outlives the death of all nodes', async () => {
+test('a pause is shown, and outlives the death of all nodes', { tags: 'slow' }, async () => {
   const hours = { minDelayMs: 3_600_000 };
   const { site, calls, tell, state } = await startJobs(hours, failing, { nodes: 3 });
   await tell('go', 'a');
@@ -126,7 +128,9 @@ test('a pause is shown, and outlives the death of all nodes', async () => {
   expect(site.told).toEqual([]);
 });
 
-test('in a pause the entity sleeps to make room, and is no suspect of deaths', async () => {
+test('in a pause the entity sleeps to make room, and is no suspect of deaths', {
+  tags: 'slow',
+}, async () => {
   const hours = { minDelayMs: 3_600_000 };
   const { site, tell, inputs } = await startJobs(hours, failing, { maxAwake: 1 });
   await tell('go', 'a', 'b');
@@ -182,7 +186,7 @@ test('turns come in order; a pause holds none, and an aborted attempt one until 
   expect(inputs()).toBe('a b d e f b');
 });
 
-test('each node has turns of its own', async () => {
+test('each node has turns of its own', { tags: 'slow' }, async () => {
   const { calls, tell } = await startJobs({ concurrency: 2 }, undefined, { nodes: 3 });
   await tell('go', ...upTo(40).map(String));
   expect(calls.length).toBe(6);
@@ -263,7 +267,9 @@ test('an attempt that kills its process halts the entity; its neighbours go on',
   expect((await state('good')).steps).toMatchObject([{ status: 'running' }]);
 });
 
-test('an attempt that kills its process too slowly for probation ends after ten', async () => {
+test('an attempt that kills its process too slowly for probation ends after ten', {
+  tags: 'slow',
+}, async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 2 });
   await tell('go', 'a');
   for (const _ of upTo(11)) await site.crash('n1', 5_000);

@@ -10,7 +10,9 @@ import { Service } from './service.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 
-test('other nodes take the entities of a stopped kind, and no others', async () => {
+test('other nodes take the entities of a stopped kind, and no others', {
+  tags: 'slow',
+}, async () => {
   const kinds = ['counters', 'others'].map((name) => ({ name, machine: counter }));
   const service = await Service.start({ kinds: () => kinds });
   const { simulation, store } = service;
@@ -94,7 +96,7 @@ test('the only node stops a kind at once, and may serve it again', async () => {
 test.each([
   ['when the kind has stopped', true],
   ['while the kind stops', false],
-])('it may serve it again through another connection, %s', async (_, waits) => {
+])('it may serve it again through another connection, %s', { tags: 'slow' }, async (_, waits) => {
   const tables = new MemoryTables();
   const connect = () => {
     const fate = () => ({ delayMs: 1, replyMs: 1 });
@@ -196,7 +198,9 @@ test('a node stops although its store cannot be opened, and leaves no open store
   expect(store.opened).toBe(0);
 });
 
-test('a node that leaves waits for promises, and not for callbacks, which never end', async () => {
+test('a node that leaves waits for promises, and not for callbacks, which never end', {
+  tags: 'slow',
+}, async () => {
   const worker = (clock: Clock) =>
     setup({
       types: {} as { events: { readonly type: 'listen' | 'work' } },

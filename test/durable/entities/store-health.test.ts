@@ -40,7 +40,9 @@ test('a write that fails for a moment is not told', async () => {
   expect(site.told).toEqual([]);
 });
 
-test('an entity whose writes keep failing among those that work is told once', async () => {
+test('an entity whose writes keep failing among those that work is told once', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(lists);
   const { write } = MemorySession.prototype;
   const locked = vi.spyOn(MemorySession.prototype, 'write').mockImplementation(async function (
@@ -65,7 +67,7 @@ test('an entity whose writes keep failing among those that work is told once', a
   expect(await site.context('lists', 'a')).toEqual({ seen: [1] });
 });
 
-test('a long failure of all writes is not told for each entity', async () => {
+test('a long failure of all writes is not told for each entity', { tags: 'slow' }, async () => {
   const site = await Site.start(lists);
   const timeout = new StoreError('memory', 'timeout', 'undone');
   vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(timeout);

@@ -54,7 +54,7 @@ describe.each([
     expect(statements.length).toBeLessThanOrEqual(96);
   });
 
-  test('a process that starts ends no life of its own', async () => {
+  test('a process that starts ends no life of its own', { tags: 'slow' }, async () => {
     const { statements } = await started();
     expect(statements.filter((statement) => statement === 'end')).toEqual([]);
   });
@@ -71,7 +71,9 @@ describe.each([
     expect(Math.max(...waits)).toBeLessThan(50);
   });
 
-  test('the entities of a killed node answer again within half a second', async () => {
+  test('the entities of a killed node answer again within half a second', {
+    tags: 'slow',
+  }, async () => {
     const { simulation, slowest } = await started();
     await slowest();
     simulation.kill('n2');
@@ -100,7 +102,9 @@ test('a node says so when another one serves its kind from a copy of its store',
   expect(site.told.flatMap((line) => told.exec(line)?.[1] ?? []).sort()).toEqual(['n1', 'n2']);
 });
 
-test('a node that cannot reach the store is not taken for one with a copy', async () => {
+test('a node that cannot reach the store is not taken for one with a copy', {
+  tags: 'slow',
+}, async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list }], 2);
   site.sim.store.cut('n2');
   site.sim.cut(['n1'], ['n2']);
@@ -119,7 +123,9 @@ test('a new node does not take one that cannot reach the store for one with a co
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a batch that is left behind when its kind comes to the sending store is told', async () => {
+test('a batch that is left behind when its kind comes to the sending store is told', {
+  tags: 'slow',
+}, async () => {
   let isRefusing = true;
   const far = memoryStore({
     fate: (statement) => (isRefusing && statement === 'unpack' ? { lost: 'refused' } : null),
@@ -182,7 +188,9 @@ describe('a kind that has left the store of a posting node', () => {
     return { site, post, told };
   }
 
-  test('gets posts in their order, also those of a time without a node', async () => {
+  test('gets posts in their order, also those of a time without a node', {
+    tags: 'slow',
+  }, async () => {
     const { site, post, told } = await moved();
     // The former store is slow to pass posts on.
     site.sim.kill('n1');
@@ -197,13 +205,17 @@ describe('a kind that has left the store of a posting node', () => {
     expect(told()).toEqual([]);
   });
 
-  test('has no post stored in its former store, where no node may be left', async () => {
+  test('has no post stored in its former store, where no node may be left', {
+    tags: 'slow',
+  }, async () => {
     const { site, post } = await moved();
     site.sim.kill('n1');
     expect(await site.outcome(post(1))).toMatchObject({ reason: 'not_served', delivered: 'no' });
   });
 
-  test('is told of by a node that could not know, and has posted to the former store', async () => {
+  test('is told of by a node that could not know, and has posted to the former store', {
+    tags: 'slow',
+  }, async () => {
     const { site, post, told } = await moved();
     await site.crash('n3', 5_000);
     await site.sim.settle(Promise.all([post(1), post(2)]));

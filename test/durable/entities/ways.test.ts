@@ -67,7 +67,9 @@ async function shop() {
 
 const ASLEEP_MS = 120_000;
 
-test('a way is whole until the entity sleeps; then its last steps say so', async () => {
+test('a way is whole until the entity sleeps; then its last steps say so', {
+  tags: 'slow',
+}, async () => {
   const { simulation, tell, way, boxAgeMs } = await shop();
   await tell('pay', 'fill', 'decline');
   const whole = ['xstate.init: open', 'pay: paid', 'fill: paid', 'decline: declined'];
@@ -81,7 +83,9 @@ test('a way is whole until the entity sleeps; then its last steps say so', async
   expect(await boxAgeMs()).toBeGreaterThan(ASLEEP_MS / 2);
 });
 
-test('after a move, an error and a halt, earlier steps are unknown, too', async () => {
+test('after a move, an error and a halt, earlier steps are unknown, too', {
+  tags: 'slow',
+}, async () => {
   const { simulation, orders, tell, way, addPaper } = await shop();
   await tell('pay');
   const { node } = await way();

@@ -8,7 +8,9 @@ const machine = createMachine({
   states: { open: { on: { close: 'closed' } }, closed: { type: 'final' } },
 });
 
-test('a finished entity is forgotten after a while, also when it sleeps', async () => {
+test('a finished entity is forgotten after a while, also when it sleeps', {
+  tags: 'slow',
+}, async () => {
   const times = { idleMs: 50, forgetAfterMs: 300 };
   const service = await Service.start({ kinds: () => [{ name: 'orders', machine, ...times }] });
   const { simulation, store } = service;
@@ -36,7 +38,9 @@ test('it is forgotten in time, although it would sleep much later', async () => 
   expect(await simulation.settle(order.snapshot())).toBeUndefined();
 });
 
-test('a repeated event runs nothing after a forget, which has erased its answer', async () => {
+test('a repeated event runs nothing after a forget, which has erased its answer', {
+  tags: 'slow',
+}, async () => {
   const service = await Service.start({ kinds: () => [{ name: 'counters', machine: counter }] });
   const { simulation } = service;
   const counters = service.of<typeof counter>('counters');

@@ -250,7 +250,7 @@ const restartable = Object.entries(machines).filter(
   ([, { sources, beginsAnew }]) => sources === undefined && !beginsAnew,
 );
 
-test.each(restartable)('%s', async (name, entry) => {
+test.each(restartable)('%s', { tags: 'slow' }, async (name, entry) => {
   for (let seed = 1; seed <= SCRIPTS; seed += 1) {
     const steps = script(entry, seed * 104_729 + name.length, STEPS);
     const whole = await run(entry, steps, []);

@@ -86,7 +86,7 @@ test('a feed gets each step within moments, with its context and nothing hidden'
   expect(await lag()).toEqual([]);
 });
 
-test('one node consumes the steps of all nodes', async () => {
+test('one node consumes the steps of all nodes', { tags: 'slow' }, async () => {
   const { sim, sell, written } = await shop(record, { nodes: 3, on: /n2/ });
   await sell('abcdefghij');
   await sim.advance(600);
@@ -260,7 +260,9 @@ describe('a consumer', () => {
     expect(of('a')).toEqual(['a1', 'a2']);
   });
 
-  test('tells once of a store that stays away, and goes on afterwards', async () => {
+  test('tells once of a store that stays away, and goes on afterwards', {
+    tags: 'slow',
+  }, async () => {
     const { sim, sell, of, told } = await shop(record, { nodes: 2, on: /n2/ });
     sim.store.cut('n2');
     await sim.advance(15_000);

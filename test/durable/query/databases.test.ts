@@ -91,7 +91,7 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
 }
 
 describeSqlite('with SQLite', () => {
-  test('lists find an entity of format 1, or say that they cannot', async () => {
+  test('lists find an entity of format 1, or say that they cannot', { tags: 'slow' }, async () => {
     const file = newFile();
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());

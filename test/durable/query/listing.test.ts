@@ -24,7 +24,9 @@ function spyOnWrites() {
   return spy;
 }
 
-test('filters go by state, field and status, also from a node that only asks', async () => {
+test('filters go by state, field and status, also from a node that only asks', {
+  tags: 'slow',
+}, async () => {
   const shop = await filled();
   const cases: readonly (readonly [object, string])[] = [
     [{}, 'a b c d e f'],
@@ -78,7 +80,9 @@ test('the age is that of the state, not of the last write', async () => {
   expect(await shop.keys({ olderThanMs: 1e300 })).toBe('');
 });
 
-test('a list right after an answer has the new state and the new values', async () => {
+test('a list right after an answer has the new state and the new values', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.start(kind, kind, null);
   for (const key of 'abcdef') {
     await shop.add(key, { customer: 'ann' });
@@ -131,7 +135,9 @@ test('only changed values are written, and none for a kind without an index', as
   expect(writes.mock.calls).toMatchObject([[{ notesShape: true }], [{ notesShape: false }]]);
 });
 
-test('a function of the index that fails is told once, and costs only its value', async () => {
+test('a function of the index that fails is told once, and costs only its value', {
+  tags: 'slow',
+}, async () => {
   const mail = (value: unknown) => {
     if (value === 'throw') throw new Error('a bug');
     return value === 'async' ? Promise.reject(new Error('a bug')) : value;
@@ -167,7 +173,7 @@ test('a function of the index that fails is told once, and costs only its value'
 });
 
 describe('pages', () => {
-  test('follow each other by key, and have 100 items by default', async () => {
+  test('follow each other by key, and have 100 items by default', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind);
     const keys = Array.from({ length: 130 }, (_, at) => `${1_000 + at}`);
     await shop.sim.settle(Promise.all(keys.map((key) => shop.orders().create(key, {}))));
@@ -176,14 +182,14 @@ describe('pages', () => {
     expect([first.length, [...first, ...second].map(({ key }) => key)]).toEqual([100, keys]);
   });
 
-  test('are whole when they need several messages', async () => {
+  test('are whole when they need several messages', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abcdefg') await shop.add(key, { text: 'x'.repeat(200_000) });
     const page = await shop.sim.settle(shop.orders('n2').list({ limit: 6 }));
     expect(page.map(({ key }) => key).join('')).toBe('abcdef');
   });
 
-  test('are whole when a migration makes small records large', async () => {
+  test('are whole when a migration makes small records large', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abcde') await shop.add(key, {});
     const context = () => ({ text: 'x'.repeat(300_000) });
@@ -191,7 +197,7 @@ describe('pages', () => {
     expect(await shop.keys({}, 'n2')).toBe('a b c d e');
   });
 
-  test('name an entity that fits into no message', async () => {
+  test('name an entity that fits into no message', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abc') await shop.add(key, { one: 'x'.repeat(600_000) });
     await shop.ask('b', { type: 'set', values: { two: 'y'.repeat(600_000) } });

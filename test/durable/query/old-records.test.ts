@@ -50,7 +50,7 @@ async function rewrite(shop: Shop, key: string, change: (old: WriteRequest) => W
   expect(await sim.settle(session.write(request))).toBe(true);
 }
 
-test('a new index is outdated until migrateAll has filled it', async () => {
+test('a new index is outdated until migrateAll has filled it', { tags: 'slow' }, async () => {
   const shop = await filled(plain);
   await shop.add('d', { customer: 'ann' }, 'break');
   await shop.sim.advance(5_000);

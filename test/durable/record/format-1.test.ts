@@ -70,7 +70,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   await expect.poll(placedIn).toEqual({ money: 'paid', parcel: 'delivered' });
 }
 
-test('format 1 in memory', async () => {
+test('format 1 in memory', { tags: 'slow' }, async () => {
   const store = memoryStore();
   const session = await store.open(ROW.cluster, clock);
   const { key, shard, tag, body, due, state, since, version, halted } = ROW;
@@ -96,7 +96,7 @@ test('format 1 in memory', async () => {
 });
 
 describeSqlite('with SQLite', () => {
-  test('format 1 in a file', async () => {
+  test('format 1 in a file', { tags: 'slow' }, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'orders.db');

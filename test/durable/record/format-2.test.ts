@@ -130,7 +130,7 @@ test('a record may end with the open questions that have come inside messages', 
 });
 
 describeSqlite('with SQLite', () => {
-  test('format 2 in a file', async () => {
+  test('format 2 in a file', { tags: 'slow' }, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'orders.db');

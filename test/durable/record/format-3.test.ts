@@ -50,7 +50,7 @@ test('both entities of the sample have format 3', () => {
 });
 
 describeSqlite('with SQLite', () => {
-  test('format 3 in a file', async () => {
+  test('format 3 in a file', { tags: 'slow' }, async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-format-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'desks.db');

@@ -68,7 +68,7 @@ test.each([
   });
 });
 
-test('a migration reschedules, also an entity that sleeps', async () => {
+test('a migration reschedules, also an entity that sleeps', { tags: 'slow' }, async () => {
   const { deploy, sim, kindWith, runs } = await deployed(MONTHLY);
   await sim.settle(deploy.tell('reports', 'ann', ['look']));
   const next = kindWith(DAILY, ['sales'], RESCHEDULE);

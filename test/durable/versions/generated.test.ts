@@ -189,7 +189,7 @@ class Case {
   }
 }
 
-test('`check` predicts which entities halt and which miss new work', async () => {
+test('`check` predicts which entities halt and which miss new work', { tags: 'full' }, async () => {
   const deploy = new Deploy();
   const { sim } = deploy;
   onTestFinished(() => sim.dispose());

@@ -64,7 +64,7 @@ async function rowsOf({ sim }: Deploy) {
 }
 
 describe('migrateAll', () => {
-  test('loses no event of a node that writes the same entities', async () => {
+  test('loses no event of a node that writes the same entities', { tags: 'slow' }, async () => {
     const deploy = await counters(30);
     await deploy.serve(SECOND);
     const { sim } = deploy;
@@ -268,7 +268,9 @@ describe('migrations', () => {
     ]);
   });
 
-  test('without `defineKind`, a removed delay is dropped and told once', async () => {
+  test('without `defineKind`, a removed delay is dropped and told once', {
+    tags: 'slow',
+  }, async () => {
     const name = 'counters';
     const deploy = deployed();
     const waiting = counterOf(

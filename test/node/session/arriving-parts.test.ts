@@ -53,7 +53,9 @@ const place = fc
   .map(([border, by]) => Math.min(border + by, STREAM.length - 1));
 const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
 
-test('a message arrives with its byte string apart, wherever the stream is cut', () => {
+test('a message arrives with its byte string apart, wherever the stream is cut', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(cuts, (places) => {
       const { bodies, ends, pings } = heard(STREAM, places);
@@ -68,7 +70,7 @@ test('a message arrives with its byte string apart, wherever the stream is cut',
   );
 });
 
-test('no message arrives after a changed bit, wherever the stream is cut', () => {
+test('no message arrives after a changed bit, wherever the stream is cut', { tags: 'slow' }, () => {
   fc.assert(
     fc.property(cuts, fc.oneof(place, fc.nat(STREAM.length - 1)), (places, at) => {
       const changed = Buffer.concat([STREAM, Buffer.alloc(70_000)]);
@@ -79,7 +81,9 @@ test('no message arrives after a changed bit, wherever the stream is cut', () =>
   );
 });
 
-test('a message beyond the limit ends the session, wherever the stream is cut', () => {
+test('a message beyond the limit ends the session, wherever the stream is cut', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(cuts, (places) => {
       expect(heard(STREAM, places, 100_000)).toMatchObject({ bodies: [], ends: ['too_large'] });

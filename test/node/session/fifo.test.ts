@@ -18,7 +18,7 @@ test('gives what was put in, in order, however it is mixed', () => {
   expect([fifo.length, fifo.first, fifo.shift()]).toEqual([0, undefined, undefined]);
 });
 
-test('lets go of an item as soon as it has left', async () => {
+test('lets go of an item as soon as it has left', { tags: 'slow' }, async () => {
   const fifo = new Fifo<object>();
   fifo.push({ name: 'left' });
   fifo.push({ name: 'waits' });

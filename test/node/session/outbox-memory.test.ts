@@ -127,7 +127,9 @@ const step = fc.record({
   taken: fc.nat({ max: 5 }),
 });
 
-test('each message arrives as it was sent, whenever the links take their bytes', () => {
+test('each message arrives as it was sent, whenever the links take their bytes', {
+  tags: 'slow',
+}, () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const links = [new LateLink(), new LateLink(), new LateLink()];

@@ -28,7 +28,9 @@ describe('a session', () => {
     expect(a.log).toEqual(['ping']);
   });
 
-  it('splits what is too much for one record, and writes the records at once', () => {
+  it('splits what is too much for one record, and writes the records at once', {
+    tags: 'slow',
+  }, () => {
     const { clock, a, b } = sessionPair();
     const write = vi.spyOn(a.link, 'write');
     const nonces = Array.from({ length: 20_000 }, (_, index) => index);

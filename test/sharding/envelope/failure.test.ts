@@ -193,7 +193,7 @@ describe('a cause', () => {
   });
 });
 
-test('whatever comes over the wire is read as some error', () => {
+test('whatever comes over the wire is read as some error', { tags: 'slow' }, () => {
   const codes = ALL.map(([{ code }]) => code);
   const failure = fc.record(
     {

@@ -341,7 +341,9 @@ describe('other behaviors', () => {
     expect(await ask('a', 'read')).toBe(10);
   });
 
-  test('a server that has as much to do as may wait refuses more, and other keys go on', async () => {
+  test('a server that has as much to do as may wait refuses more, and other keys go on', {
+    tags: 'slow',
+  }, async () => {
     const begun: string[] = [];
     const server: Server<number> = {
       init: () => 0,

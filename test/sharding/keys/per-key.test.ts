@@ -136,7 +136,7 @@ describe('tasks of keys', () => {
   });
 });
 
-test('a hundred thousand keys leave nothing behind', async () => {
+test('a hundred thousand keys leave nothing behind', { tags: 'slow' }, async () => {
   const tasks = new PerKey();
   for (let key = 0; key < 100_000; key += 1) await tasks.run(`key-${key}`, () => key);
   await turns();
@@ -144,7 +144,9 @@ test('a hundred thousand keys leave nothing behind', async () => {
   expect(await tasks.run('key-1', () => 'again')).toBe('again');
 });
 
-test('a storm of cancels: tasks of a key never overlap, keep their order, and all settle', async () => {
+test('a storm of cancels: tasks of a key never overlap, keep their order, and all settle', {
+  tags: 'slow',
+}, async () => {
   const task = fc.record({
     key: fc.constantFrom('a', 'b'),
     works: fc.nat({ max: 5 }),

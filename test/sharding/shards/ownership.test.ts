@@ -21,7 +21,7 @@ function ownersOf(table: OwnershipTable): readonly (string | undefined)[] {
 }
 
 describe('the owners of shards', () => {
-  test('are the known ones in all 13 known clusters', () => {
+  test('are the known ones in all 13 known clusters', { tags: 'slow' }, () => {
     expect(VECTORS.ownership).toHaveLength(13);
     for (const { nodes, numShards, seed, ...known } of VECTORS.ownership) {
       const owners = ownersOf(tableOf(nodes, numShards, seed));

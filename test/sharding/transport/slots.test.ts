@@ -62,7 +62,7 @@ test('as many work as may, as many wait as may, in the order in which they came'
   expect(slots.working).toBe(0);
 });
 
-test('any number that end at once go through one slot', () => {
+test('any number that end at once go through one slot', { tags: 'slow' }, () => {
   const { slots, begun, task } = setUp(1, 100_000);
   const first = task('first');
   slots.admit(first);

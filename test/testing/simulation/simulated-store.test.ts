@@ -56,7 +56,9 @@ async function count(sim: Simulation): Promise<readonly [answer: unknown, tookMs
 }
 
 describe('the store of a simulation', () => {
-  it('answers at once, may be slow, and is quick again after `restore`', async () => {
+  it('answers at once, may be slow, and is quick again after `restore`', {
+    tags: 'slow',
+  }, async () => {
     const sim = await begin();
     expect((await count(sim))[1]).toBeLessThan(100);
     sim.store.degrade({ latencyMs: { min: 200, max: 200 } });
@@ -67,12 +69,12 @@ describe('the store of a simulation', () => {
     expect(tookMs).toBeLessThan(100);
   });
 
-  it('may be slow from the beginning', async () => {
+  it('may be slow from the beginning', { tags: 'slow' }, async () => {
     const sim = await begin({ store: { latencyMs: { min: 100, max: 100 } } });
     expect((await count(sim))[1]).toBeGreaterThan(200);
   });
 
-  it('does a write whose reply gets lost, and its event runs once', async () => {
+  it('does a write whose reply gets lost, and its event runs once', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.loseReply();
@@ -83,7 +85,7 @@ describe('the store of a simulation', () => {
     expect(await count(sim)).toEqual([3, expect.any(Number)]);
   });
 
-  it('does a late write only if no other one came first', async () => {
+  it('does a late write only if no other one came first', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.degrade({ lateRequests: 1 });
@@ -95,7 +97,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may restart, and be away meanwhile', async () => {
+  it('may restart, and be away meanwhile', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.restart({ downMs: 2_000 });
@@ -106,7 +108,9 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may be out of reach of all nodes, or of one, whose entities move', async () => {
+  it('may be out of reach of all nodes, or of one, whose entities move', {
+    tags: 'slow',
+  }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.cut();
@@ -163,7 +167,7 @@ describe('skipped time', () => {
     expect(await sim.settle(visitOf(sim).snapshot())).toMatchObject({ value: 'gone' });
   });
 
-  it('leaves the cluster connected, and frozen nodes frozen', async () => {
+  it('leaves the cluster connected, and frozen nodes frozen', { tags: 'slow' }, async () => {
     const sim = await begin();
     sim.freeze('n3');
     const sinceMs = sim.clock.now();

@@ -236,7 +236,9 @@ describe('the same seed', () => {
     expect(stdout.trim()).toBe(expected);
   });
 
-  it('gives the same trace whatever the machine says about time and chance', () => {
+  it('gives the same trace whatever the machine says about time and chance', {
+    tags: 'slow',
+  }, () => {
     for (const mock of [
       vi.spyOn(Date, 'now').mockReturnValue(0),
       vi.spyOn(performance, 'now').mockReturnValue(1),
@@ -261,7 +263,9 @@ describe('the same seed', () => {
     expect(hash(100)).not.toBe(hash(200));
   });
 
-  it('gives the same whether promises settle or not, as nobody waits for them', async () => {
+  it('gives the same whether promises settle or not, as nobody waits for them', {
+    tags: 'slow',
+  }, async () => {
     const fast = simulation({ seed: 3 });
     fast.start();
     fast.run(10_000);

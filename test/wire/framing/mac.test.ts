@@ -22,7 +22,9 @@ test.each([
   expect(hex(mac(Buffer.from(key, 'hex'), Buffer.from(message)))).toBe(code);
 });
 
-test('messages of every length, in one part or two, have the code that Node gives them', () => {
+test('messages of every length, in one part or two, have the code that Node gives them', {
+  tags: 'slow',
+}, () => {
   const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: 'max' });
   fc.assert(
     fc.property(bytes(80), bytes(200), bytes(9_000), (key, first, second) => {

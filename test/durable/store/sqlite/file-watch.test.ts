@@ -71,7 +71,9 @@ describeSqlite('a session stops for good', () => {
     await expect(written).rejects.toMatchObject(changed('-wal was deleted', 'unknown'));
   });
 
-  test('when another copy of SQLite has read the file and closed it, and loses nothing', async () => {
+  test('when another copy of SQLite has read the file and closed it, and loses nothing', {
+    tags: 'slow',
+  }, async () => {
     const { file, session } = await running();
     const other = await openWithOtherCopy(file);
     other.exec('update chartmesh_format set format = 1 where false');
@@ -82,7 +84,7 @@ describeSqlite('a session stops for good', () => {
     expect(await keysIn(sqliteStore(file))).toEqual(['a']);
   });
 
-  test('when another copy of SQLite has written over its commits', async () => {
+  test('when another copy of SQLite has written over its commits', { tags: 'slow' }, async () => {
     const { file, session } = await running();
     const other = await openWithOtherCopy(file);
     other.exec("create table users (name text); begin immediate; insert into users values ('u')");

@@ -14,8 +14,6 @@ import {
   test,
   vi,
 } from 'vitest';
-import { createMachine } from 'xstate';
-import { entities } from '../../../../src/durable/index.ts';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
 import { Connection } from '../../../../src/durable/store/sqlite/connection.ts';
 import { loadDriver, openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
@@ -23,7 +21,6 @@ import { sqliteStore } from '../../../../src/durable/store/sqlite/sqlite-store.t
 import { WalFile } from '../../../../src/durable/store/sqlite/wal-file.ts';
 import type { Clock } from '../../../../src/ports.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
-import { LocalNode } from '../../../support/local-node.ts';
 import { describeSqlite } from '../../../support/sqlite.ts';
 import { newRecord, storeContract } from '../contract.ts';
 import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
@@ -36,28 +33,6 @@ const setupProblem = (reason: string, hint: string) => ({
   code: 'STORE_SETUP',
   reason,
   hint: expect.stringContaining(hint),
-});
-
-test('without SQLite a node names the command that installs it', async () => {
-  // Neither Node.js nor a package has SQLite.
-  vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
-  const packages = ['better-sqlite3', 'libsql'];
-  for (const name of packages) {
-    vi.doMock(name, () => {
-      throw new Error('not installed');
-    });
-  }
-  onTestFinished(() => {
-    vi.restoreAllMocks();
-    for (const name of packages) vi.doUnmock(name);
-  });
-  const missing = { code: 'MISSING_PACKAGE', hint: 'Run `npm install libsql`.' };
-  const { cluster } = await LocalNode.start({ nodeName: 'a' });
-  const options = { name: 'orders', machine: createMachine({}) };
-  const orders = entities(cluster, { ...options, store: sqliteStore(join(folder, 'none.db')) });
-  await expect(orders.started).rejects.toMatchObject(missing);
-  const asked = orders.get('o-17').ask({ type: 'pay' });
-  await expect(asked).rejects.toMatchObject({ reason: 'not_served', cause: missing });
 });
 
 describe('the file', () => {
@@ -303,7 +278,9 @@ describeSqlite('the store in a file of SQLite', () => {
       connection.close();
     });
 
-    test('may take longer for a large record, and so for the writes behind it', async () => {
+    test('may take longer for a large record, and so for the writes behind it', {
+      tags: 'slow',
+    }, async () => {
       const delays: number[] = [];
       const setTimeout: Clock['setTimeout'] = (fire, delayMs) => {
         delays.push(delayMs);

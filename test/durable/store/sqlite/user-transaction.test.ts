@@ -25,7 +25,9 @@ async function open(file = newFile()) {
 }
 
 describeSqlite('a post in a transaction', () => {
-  test('is inserted at once, gone after a rollback, and keeps its order with a creation', async () => {
+  test('is inserted at once, gone after a rollback, and keeps its order with a creation', {
+    tags: 'slow',
+  }, async () => {
     const tx = await open();
     const { tabs, items } = await serveTabs(sqliteStore(tx));
     for (const [n, end] of ['rollback', 'commit'].entries()) {
@@ -89,7 +91,9 @@ describeSqlite('a post in a transaction', () => {
     await expectSettled(1);
   });
 
-  test('from plain SQL has the once of a post, also as a dead letter that is resent', async () => {
+  test('from plain SQL has the once of a post, also as a dead letter that is resent', {
+    tags: 'slow',
+  }, async () => {
     const database = await open();
     const { orders, run, expectSettled } = await serveOrders(sqliteStore(database));
     database.exec(blockOf('docs/posting.md', 'insert into chartmesh_inbox'));

@@ -7,7 +7,7 @@ const frame = (shard: number, bytes = 0, ttlMs = 0) => ({
   ...{ ttlMs, timeoutMs: 0 },
 });
 
-test('1,000 requests wait, of 64 MiB together', () => {
+test('1,000 requests wait, of 64 MiB together', { tags: 'slow' }, () => {
   const small = new EarlyRequests(new TestClock());
   const large = new EarlyRequests(new TestClock());
   const put = (early: EarlyRequests, bytes: number, count: number) =>

@@ -29,7 +29,9 @@ describeNats('messages that are larger than NATS takes at once', () => {
     return transport;
   }
 
-  test('leave no room taken when they are given up before anybody has taken them', async () => {
+  test('leave no room taken when they are given up before anybody has taken them', {
+    tags: 'slow',
+  }, async () => {
     const [near, far] = [await open(), await open()];
     await far.subscribeShard(7, ({ data }) => `${data.length}`);
     const envelope = new Envelope({ shard: 7, type: 'x', data });

@@ -131,7 +131,9 @@ test('64 MiB may wait for a server that does not read, and no more', async () =>
   await transport.close();
 });
 
-test('answers wait for a server that does not read up to the same limit; what is more is dropped', async () => {
+test('answers wait for a server that does not read up to the same limit; what is more is dropped', {
+  tags: 'slow',
+}, async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   await transport.subscribeShard(7, () => Buffer.alloc(1_000_000));

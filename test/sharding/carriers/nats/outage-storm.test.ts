@@ -146,7 +146,7 @@ describeNats('when the NATS server goes away', () => {
     expect(Buffer.from(await ask(near)).toString()).toBe('seven');
   });
 
-  test('subscribing waits until it is back, and closing does not', async () => {
+  test('subscribing waits until it is back, and closing does not', { tags: 'slow' }, async () => {
     const server = await startServer();
     const [near, far, third] = await Promise.all(
       [1, 2, 3].map(() => open({ servers: server.url })),

@@ -59,7 +59,9 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(near.load().lateAnswers).toBeGreaterThan(0);
   });
 
-  test('bytes that are no request reach no handler, and whoever waits is told', async () => {
+  test('bytes that are no request reach no handler, and whoever waits is told', {
+    tags: 'slow',
+  }, async () => {
     const { stranger } = await eavesdrop();
     const [near, far] = [await open(), await open()];
     const handled: string[] = [];

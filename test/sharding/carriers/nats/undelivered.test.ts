@@ -101,7 +101,9 @@ describeNats('what is too large for one message of NATS, and does not arrive,', 
     await expect.poll(() => failures).toEqual(['7 news TRANSPORT_DOWN no']);
   });
 
-  test('is refused when no part has come for 10 s, or one is missing', async () => {
+  test('is refused when no part has come for 10 s, or one is missing', {
+    tags: 'slow',
+  }, async () => {
     const { near, clock, stranger } = await setUp();
     await near.subscribeShard(7, () => 'x');
     for (const isMissing of [false, true]) {

@@ -1,0 +1,65 @@
+/**
+ * A Vitest plugin that compiles `src/` once with esbuild, so that Node.js can import it directly.
+ * Vitest's own transform of some 700 modules would add about half a minute to each run.
+ *
+ * Vitest can neither watch, mock nor reset modules that Node.js has imported. So the plugin is off
+ * in watch mode and for coverage, and tests that mock modules are in a project without it.
+ */
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { buildSync } from 'esbuild';
+import type { Plugin } from 'vitest/config';
+
+const SOURCES = fileURLToPath(new URL('../../src/', import.meta.url));
+const OUTPUT = fileURLToPath(new URL('../../.tmp/compiled-sources/', import.meta.url));
+const TS_IMPORT = /((?:from |import ?\(?)"\.[^"]*)\.ts"/g;
+
+/** Matches the compiled files, for the option `server.deps.external`. */
+export const COMPILED = /\/\.tmp\/compiled-sources\//;
+
+let isCompiled = false;
+
+export const compiledSources: Plugin = {
+  name: 'compiled-sources',
+  enforce: 'pre',
+  configureVitest({ vitest: { config } }) {
+    if (isCompiled || config.watch || config.coverage.enabled) return;
+    compile();
+    isCompiled = true;
+  },
+  resolveId(specifier, importer) {
+    if (!isCompiled || importer === undefined || !specifier.endsWith('.ts')) return null;
+    const path = resolve(dirname(importer), specifier);
+    return path.startsWith(SOURCES) ? `${OUTPUT}${path.slice(SOURCES.length, -2)}js` : null;
+  },
+};
+
+function compile(): void {
+  const files = readdirSync(SOURCES, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => resolve(parentPath, name));
+  const { outputFiles } = buildSync({
+    entryPoints: files.filter((file) => file.endsWith('.ts')),
+    outbase: SOURCES,
+    outdir: OUTPUT,
+    format: 'esm',
+    target: 'node20',
+    sourcemap: true,
+    write: false,
+  });
+  for (const { path, text } of outputFiles) {
+    update(path, path.endsWith('.js') ? text.replace(TS_IMPORT, '$1.js"') : text);
+  }
+  // The files of the page, which the command line serves from beside its code.
+  for (const file of files.filter((each) => !each.endsWith('.ts'))) {
+    update(file.replace(SOURCES, OUTPUT), readFileSync(file, 'utf8'));
+  }
+}
+
+/** Leaves an unchanged file alone, since a concurrent run may be reading it. */
+function update(path: string, text: string): void {
+  if (existsSync(path) && readFileSync(path, 'utf8') === text) return;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+}

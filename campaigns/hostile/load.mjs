@@ -34,7 +34,7 @@ async function slowly(mesh) {
   const measured = `${cut} cut, the last after ${ms(latestCutMs)}`;
   rows.push(
     goal(`${chosen.slow} sockets at 1 byte a second: the last is cut`, 'by 3 s', measured, isMet),
-    losses('the same: nodeDown, sessions lost', await mesh.losses()),
+    losses('the same: nodeDown, sessions lost', await mesh.losses([mesh.victim])),
   );
 }
 
@@ -50,10 +50,15 @@ async function flooded(mesh, source) {
     joins = await joinOneByOne(mesh, joiners, before.heldBytes);
   });
   const { attempts } = await crowd.ask('endFlood');
-  judge(`flood ${source}`, { share, ...joins, lost: await mesh.losses() }, await mesh.figures());
+  const lost = await mesh.losses([mesh.victim]);
+  const figures = await mesh.figures();
+  judge(`flood ${source}`, { share, ...joins, lost }, figures);
+  // Both ends report a replaced link.
+  const ends = figures.slice(1).flatMap(({ replaced }) => replaced);
+  const elsewhere = Math.ceil(ends.filter((id) => id !== mesh.victim.id).length / 2);
   const perSecond = Math.round(attempts / chosen.seconds);
   notes.push(
-    `Flood ${source}: ${chosen.connections} at a time, ${perSecond} connections per second; without it the node takes ${percent(calm)} of a core.`,
+    `Flood ${source}: ${chosen.connections} at a time, ${perSecond} connections per second; without it the node takes ${percent(calm)} of a core. Links replaced between other nodes: ${elsewhere}.`,
   );
 }
 

@@ -196,6 +196,25 @@ describe('a link that is held up by lost packets', () => {
   });
 });
 
+describe('a process that is late with one heartbeat', () => {
+  it.each([
+    { lateMs: 150, closed: [] },
+    { lateMs: 230, closed: ['replaced'] },
+  ])('by $lateMs ms stays up, and closes the sessions $closed', async ({ lateMs, closed }) => {
+    const { world, b, ofA, ofB, ofC } = await three();
+    await world.advance(999 - ((b.clock.now() - b.clock.machineStartedAt) % 1_000));
+    const frozenAt = world.clock.now();
+    b.clock.freeze();
+    await world.advance(1 + lateMs);
+    b.clock.thaw();
+    await world.advance(2 * T);
+    for (const diary of [ofA, ofB]) {
+      expect(diary.of('session.closed').map(({ event }) => event.cause)).toEqual(closed);
+    }
+    for (const diary of [ofA, ofB, ofC]) expect(diary.since(frozenAt)).toEqual([]);
+  });
+});
+
 describe('an observer that is itself unwell', () => {
   it('does not blame the next silence on others', async () => {
     const { world, a, ofA } = await three();

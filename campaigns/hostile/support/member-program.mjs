@@ -46,6 +46,8 @@ function collect() {
 }
 
 let losses = [];
+/** The peers whose session has moved to a new link, once for each move. */
+let replaced = [];
 cluster.onNodeUp(({ id }) => isLegitimate(id) && tell({ type: 'up', nodeId: id }));
 cluster.onNodeDown((nodeId, reason) => {
   heard.delete(nodeId);
@@ -53,8 +55,9 @@ cluster.onNodeDown((nodeId, reason) => {
 });
 cluster.events$.subscribe((event) => {
   if (event.type === 'session.closed') {
-    if (isLegitimate(event.nodeId)) losses.push(`session of ${event.nodeId}: ${event.cause}`);
-    else add(`ended ${event.cause}`);
+    if (!isLegitimate(event.nodeId)) add(`ended ${event.cause}`);
+    else if (event.cause === 'replaced') replaced.push(event.nodeId);
+    else losses.push(`session of ${event.nodeId}: ${event.cause}`);
   }
   if (event.type === 'session.opened') add('sessions opened');
   if (event.type === 'observer.failed' || event.type === 'warning') losses.push(String(event.code));
@@ -83,6 +86,7 @@ const commands = {
     vigil.reset();
     longestSilenceMs = 0;
     losses = [];
+    replaced = [];
     totals.clear();
   },
   figures(collects) {
@@ -96,6 +100,7 @@ const commands = {
       longestStallMs: vigil.longestStallMs,
       longestSilenceMs,
       losses,
+      replaced,
       totals: Object.fromEntries(totals),
       nodes: cluster.getNodes().length,
     };

@@ -86,14 +86,23 @@ export class Mesh {
     return this.#all('figures', collects);
   }
 
-  /** Sends requests between all nodes, and returns all losses since the last `reset`. */
-  async losses() {
+  /**
+   * Sends requests between all nodes, and returns all losses since the last `reset`. A replaced link
+   * counts only at the `attacked` nodes: a heartbeat that is 200 ms late is enough to replace a
+   * link, and on a shared machine that also happens to nodes that nobody attacks.
+   */
+  async losses(attacked = this.members) {
     const answers = await this.#all('pingAll', this.ids);
     const figures = await this.figures();
     return [
       ...this.members.flatMap(({ complaints }) => complaints),
       ...answers.flatMap((isFine, at) => (isFine ? [] : [`${this.ids[at]} does not reach all`])),
-      ...figures.flatMap(({ losses }) => losses),
+      ...this.members.flatMap((member, at) => {
+        const { losses, replaced } = figures[at];
+        const links = attacked.includes(member) ? replaced : [];
+        const all = [...losses, ...links.map((id) => `session of ${id}: replaced`)];
+        return all.map((loss) => `at ${member.name}, ${loss}`);
+      }),
     ];
   }
 

@@ -31,7 +31,7 @@ const memoryReads = (trust) => [
      };
      export class StoredEntity {
        get #memoryKey() {
-         const { kind, key, epoch } = this.#place;
+         const { kind, key, epoch } = this.#assignment;
          return [kind.name, key, epoch].join();
        }`,
   ),

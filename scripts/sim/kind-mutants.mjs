@@ -124,7 +124,7 @@ export const KIND_MUTANTS = [
     edits: [
       edit(
         'src/durable/entity/inbox-poll.ts',
-        'else if (!waking.add(key, true)) this.#mustLook = true;',
+        'else if (!waking.add(key, true)) this.#mustPollAgain = true;',
         '',
       ),
     ],

@@ -33,10 +33,8 @@ export interface ScanOptions {
  */
 export async function check(kind: AnyKind, options: ScanOptions): Promise<Report> {
   const scan = new Scan('check', kind, options);
-  const { rehearsal } = scan;
-  return scan.run(
-    async (page) => new Map(page.map((record) => [record.key, rehearsal.of(record)])),
-  );
+  const { dryRun } = scan;
+  return scan.run(async (page) => new Map(page.map((record) => [record.key, dryRun.of(record)])));
 }
 
 /**
@@ -48,12 +46,12 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
  */
 export async function migrateAll(kind: AnyKind, options: ScanOptions): Promise<Report> {
   const scan = new Scan('migrateAll', kind, options);
-  const { cluster, clock, random, rehearsal } = scan;
+  const { cluster, clock, random, dryRun } = scan;
   // Read one page first, so that a wrong database fails here. `open()` would create tables in it.
   for await (const _first of scan.pages()) break;
   const store = await options.store.open(cluster, clock);
   try {
-    const rewriter = new Rewriter(definitionOf(kind), rehearsal, { store, clock, random });
+    const rewriter = new Rewriter(definitionOf(kind), dryRun, { store, clock, random });
     await rewriter.begin();
     return await scan.run((page) => rewriter.page(page));
   } finally {
@@ -65,7 +63,7 @@ class Scan {
   readonly cluster: string;
   readonly clock;
   readonly random;
-  readonly rehearsal: DryRun;
+  readonly dryRun: DryRun;
   readonly #call: string;
   readonly #kind: string;
   readonly #options: ScanOptions;
@@ -77,7 +75,7 @@ class Scan {
     this.cluster = options.clusterName ?? 'default';
     this.clock = simulation?.clock ?? systemClock;
     this.random = simulation?.random ?? systemRandom;
-    this.rehearsal = new DryRun(definitionOf(kind), this.clock, this.random);
+    this.dryRun = new DryRun(definitionOf(kind), this.clock, this.random);
     this.#call = call;
     this.#kind = kind.name;
     this.#options = options;

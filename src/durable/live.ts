@@ -182,7 +182,7 @@ export class LiveKind implements Definition {
 const seen = new WeakMap<ShownState, Seen>();
 
 function seenIn(shown: ShownState): Seen | null {
-  const { state, life, revision, version, delays } = shown;
+  const { state, generation: life, revision, version, delays } = shown;
   if (state === undefined) return null;
   const known = seen.get(shown) ?? {
     state: state as Seen['state'],

@@ -54,7 +54,7 @@ test.each([true, false])(
   '`resetAttempts` travels as a request type that older owners refuse (restart: %s)',
   (restarts) => {
     const request = { type: 'retry', id: 'i', restarts, resetsAttempts: true } as const;
-    const sequence = { channel: 1, turn: 1, place: 1 };
+    const sequence = { channel: 1, series: 1, index: 1 };
     const frame = { kind: 'jobs', key: 'a', epoch: 1, sequence, timeoutMs: 9, isRepeated: false };
     const wire = writeRequest(1, 1, { ...frame, request });
     expect(wire[9]).toBe('resetAttempts');

@@ -49,7 +49,7 @@ import { KindHealth, LATE_MS } from './kind-health.ts';
 import { MissingSingletons } from './missing-singletons.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
-  readonly table: Pick<EntityTable, 'look'>;
+  readonly table: Pick<EntityTable, 'inspect'>;
   /** The node that serves the entity, as far as this node knows. */
   ownerOf(kind: string, key: string): string | null;
   /** Whether the owner of the entity is reachable from this node. */
@@ -210,7 +210,7 @@ export class StoredKind implements StoredInstances {
 
   async show(key: string): Promise<InstanceView | null> {
     const { name } = this.#kind;
-    const found = await this.#host.table.look(name, key);
+    const found = await this.#host.table.inspect(name, key);
     if (found === null) {
       if (this.#host.isServed(name, key)) return null;
       throw new Error('the node of the entity is lost, and another one has yet to take over');
@@ -298,8 +298,9 @@ export class StoredKind implements StoredInstances {
       const reconciled = isAwake
         ? null
         : reconcileRecord(form.read(envelope.record), envelope.version, this.#kind);
-      const misfits = reconciled?.misfits.filter(halts) ?? [];
-      if (misfits.length > 0) throw unreadable(`${this.#kind.name}/${key}`, misfits);
+      const incompatibilities = reconciled?.incompatibilities.filter(halts) ?? [];
+      if (incompatibilities.length > 0)
+        throw unreadable(`${this.#kind.name}/${key}`, incompatibilities);
       return { envelope, record, incompatibility: null };
     } catch (error) {
       return { envelope, record, incompatibility: thrownText(error) };

@@ -51,7 +51,7 @@ export class Alarms {
     this.#store = store;
     this.#clock = clock;
     this.#waking = waking;
-    this.#nextPoll = new Alarm(clock, () => this.look());
+    this.#nextPoll = new Alarm(clock, () => this.poll());
   }
 
   get shards(): readonly ShardName[] {
@@ -92,7 +92,7 @@ export class Alarms {
   }
 
   /** Polls the store for due entities in all of this node's shards of the kind. */
-  look(): void {
+  poll(): void {
     for (const [id, shard] of this.#shards) this.#unread.set(id, shard);
     this.#readSoon();
   }

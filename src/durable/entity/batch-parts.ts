@@ -32,7 +32,7 @@ export class BatchParts implements Parts {
    * The hash of the input, if this batch creates the entity. It is stored with the record, to
    * recognise a repeated `create`.
    */
-  inputPrint: string | null = null;
+  inputHash: string | null = null;
   /**
    * For each inbox row in `refused` that has a request id, this maps the row's id to that request
    * id.

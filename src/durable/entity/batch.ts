@@ -11,7 +11,7 @@ import { replyToPaths } from '../executor/reply-to-paths.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { BatchParts } from './batch-parts.ts';
 import { Dispatcher, type Start } from './dispatcher.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { fromCall, fromRow } from './incoming.ts';
 import { answered, DONE, type Outcome } from './outcome.ts';
 import type { Entry, EventRequest, Queue } from './queue.ts';
@@ -40,7 +40,7 @@ export class Batch implements Settlement {
   readonly #storesRefusals: boolean;
 
   constructor(
-    assignment: EntityPlace,
+    assignment: EntityAssignment,
     host: EntityHost,
     record: StoredEntity,
     execution: Execution | null,
@@ -94,9 +94,9 @@ export class Batch implements Settlement {
     const content = fromRow(entry, row, this.kind, this.host);
     if (content.type === 'malformed') return refuseRow(this, { row, ...content }, content.refusal);
     if (content.type === 'reply') {
-      // Drop a reply that was meant for an earlier, deleted entity with this key. `life` is the
-      // generation id, which tells such entities apart.
-      if (content.life === this.execution?.life) {
+      // Drop a reply that was meant for an earlier, deleted entity with this key. `generation` is
+      // the id that tells such entities apart.
+      if (content.generation === this.execution?.generation) {
         this.dispatcher.receiveReply(entry, content.id, content.reply);
       }
       return void this.parts.ran.push(row.id);
@@ -117,8 +117,8 @@ export class Batch implements Settlement {
    */
   partsWith({ receipts, messages }: Written): Parts {
     const { parts } = this;
-    const { ran, refused, ranOnce, refusedCalls, inputPrint } = parts;
-    if (!this.hasParts) return { receipts, messages, ranOnce, refusedCalls, inputPrint };
+    const { ran, refused, ranOnce, refusedCalls, inputHash } = parts;
+    if (!this.hasParts) return { receipts, messages, ranOnce, refusedCalls, inputHash };
     return {
       receipts: [...parts.receipts, ...receipts],
       messages: [...messages, ...parts.messages],
@@ -127,7 +127,7 @@ export class Batch implements Settlement {
       refused,
       ranOnce,
       refusedCalls,
-      inputPrint,
+      inputHash,
     };
   }
 

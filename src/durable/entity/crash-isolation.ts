@@ -67,7 +67,7 @@ export class CrashIsolation {
 
 /** The part of an `Execution` on which an entity's attempt count depends. */
 interface Activity {
-  readonly hasInheritedWork: boolean;
+  readonly hasRecoveredWork: boolean;
   readonly postponedCode: readonly string[];
   readonly isFinished: boolean;
 }
@@ -200,7 +200,7 @@ export class Suspect {
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;
     if (activity) this.#await(activity);
-    if (this.attempts > 0 && (hasRows || activity?.hasInheritedWork)) return this.attempts;
+    if (this.attempts > 0 && (hasRows || activity?.hasRecoveredWork)) return this.attempts;
     return this.#awaited.length > 0 && activity?.isFinished === false ? -this.deaths : 0;
   }
 

@@ -14,7 +14,7 @@ import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { markedAsWhole } from '../executor/logic/whole-events.ts';
 import { idempotencyKeyOf, isPersistent } from '../record/request-id.ts';
 import type { BatchParts } from './batch-parts.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { InvalidEventError, misspeltFirst } from './event-checks.ts';
 import { holds } from './expectation.ts';
 import { type Incoming, inputHashOf } from './incoming.ts';
@@ -69,14 +69,14 @@ export class Dispatcher {
   hasOwnWork: boolean;
   /** True if the machine threw while it handled the reply to an `askEntity`. */
   hasFailedAnswer = false;
-  readonly #assignment: EntityPlace;
+  readonly #assignment: EntityAssignment;
   readonly #host: EntityHost;
   readonly #record: StoredEntity;
   readonly #parts: BatchParts;
   readonly #start: Start;
 
   constructor(
-    assignment: EntityPlace,
+    assignment: EntityAssignment,
     host: EntityHost,
     record: StoredEntity,
     parts: BatchParts,
@@ -91,7 +91,8 @@ export class Dispatcher {
     this.execution = execution;
     this.hasOwnWork = execution?.isDirty ?? false;
     this.mustGoOn =
-      execution !== null && (this.hasOwnWork || execution.isUnsettled || execution.hasRunningCode);
+      execution !== null &&
+      (this.hasOwnWork || execution.hasUnrecordedEffects || execution.hasRunningCode);
   }
 
   decide(incoming: Incoming): Decision {
@@ -126,7 +127,7 @@ export class Dispatcher {
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
     if (ask) this.execution?.close(ask, reply);
-    else if (isOfInvocation(id)) this.execution?.hear(id, reply, entry.refusal);
+    else if (isOfInvocation(id)) this.execution?.receiveReply(id, reply, entry.refusal);
     else return;
     this.hasOwnWork = true;
     this.hasFailedAnswer = Boolean(this.execution?.invalidation);
@@ -153,10 +154,10 @@ export class Dispatcher {
     const execution = this.#start(() => input);
     this.execution = 'reason' in execution ? null : execution;
     if ('reason' in execution) return { type: 'refused', refusal: execution };
-    this.#parts.inputPrint = inputHashOf(input, this.#host);
+    this.#parts.inputHash = inputHashOf(input, this.#host);
     execution.steps?.begunBy(by);
     this.taken.push(entry);
-    execution.touch();
+    execution.markDirty();
     return { type: 'created', execution };
   }
 
@@ -168,7 +169,7 @@ export class Dispatcher {
   #wasCreatedWith(input: unknown): boolean {
     const { kind, key } = this.#assignment;
     const hashOf = (value: unknown) => inputHashOf(value, this.#host);
-    const hash = this.#parts.inputPrint ?? this.#record.envelope?.inputPrint;
+    const hash = this.#parts.inputHash ?? this.#record.envelope?.inputHash;
     if (hash) return hash === hashOf(input);
     try {
       return input === undefined || hashOf(input) === hashOf(kind.input?.(key));
@@ -218,7 +219,7 @@ export class Dispatcher {
     if (refusal !== null && !onlyCreates) return refusal;
     if (isFirst && !isSingleton) execution.steps?.begunBy(by);
     this.taken.push(entry);
-    execution.touch();
+    execution.markDirty();
     const unused: Refusal | null = wasFinished ? { reason: 'finished', cause: undefined } : refusal;
     return unused && this.#unusedFirstEvent(execution, event, askId, unused);
   }

@@ -18,7 +18,7 @@ const POLL_MS = HORIZON_MS / 2;
  */
 const SAMPLE = 100;
 
-type AlarmsByKind = ReadonlyMap<string, { readonly alarms: Pick<Alarms, 'shards' | 'look'> }>;
+type AlarmsByKind = ReadonlyMap<string, { readonly alarms: Pick<Alarms, 'shards' | 'poll'> }>;
 
 export class DuePoll {
   readonly #store: Pick<StoreSession, 'due'>;
@@ -49,7 +49,7 @@ export class DuePoll {
     const found = await this.#store.due(shards, before, SAMPLE).catch(() => null);
     for (const [name, { alarms }] of this.#kinds) {
       const mayBeDue = !found || found.length === SAMPLE || found.some(({ kind }) => kind === name);
-      if (mayBeDue) alarms.look();
+      if (mayBeDue) alarms.poll();
     }
   }
 }

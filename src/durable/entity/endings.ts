@@ -7,7 +7,7 @@
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
-import type { EntityPlace } from './entity-host.ts';
+import type { EntityAssignment } from './entity-host.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
 /** The estimated memory of one entry, without its record. */
@@ -27,7 +27,7 @@ export class Endings {
     this.#clock = clock;
   }
 
-  changed({ kind: { forgetAfterMs } }: EntityPlace, { id, tag, row }: StoredEntity): void {
+  changed({ kind: { forgetAfterMs } }: EntityAssignment, { id, tag, row }: StoredEntity): void {
     if (forgetAfterMs === null || forgetAfterMs >= DURABLE.endingMs || !row?.body) return;
     if (row.columns.status !== 'done') this.#rows.delete(id);
     else this.#rows.set(id, { tag, row, until: this.#clock.now() + DURABLE.endingMs });

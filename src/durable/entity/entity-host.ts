@@ -16,11 +16,11 @@ import type { EntityKind } from './kind.ts';
 import type { Refusals } from './refusals.ts';
 
 /** An entity's identity, and the lease and epoch under which this node owns its shard. */
-export interface EntityPlace {
+export interface EntityAssignment {
   readonly kind: EntityKind;
   readonly key: string;
   readonly shard: number;
-  readonly life: LeaseId;
+  readonly leaseId: LeaseId;
   readonly epoch: number;
   /** When this node acquired the shard, in milliseconds since 1970. */
   readonly since: number;
@@ -36,7 +36,7 @@ export interface EntityHost {
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly crashIsolation: CrashIsolation;
-  readonly turns: PermitSource;
+  readonly permitSource: PermitSource;
   readonly attempts: RunningAttempts;
   readonly idle: IdleCache;
   readonly refusals: Refusals;
@@ -50,7 +50,7 @@ export interface EntityHost {
   /** Notifies the receivers of messages that were written to the inbox, or may have been. */
   posted(rows: readonly SentRow[]): void;
   /** Called when a read or write finds that this node no longer owns the entity's shard. */
-  refused(assignment: EntityPlace): void;
+  refused(assignment: EntityAssignment): void;
   /**
    * Called when the store turns out to have lost committed writes, as after a database failover.
    */

@@ -20,7 +20,7 @@ import { BacklogScan } from './backlog-scan.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
 import { Entity, type EntityOwner } from './entity.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { InboxPoll } from './inbox-poll.ts';
 import type { EntityKind } from './kind.ts';
 import { failed, MOVED, type Outcome } from './outcome.ts';
@@ -42,10 +42,10 @@ export interface TableHost extends EntityHost {
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
   /**
-   * Called after each inbox poll. `kinds` are the kinds that have messages in the inbox. `packed`
-   * are the kinds with a batch of messages that is being forwarded to another store.
+   * Called after each inbox poll. `kinds` are the kinds that have messages in the inbox.
+   * `forwarding` are the kinds with a batch of messages that is being forwarded to another store.
    */
-  waiting(kinds: readonly string[], packed: readonly string[]): void;
+  waiting(kinds: readonly string[], forwarding: readonly string[]): void;
 }
 
 interface Wakers {
@@ -133,7 +133,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
     if (Number.isFinite(kind.maxAwake)) {
       const report = (entity: Entity) =>
-        this.#host.troubled(`${name}/${entity.place.key}`, new NoPlaceError(kind.maxAwake));
+        this.#host.troubled(`${name}/${entity.assignment.key}`, new NoPlaceError(kind.maxAwake));
       this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
     }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
@@ -217,7 +217,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /** Wakes an entity because the inbox has rows for it. */
-  nudge(kind: string, key: string): void {
+  notify(kind: string, key: string): void {
     // Ignore the notification if the shard is not this node's. Its owner polls the inbox when it
     // acquires the shard.
     if (!this.#ownership().isMine(kind, shardOf(key))) return;
@@ -263,7 +263,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /** Reads the entity for an operator. Null if another node serves it or it does not exist. */
-  async look(kind: string, key: string): Promise<InspectedRow | null> {
+  async inspect(kind: string, key: string): Promise<InspectedRow | null> {
     const { record } = (await this.#load(kind, key)) ?? {};
     const row = record?.row;
     if (!row?.body) return null;
@@ -293,39 +293,39 @@ export class EntityTable implements ShardHost, EntityOwner {
    * The entity's shard, with the lease and epoch under which this node owns it. Null unless this
    * node serves the entity now.
    */
-  #assignmentOf(name: string, key: string): EntityPlace | null {
+  #assignmentOf(name: string, key: string): EntityAssignment | null {
     const kind = this.#kinds.get(name);
     const ownership = this.#ownership();
     const shard = shardOf(key);
     if (kind === undefined || !ownership.isMine(name, shard)) return null;
-    const { leaseId: life } = ownership;
+    const { leaseId } = ownership;
     const owned = this.#owned.get(idOf(name, shard));
-    if (life === null || owned === undefined || this.#isStopped) return null;
-    return { kind, key, shard, life, epoch: owned.epoch, since: owned.since };
+    if (leaseId === null || owned === undefined || this.#isStopped) return null;
+    return { kind, key, shard, leaseId, epoch: owned.epoch, since: owned.since };
   }
 
   #wake(kind: string, key: string, hasRows: boolean): Entity | null {
     const entity = this.entity(kind, key);
-    entity?.look(hasRows);
+    entity?.wakeForStoredWork(hasRows);
     return entity;
   }
 
   // ---- called by entities -----------------------------------------------------------------------
 
-  gateOf({ kind, shard }: EntityPlace): AttemptGate {
+  gateOf({ kind, shard }: EntityAssignment): AttemptGate {
     return this.#gates.of(kind.name, shard);
   }
 
   admit(entity: Entity): Promise<void> | null {
-    return this.#slots.get(entity.place.kind)?.enter(entity) ?? null;
+    return this.#slots.get(entity.assignment.kind)?.enter(entity) ?? null;
   }
 
-  claim({ kind, shard, key }: EntityPlace, path: string): Ticket | undefined {
+  claim({ kind, shard, key }: EntityAssignment, path: string): Ticket | undefined {
     return this.#sleepers.get(kind.name, shard, key)?.claim(path);
   }
 
   rested(entity: Entity): boolean {
-    const { kind, shard, key } = entity.place;
+    const { kind, shard, key } = entity.assignment;
     this.#sleepers.remove(kind.name, shard, key);
     const slots = this.#slots.get(kind);
     const waking = this.#wakers.get(kind.name)?.waking;
@@ -336,7 +336,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void {
-    const { kind, shard, key } = entity.place;
+    const { kind, shard, key } = entity.assignment;
     if (this.#entities.get(kind.name, shard, key) === entity) {
       this.#entities.delete(kind.name, shard, key);
     }
@@ -348,7 +348,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     waking?.done(entity);
   }
 
-  changed(assignment: EntityPlace, record: StoredEntity): void {
+  changed(assignment: EntityAssignment, record: StoredEntity): void {
     this.watchers.changed(assignment, record, () =>
       shownState(record, assignment.kind, this.#host),
     );
@@ -437,7 +437,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   reached(reach: StoreReach): void {
     this.#host.reached(reach);
     if (reach.state === 'reachable') {
-      for (const { alarms } of this.#wakers.values()) alarms.look();
+      for (const { alarms } of this.#wakers.values()) alarms.poll();
       this.poll.soon();
     } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
   }
@@ -491,8 +491,8 @@ export class EntityTable implements ShardHost, EntityOwner {
       const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
       this.#cleanups += 1;
       for (const [index, kind] of kinds.entries()) {
-        const isTurn = index === this.#cleanups % kinds.length;
-        if (isTurn || this.#unsavedRetention.has(kind.name)) await this.#keepHistory(kind);
+        const isNext = index === this.#cleanups % kinds.length;
+        if (isNext || this.#unsavedRetention.has(kind.name)) await this.#keepHistory(kind);
       }
       while (isFull && !this.#isStopped) {
         isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;

@@ -22,7 +22,7 @@ import { Alarm, backoffMs, pause } from '../support/timers.ts';
 import { Batch } from './batch.ts';
 import { MAX_ATTEMPTS, Suspect } from './crash-isolation.ts';
 import { DelegatedRequests } from './delegated-requests.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { requestIdOf } from './incoming.ts';
 import { launch } from './launch.ts';
 import { after, type Result, type State } from './lifecycle.ts';
@@ -61,7 +61,7 @@ const NO_IDS: readonly string[] = [];
 
 /** What an entity needs of the `EntityTable` that holds it. */
 export interface EntityOwner {
-  gateOf(assignment: EntityPlace): AttemptGate;
+  gateOf(assignment: EntityAssignment): AttemptGate;
   /** Resolves when `maxAwake` has a slot for the entity. Null if it need not wait. */
   admit(entity: Entity): Promise<void> | null;
   /**
@@ -78,8 +78,8 @@ export interface EntityOwner {
    * Removes and returns the ticket (the place in the queue for permits) that the step at this path
    * kept while the entity was unloaded.
    */
-  claim(assignment: EntityPlace, path: string): Ticket | undefined;
-  changed(assignment: EntityPlace, record: StoredEntity): void;
+  claim(assignment: EntityAssignment, path: string): Ticket | undefined;
+  changed(assignment: EntityAssignment, record: StoredEntity): void;
 }
 
 /** Why an entity cannot run. */
@@ -89,7 +89,7 @@ interface HaltCause {
 }
 
 export class Entity {
-  readonly place: EntityPlace;
+  readonly assignment: EntityAssignment;
   /**
    * True if the application has called the entity since it was loaded. Such an entity is likely to
    * get more calls, so it is not unloaded merely to let other due entities load.
@@ -145,8 +145,8 @@ export class Entity {
   #usedAt: number;
   #leaving: Deferred<void> | null = null;
 
-  constructor(assignment: EntityPlace, host: EntityHost, owner: EntityOwner) {
-    this.place = assignment;
+  constructor(assignment: EntityAssignment, host: EntityHost, owner: EntityOwner) {
+    this.assignment = assignment;
     this.#host = host;
     this.#owner = owner;
     this.#gate = owner.gateOf(assignment);
@@ -182,7 +182,7 @@ export class Entity {
   }
 
   get #isKeptAwake(): boolean {
-    return this.place.kind.keepAwake.has(this.place.key);
+    return this.assignment.kind.keepAwake.has(this.assignment.key);
   }
 
   /**
@@ -194,7 +194,7 @@ export class Entity {
   get #isBusy(): boolean {
     const execution = this.#execution;
     if (execution === null) return false;
-    const isBounded = Number.isFinite(this.place.kind.maxAwake);
+    const isBounded = Number.isFinite(this.assignment.kind.maxAwake);
     return isBounded ? execution.hasRunningCode : execution.needsMemory;
   }
 
@@ -217,11 +217,11 @@ export class Entity {
 
   /** The last state that this node has stored or read. */
   shown(): ShownState | Outcome {
-    return shownState(this.#record, this.place.kind, this.#host);
+    return shownState(this.#record, this.assignment.kind, this.#host);
   }
 
   /** Wakes the entity because the store has work for it: inbox rows, or a record that is due. */
-  look(hasRows: boolean): void {
+  wakeForStoredWork(hasRows: boolean): void {
     this.#mustRead = true;
     if (hasRows) {
       this.#usedAt = this.#host.clock.now();
@@ -433,7 +433,7 @@ export class Entity {
    */
   #hasRecoveredWork(): boolean {
     const { row, attempts, isStopped } = this.#record;
-    const { since } = this.place;
+    const { since } = this.assignment;
     const first = this.#queue.at(0)?.request;
     const hasOldRow = first?.type === 'row' && first.row.at < since;
     if (isStopped) return false;
@@ -450,7 +450,8 @@ export class Entity {
     try {
       const record = this.#record.envelope?.record;
       return (
-        record !== undefined && hasOnlyQueuedSteps(this.#host.form.read(record), this.place.since)
+        record !== undefined &&
+        hasOnlyQueuedSteps(this.#host.form.read(record), this.assignment.since)
       );
     } catch {
       // Ignore an unreadable record here. Restoring it reports the error.
@@ -496,7 +497,7 @@ export class Entity {
   #startsNewAttempt(execution: Execution): boolean {
     const crashes = this.#crashes;
     if (crashes.deaths === 0 || !crashes.retries(execution, execution.startingCode)) return false;
-    execution.inheritStarts();
+    execution.treatStartsAsRecovered();
     return true;
   }
 
@@ -529,9 +530,9 @@ export class Entity {
       machine: execution && {
         isInvalid: execution.invalidation !== null,
         isRestarting: execution.isInputStopped,
-        hasUnstoredWork: execution.isDirty || execution.isUnsettled,
+        hasUnstoredWork: execution.isDirty || execution.hasUnrecordedEffects,
         hasActed: execution.hasActed,
-        hasRecoveredActions: execution.hasInheritedActions,
+        hasRecoveredActions: execution.hasRecoveredActions,
         hasDueDelays: execution.hasDueDelays(this.#queue.delaysPrecede(first)),
       },
       first: first
@@ -577,7 +578,7 @@ export class Entity {
         return this.#compute(0);
       case 'flush':
         (first ?? unreachable()).hasWaited = true;
-        execution?.touch();
+        execution?.markDirty();
         return this.#compute(0);
       case 'finishRetry':
         return this.#endRetry(first ?? unreachable());
@@ -599,7 +600,7 @@ export class Entity {
     // If the row is due, or is marked as halted, force a write even if the machine has nothing to
     // do. Only writing a new record clears the due time or the mark.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
-    if ((isDue && !isStillQueued) || isStopped) this.#execution.touch();
+    if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
     return null;
   }
 
@@ -633,7 +634,7 @@ export class Entity {
       return this.#failOwnWork(execution.invalidation.cause);
     execution?.stopInput();
     execution?.handOverAttempts();
-    if (execution?.isUnsettled) execution.touch();
+    if (execution?.hasUnrecordedEffects) execution.markDirty();
     const result = this.#compute(0);
     if (result !== 'computed') this.drop();
     return result;
@@ -646,11 +647,11 @@ export class Entity {
    * the caller of `retry` is still waiting.
    */
   #runToRestart(execution: Execution): Result<'running'> {
-    const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.isUnsettled;
+    const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.hasUnrecordedEffects;
     // Nothing is left to store, so discard the machine. The record lists the code as running, so
     // the restored machine will write a record and then start that code again.
     if (!mustStore) return this.#discardBatch();
-    execution.touch();
+    execution.markDirty();
     return this.#compute(0);
   }
 
@@ -659,7 +660,8 @@ export class Entity {
     const envelope = this.#record.readableEnvelope;
     if (!envelope?.isOver || envelope.due === null || this.#isKeptAwake) return false;
     // A deploy may have increased or removed `forgetAfterMs` since the due time was written.
-    const keptUntil = envelope.since + (this.place.kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
+    const keptUntil =
+      envelope.since + (this.assignment.kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
     const now = this.#host.clock.wallNow();
     return envelope.due >= envelope.since && envelope.due <= now && keptUntil <= now;
   }
@@ -670,7 +672,7 @@ export class Entity {
    */
   #compute(limit: number): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
-    const batch = new Batch(this.place, this.#host, record, this.#execution, this.#start);
+    const batch = new Batch(this.assignment, this.#host, record, this.#execution, this.#start);
     const { dispatcher } = batch;
     const now = this.#host.clock.now();
     for (
@@ -794,15 +796,16 @@ export class Entity {
     return invalidation ?? this.#execution;
   };
 
-  #launch(input = () => this.place.kind.input?.(this.place.key)): Execution {
-    return launch(this.place, this.#host, this.#record, input, {
+  #launch(input = () => this.assignment.kind.input?.(this.assignment.key)): Execution {
+    return launch(this.assignment, this.#host, this.#record, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
       gate: this.#gate,
-      claim: (path) => this.#owner.claim(this.place, path),
+      claim: (path) => this.#owner.claim(this.assignment, path),
       failedReleases: this.#failedReleases,
       wake: this.#wake,
-      lent: (replyTo, until) => this.#delegated.add(replyTo, until, this.#host.clock.wallNow()),
+      delegated: (replyTo, until) =>
+        this.#delegated.add(replyTo, until, this.#host.clock.wallNow()),
       answered: (id, reply) => {
         this.#queue.add({ type: 'answer', id, reply }, null);
         this.#wake();
@@ -824,7 +827,7 @@ export class Entity {
     const { batch, written } = this.#computed ?? unreachable();
     const [sentAt, wallSentAt] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
-    if (batch.parts.ran.length > 0 && !batch.execution?.hasInheritedEffects)
+    if (batch.parts.ran.length > 0 && !batch.execution?.hasRecoveredEffects)
       this.#crashes.progressed();
     const attempts = this.#attempts();
     this.#computed = null;
@@ -855,14 +858,14 @@ export class Entity {
     const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - wallSentAt);
     if (tookMs > CONFIRM_AFTER_MS) await record.confirm();
     if (batch.execution === this.#execution) batch.act(queue, opened);
-    if (this.#execution?.isUnsettled) this.#alarm.setWithin(RECORD_EFFECTS_MS);
+    if (this.#execution?.hasUnrecordedEffects) this.#alarm.setWithin(RECORD_EFFECTS_MS);
     return 'stored';
   }
 
   #write(batch: Batch, written: Written | null, attempts: number): Promise<void> | null {
     const record = this.#record;
     if (written && batch.execution) {
-      return record.save(written, batch.execution.life, attempts, batch.partsWith(written));
+      return record.save(written, batch.execution.generation, attempts, batch.partsWith(written));
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
@@ -886,7 +889,7 @@ export class Entity {
       // removal is stored.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
-      const parts = removalOf(this.place, record, this.#host, isRequested);
+      const parts = removalOf(this.assignment, record, this.#host, isRequested);
       const receipt = {
         print: null,
         until: clock.wallNow() + DUPLICATE_WINDOW_MS,
@@ -950,7 +953,7 @@ export class Entity {
       if (isWanted && type === 'forget') return this.#needsRead(first) ? 'mustRead' : 'forget';
       if (isWanted && type === 'retry' && !first.hasBegun) {
         const repair = repairOf(first);
-        const answer = repair && answerTo(repair, this.#record, this.place.kind, this.#host);
+        const answer = repair && answerTo(repair, this.#record, this.assignment.kind, this.#host);
         if (answer) {
           queue.take(1)[0]?.settle(answer);
           continue;
@@ -975,7 +978,7 @@ export class Entity {
     const isWanted = this.#owner.rested(this);
     if (this.#isKeptAwake || this.#isBusy) return this.#host.idle.delete(this);
     // A finished entity takes no more events, so keeping it loaded would save nothing.
-    const idleMs = this.#execution?.isFinished ? 0 : this.place.kind.idleMs;
+    const idleMs = this.#execution?.isFinished ? 0 : this.assignment.kind.idleMs;
     const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
     // While requests are pending, check again soon. They may time out, and the entity may then have
@@ -987,7 +990,7 @@ export class Entity {
   }
 
   #onAlarm(): void {
-    if (this.#execution?.isUnsettled) this.#execution.touch();
+    if (this.#execution?.hasUnrecordedEffects) this.#execution.markDirty();
     else if (this.#isIdle) this.#scheduleSleep();
   }
 
@@ -1002,8 +1005,8 @@ export class Entity {
     if (this.#isBusy || this.#delegated.areOpen(now)) return false;
     // Write once more before unloading if the record still lists effects that have run, or holds
     // expired receipts (stored replies). The entity's next write may be years away.
-    if (execution?.isUnsettled || execution?.asks.areUntidy(now)) {
-      execution.touch();
+    if (execution?.hasUnrecordedEffects || execution?.asks.areUntidy(now)) {
+      execution.markDirty();
       return false;
     }
     const queued = execution?.takeQueuedSteps() ?? null;

@@ -40,7 +40,7 @@ export function holds(
 ): boolean {
   if (expected === false || (expected.version ?? version) !== version) return false;
   const { life, status, value, context, wholeContext } = expected;
-  if (life !== undefined && life !== (execution?.life ?? null)) return false;
+  if (life !== undefined && life !== (execution?.generation ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
   // The caller saw the state encoded as a message, so encode both values that way and compare the
   // bytes. This makes key order significant. That is intended, because in a context the order may

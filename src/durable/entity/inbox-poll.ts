@@ -44,10 +44,10 @@ export interface PollHost {
   shardsOf(kind: string): readonly number[];
   /**
    * Called after each poll with all kinds that have messages, including those that this node does
-   * not serve or that live in another store. `packed` lists the kinds with a batch of messages that
-   * is being forwarded to another store.
+   * not serve or that live in another store. `forwarding` lists the kinds with a batch of messages
+   * that is being forwarded to another store.
    */
-  found(kinds: readonly string[], packed: readonly string[]): void;
+  found(kinds: readonly string[], forwarding: readonly string[]): void;
 }
 
 export class InboxPoll {
@@ -68,7 +68,7 @@ export class InboxPoll {
    */
   readonly #backlogged = new Set<string>();
   #isPolling = false;
-  #mustLook = false;
+  #mustPollAgain = false;
   #isStopped = false;
 
   constructor(host: PollHost) {
@@ -79,7 +79,7 @@ export class InboxPoll {
   /** Polls soon, because notifications may have been lost. */
   soon(): void {
     this.#intervalMs = MIN_INTERVAL_MS;
-    this.#mustLook = true;
+    this.#mustPollAgain = true;
     if (!this.#isPolling) this.#schedule(COALESCE_MS);
   }
 
@@ -107,14 +107,14 @@ export class InboxPoll {
     const isFresh = this.#isFresh;
     const isSweep = isFresh || clock.now() >= this.#sweepsAt;
     this.#isPolling = true;
-    this.#mustLook = false;
+    this.#mustPollAgain = false;
     this.#isFresh = false;
     try {
       const kinds = await this.#timed(store.waitingKinds());
       for (const kind of kinds) if (isSweep || !kind.isParked) await this.#pollKind(kind, isFresh);
       if (isSweep) this.#sweepsAt = clock.now() + SWEEP_MS;
-      const packed = kinds.flatMap(({ kind, isPacked }) => (isPacked ? [kind] : []));
-      if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))], packed);
+      const forwarding = kinds.flatMap(({ kind, isPacked }) => (isPacked ? [kind] : []));
+      if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))], forwarding);
       this.#intervalMs = Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
     } catch {
       // Just poll again soon. The store's health monitor reports a lasting failure.
@@ -122,7 +122,7 @@ export class InboxPoll {
       this.#intervalMs = MIN_INTERVAL_MS;
     }
     this.#isPolling = false;
-    this.#schedule(this.#mustLook ? COALESCE_MS : this.#intervalMs);
+    this.#schedule(this.#mustPollAgain ? COALESCE_MS : this.#intervalMs);
   }
 
   async #pollKind({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
@@ -139,7 +139,7 @@ export class InboxPoll {
         if (shard === -1 && !shards.includes(shardOf(key))) continue;
         const isStopped = status === 'halted' || (status === 'unreadable' && !isFresh);
         if (isStopped) stopped.push({ shard, key });
-        else if (!waking.add(key, true)) this.#mustLook = true;
+        else if (!waking.add(key, true)) this.#mustPollAgain = true;
       }
       if (page.keys.length > stopped.length) this.#intervalMs = MIN_INTERVAL_MS / 2;
       if (!isParked) await this.#park(kind, stopped);

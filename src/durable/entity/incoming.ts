@@ -77,7 +77,12 @@ export type RowContent =
       readonly back: ReturnAddress | null;
       readonly deferredId: string | undefined;
     }
-  | { readonly type: 'reply'; readonly life: string; readonly id: string; readonly reply: Reply }
+  | {
+      readonly type: 'reply';
+      readonly generation: string;
+      readonly id: string;
+      readonly reply: Reply;
+    }
   | {
       readonly type: 'malformed';
       readonly event: unknown;
@@ -88,14 +93,14 @@ export type RowContent =
 type Host = Pick<EntityHost, 'clock' | 'counters' | 'form'>;
 
 export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind): Incoming {
-  const { event, id, callId, print, isSent, isCreation, from, timeoutMs, until, by, expect } =
+  const { event, id, callId, hash, isSent, isCreation, from, timeoutMs, until, by, expect } =
     request;
   return {
     entry,
     event,
     isCreation,
     id,
-    hash: print,
+    hash,
     callId,
     askId: isSent ? null : id,
     by: by ?? null,
@@ -105,7 +110,7 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
     open: (execution) => {
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
-      execution.asks.begin({ id, print, until, back: null });
+      execution.asks.begin({ id, print: hash, until, back: null });
       // Add no `replyTo` for a `send`, which expects no reply. Also keep a `replyTo` that the event
       // already has: an actor has then forwarded a request, and the reply must go to its original
       // caller.
@@ -125,7 +130,12 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
   try {
     const read = row.body && readMessage(row.body);
     if (read?.type === 'answer') {
-      return { type: 'reply', life: read.life, id: read.id, reply: form.readReply(read.answer) };
+      return {
+        type: 'reply',
+        generation: read.generation,
+        id: read.id,
+        reply: form.readReply(read.answer),
+      };
     }
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');

@@ -142,7 +142,7 @@ export function forgetNotes(store: StoreSession): void {
  * each lease. Returns the ids of the leases under which it has done so. The caller adds to this
  * set.
  */
-export function livesWithNote(store: StoreSession, kind: EntityKind): Set<LeaseId> {
+export function leasesWithSignature(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);
   if (known) return known;
   const leases = new Set<LeaseId>();

@@ -6,7 +6,7 @@ import { StepLog } from '../executor/step-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { isLeftRunning, wasKeptAwake } from './kept-awake.ts';
 import type { Repair } from './repair/request.ts';
 import { noteRepair, repaired, stampOf } from './repair.ts';
@@ -20,18 +20,18 @@ import type { StoredEntity } from './stored-entity.ts';
  * @throws UnreadableRecordError, and what `input` throws for a new entity
  */
 export function launch(
-  { kind, key, since }: EntityPlace,
+  { kind, key, since }: EntityAssignment,
   host: EntityHost,
   { envelope, row }: Pick<StoredEntity, 'envelope' | 'row'>,
   input: () => unknown,
-  given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'lent' | 'answered' | 'failedReleases'> & {
+  given: Pick<ExecutionHost, 'wasHalted' | 'wake' | 'delegated' | 'answered' | 'failedReleases'> & {
     readonly gate: AttemptGate;
     readonly claim: NonNullable<PermitSource['claim']>;
     readonly repair: Repair | undefined;
   },
 ): Execution {
   const { clock, random, form, node, counters, inventory } = host;
-  const { wasHalted, wake, lent, answered } = given;
+  const { wasHalted, wake, delegated, answered } = given;
   const id = `${kind.name}/${key}`;
   // Apply the repair only to the record that it was planned for. The repair's `stamp` is the hash
   // of that record. Storing the repair changes the record, so it cannot be applied twice.
@@ -39,9 +39,9 @@ export function launch(
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {
     record: envelope.record,
-    fit: (record: EntityRecord) =>
+    reconcile: (record: EntityRecord) =>
       repair
-        ? repaired(record, envelope.version, kind, repair).fit
+        ? repaired(record, envelope.version, kind, repair).reconciliation
         : reconcileRecord(record, envelope.version, kind, false, clock.wallNow()),
   };
   const warn = (error: unknown) => host.troubled(id, error);
@@ -55,8 +55,8 @@ export function launch(
     self: host.refTo(kind.name, key),
     clock,
     random,
-    turns: {
-      of: (...step) => host.turns.of(...step),
+    permitSource: {
+      of: (...step) => host.permitSource.of(...step),
       claim: given.claim,
       waited: (step, waitedMs) => counters.probe?.stepWaited(kind.name, step, waitedMs),
     },
@@ -66,12 +66,12 @@ export function launch(
     inspect: host.inspect,
     form,
     node,
-    lentMs: kind.onceForMs,
+    delegationMs: kind.onceForMs,
     watchesContext: host.simulation !== undefined,
     policies: kind.policies,
     wasHalted,
     wake,
-    lent,
+    delegated,
     answered,
     failedReleases: given.failedReleases,
     trace: () => counters.probe?.trace(),
@@ -93,7 +93,7 @@ export function launch(
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
   // Force a write, which stores the mark that this key is in `keepAwake`. The entity's next regular
   // write may be a month away, as with a monthly schedule.
-  if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.touch();
+  if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.markDirty();
   if (repair) noteRepair(execution, repair);
   return execution;
 }

@@ -3,7 +3,7 @@ import { DURABLE } from '../../limits.ts';
 import type { Receipt } from '../executor/asks.ts';
 import { idOf } from '../executor/execution.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
+import type { ReturnAddress, StoredRequest } from '../record/entity-record.ts';
 import { answerTo, type Outgoing, readMessage } from '../record/message.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
@@ -39,7 +39,7 @@ export async function purge(
   const isForOthers = ({ kind, key }: Outgoing) => `${kind}/${key}` !== record.id;
   for (let parts = removal; ; parts = NO_PARTS) {
     const { inbox, hasMore } = await record.readInbox(DURABLE.maxEventsInWrite);
-    const replies = inbox.flatMap((row) => askersOf(row, form)).map((to) => answerTo(to, refusal));
+    const replies = inbox.flatMap((row) => callersOf(row, form)).map((to) => answerTo(to, refusal));
     await record.remove({
       ...parts,
       receipts: hasMore ? parts.receipts : [...parts.receipts, ...receipts],
@@ -55,10 +55,10 @@ export async function purge(
  * The return addresses of the entities that wait for a reply to this message. They must get a
  * refusal when the message is deleted, or they would wait forever.
  */
-function askersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[] {
-  const askers = new Map<string, ReturnAddress>();
-  const add = (back: ReturnAddress | null) => back && askers.set(idOf(back), back);
-  const replyTo = (request: StoredQuestion) => {
+function callersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[] {
+  const callers = new Map<string, ReturnAddress>();
+  const add = (back: ReturnAddress | null) => back && callers.set(idOf(back), back);
+  const replyTo = (request: StoredRequest) => {
     add(request.back);
     return request;
   };
@@ -66,10 +66,10 @@ function askersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[
     const message = body && readMessage(body);
     if (message?.type === 'event') {
       add(message.back);
-      form.readEvent(message.event, { placeOf: () => null, replyTo });
+      form.readEvent(message.event, { locate: () => null, replyTo });
     }
   } catch {
     // Ignore an unreadable row. The purge deletes it with the others.
   }
-  return [...askers.values()];
+  return [...callers.values()];
 }

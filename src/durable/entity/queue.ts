@@ -30,7 +30,7 @@ export interface EventRequest {
   /**
    * The payload hash of an event with an idempotency key. Another payload with that key is refused.
    */
-  readonly print: string | null;
+  readonly hash: string | null;
   /**
    * True for a `send`, whose caller waits only until the event is stored. The event gets no
    * `replyTo`.

@@ -5,20 +5,20 @@
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Receipt } from '../executor/asks.ts';
-import { withActors } from '../executor/logic/places.ts';
+import { withActors } from '../executor/logic/placeholders.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { stateOf, stepOf } from '../executor/step-log.ts';
 import type {
   EntityRecord,
   ReturnAddress,
   StoredActor,
-  StoredQuestion,
+  StoredRequest,
 } from '../record/entity-record.ts';
 import type { LastStep } from '../record/envelope.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
 import { FORGET_EVENT, writeContext } from '../record/step-entry.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { feedsOf, rowsOfSteps } from './step-rows.ts';
 import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts';
 
@@ -30,7 +30,7 @@ const EMPTY = new Uint8Array();
  * when `forgetAfterMs` deletes the entity.
  */
 export function removalOf(
-  assignment: EntityPlace,
+  assignment: EntityAssignment,
   stored: StoredEntity,
   { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
   isErased: boolean,
@@ -52,7 +52,7 @@ export function removalOf(
     if (id === null || receipts.some((each) => each.id === id)) continue;
     receipts.push({ id, print, until: 0, answer: form.nothing.bytes });
   }
-  for (const [id] of record?.carried ?? []) {
+  for (const [id] of record?.nested ?? []) {
     const back = returnAddresses.get(id);
     if (back) messages.push(answerTo(back, forgotten));
   }
@@ -76,7 +76,7 @@ export function removalOf(
  * state, so that the feed's handler can delete what it wrote for the entity.
  */
 function lastEntries(
-  assignment: EntityPlace,
+  assignment: EntityAssignment,
   stored: StoredEntity,
   last: StoredActor | null,
   event: EventObject,
@@ -113,12 +113,12 @@ function recordIn(
   form: RecordForm,
   returnAddresses: Map<string, ReturnAddress>,
 ): EntityRecord | null {
-  const replyTo = ({ id, back }: StoredQuestion) => {
+  const replyTo = ({ id, back }: StoredRequest) => {
     if (back) returnAddresses.set(id, back);
     return { id };
   };
   try {
-    return stored.envelope && form.read(stored.envelope.record, { placeOf: () => null, replyTo });
+    return stored.envelope && form.read(stored.envelope.record, { locate: () => null, replyTo });
   } catch {
     return null;
   }

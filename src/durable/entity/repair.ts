@@ -146,7 +146,7 @@ export function repaired(
   { changes, inputs, newKeys }: Repair,
 ) {
   const first = reconcileRecord(record, version, kind);
-  const isCompatible = !first.misfits.some(halts);
+  const isCompatible = !first.incompatibilities.some(halts);
   const before = isCompatible ? first.record : record;
   const { source } = kind.machine;
   const context = merged(before.root.context, changes);
@@ -156,11 +156,14 @@ export function repaired(
   const waiting = withWaiting(before, actors, kind.name, decisions);
   const after = { ...waiting.record, counter };
   const work = [...actors.work, ...waiting.work];
-  const fit: Reconciliation = isCompatible
+  const reconciliation: Reconciliation = isCompatible
     ? { ...first, record: after }
     : reconcileRecord(after, version, kind);
-  const migrated = isCompatible || fit.misfits.some(halts) ? null : valuesOf(fit.record, kind);
-  return { fit, from: before.root.context, to: context, work, migrated };
+  const migrated =
+    isCompatible || reconciliation.incompatibilities.some(halts)
+      ? null
+      : valuesOf(reconciliation.record, kind);
+  return { reconciliation, from: before.root.context, to: context, work, migrated };
 }
 
 /**

@@ -25,7 +25,7 @@ export function settleCall(
   decision: Decision,
 ): Verdict {
   const { dispatcher, parts, host } = settlement;
-  const { id, print, until } = request;
+  const { id, hash, until } = request;
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
@@ -45,13 +45,13 @@ export function settleCall(
     case 'created':
       // Record the request, so that a late duplicate of it does not create the entity again after a
       // `forget`.
-      decision.execution.asks.begin({ id, print, until, back: null });
+      decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
     case 'exists':
       // The entity exists already, so this `create` does nothing. If it has an idempotency key,
       // store its reply anyway. Otherwise a repeat of it after a `forget` would create the entity
       // again.
-      if (isPersistent(id)) parts.addReceipt(id, print, host.form.nothing);
+      if (isPersistent(id)) parts.addReceipt(id, hash, host.form.nothing);
       return DONE;
     case 'taken':
       parts.noteRun(id);
@@ -69,7 +69,7 @@ function refuse(
 ): Verdict {
   const { dispatcher, parts, host } = settlement;
   const { execution } = dispatcher;
-  const { event, id, print, isSent, isCreation } = request;
+  const { event, id, hash, isSent, isCreation } = request;
   const getsOutput =
     refusal.reason === 'finished' && answersWithOutput(settlement, request) && !isSent;
   const output = getsOutput ? execution?.output() : undefined;
@@ -87,7 +87,7 @@ function refuse(
   // A persistent id without an event hash marks a message from a node of an earlier release
   // (storage format 1). That node resends the message until it has recorded the outcome. Store the
   // refusal, so that each repeat gets the same one.
-  if (!isCreation && print === null && isPersistent(id)) {
+  if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
   return failed(refusal.reason, 'no', refusal.cause);

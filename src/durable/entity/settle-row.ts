@@ -4,7 +4,7 @@
  */
 import { idOf, type Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
-import type { ReturnAddress, StoredQuestion } from '../record/entity-record.ts';
+import type { ReturnAddress, StoredRequest } from '../record/entity-record.ts';
 import { answerTo, readMessage } from '../record/message.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Decision } from './dispatcher.ts';
@@ -52,7 +52,7 @@ export function settleRow(
     // This is a duplicate of a request that still waits for its reply. Send that reply to the
     // sender of the duplicate.
     ask.back = back;
-    execution?.touch();
+    execution?.markDirty();
   }
 }
 
@@ -64,7 +64,7 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
   parts.refuseRow(row.id, requestIdOf({ type: 'row', row }), host.clock.wallNow(), refusal);
   parts.deadLetters.push({ event, refusal });
   for (const nested of nestedInvocationsOf(settlement, received)) {
-    execution?.carried.settle(idOf(nested));
+    execution?.nested.settle(idOf(nested));
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
@@ -90,7 +90,7 @@ function nestedInvocationsOf(
   { row: { body }, back }: ReceivedRow,
 ): readonly ReturnAddress[] {
   const found: ReturnAddress[] = [];
-  const replyTo = (request: StoredQuestion) => {
+  const replyTo = (request: StoredRequest) => {
     const nested = request.back;
     if (nested && isOfInvocation(nested.id) && nested.id !== back?.id) found.push(nested);
     return request;
@@ -98,7 +98,7 @@ function nestedInvocationsOf(
   try {
     const message = body && readMessage(body);
     if (message?.type === 'event') {
-      host.form.readEvent(message.event, { placeOf: () => null, replyTo });
+      host.form.readEvent(message.event, { locate: () => null, replyTo });
     }
   } catch {
     // The row cannot be decoded, which is why it is being refused. So it has no addresses to find.

@@ -33,7 +33,7 @@ export interface ShownState {
    * The entity's generation id, which tells it from a deleted entity with the same key. Null if the
    * entity does not exist.
    */
-  readonly life: string | null;
+  readonly generation: string | null;
   /**
    * A counter that increases with each write of the entity. It is 0 if the entity does not exist.
    * It is also 0 if the record, or the node that replied, uses storage format 1, which has no
@@ -59,7 +59,14 @@ export interface ShownState {
 }
 
 export function noState(tag: Tag | null): ShownState {
-  const none = { state: undefined, life: null, revision: 0, version: 0, delays: [], bytes: 0 };
+  const none = {
+    state: undefined,
+    generation: null,
+    revision: 0,
+    version: 0,
+    delays: [],
+    bytes: 0,
+  };
   return { type: 'state', tag, ...none };
 }
 
@@ -89,7 +96,7 @@ function readState(
   const { root, delays } = reconciled?.record ?? stored;
   // If the record cannot be migrated, return its state anyway, and put the reason into `halted`.
   // Monitoring then keeps working, and operators see what to migrate.
-  const incompatibilities = reconciled?.misfits.filter(halts) ?? [];
+  const incompatibilities = reconciled?.incompatibilities.filter(halts) ?? [];
   const halted =
     row.columns.halted ??
     (incompatibilities.length > 0 ? unreadable(null, incompatibilities).message : null);
@@ -102,7 +109,7 @@ function readState(
       ...(kind.policies.snapshotRevision === 'included' && { revision }),
       ...(halted !== null && { halted }),
     },
-    life: stored.life,
+    generation: stored.life,
     revision,
     version: incompatibilities.length > 0 ? version : kind.version,
     delays: shownDelays(delays, kind),

@@ -9,7 +9,7 @@ import type { LastStep } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
 import { feedKindOf, writeEntry } from '../record/step-entry.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
-import type { EntityPlace } from './entity-host.ts';
+import type { EntityAssignment } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
 
 const NO_FEEDS: readonly string[] = [];
@@ -49,7 +49,7 @@ export interface StepRows {
  * names the transitions use.
  */
 export function rowsOfSteps(
-  { kind, key }: Pick<EntityPlace, 'kind' | 'key'>,
+  { kind, key }: Pick<EntityAssignment, 'kind' | 'key'>,
   { list, context }: Steps,
   before: LastStep | undefined,
   feeds: readonly string[],

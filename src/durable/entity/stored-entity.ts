@@ -8,7 +8,7 @@ import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
-import { isOnce, isPersistent, sortOfId } from '../record/request-id.ts';
+import { isOnce, isPersistent, typeOfId } from '../record/request-id.ts';
 import {
   type HistoryRow,
   type InboxRowId,
@@ -21,8 +21,8 @@ import {
   type WriteRequest,
 } from '../store/entity-store.ts';
 import { backoffMs, pause } from '../support/timers.ts';
-import type { EntityHost, EntityPlace } from './entity-host.ts';
-import { fieldsFrom, indexChanges, livesWithNote } from './indexed-fields.ts';
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
+import { fieldsFrom, indexChanges, leasesWithSignature } from './indexed-fields.ts';
 import { withKeptAwake } from './kept-awake.ts';
 import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
@@ -58,7 +58,7 @@ export interface Parts {
    * The hash of the input of `create`. Only the write that creates the entity sets it, and it is
    * stored in the `Envelope`.
    */
-  readonly inputPrint?: string | null;
+  readonly inputHash?: string | null;
   /**
    * The calls that this batch has refused. The write stores them together with earlier refusals
    * that `Refusals` has kept in memory.
@@ -114,7 +114,7 @@ export class StoredEntity {
   retriesFailures = false;
   /** True while a failed statement is being retried. */
   isRetrying = false;
-  readonly #place: EntityPlace;
+  readonly #assignment: EntityAssignment;
   readonly #host: RowHost;
   readonly #changed: (record: StoredEntity) => void;
   /**
@@ -133,9 +133,13 @@ export class StoredEntity {
    * `changed` is called whenever a write or a read changes this copy of the row. It is not called
    * for the initial read.
    */
-  constructor(assignment: EntityPlace, host: RowHost, changed: (record: StoredEntity) => void) {
+  constructor(
+    assignment: EntityAssignment,
+    host: RowHost,
+    changed: (record: StoredEntity) => void,
+  ) {
     this.id = `${assignment.kind.name}/${assignment.key}`;
-    this.#place = assignment;
+    this.#assignment = assignment;
     this.#host = host;
     this.#changed = changed;
   }
@@ -232,9 +236,9 @@ export class StoredEntity {
   }
 
   /** Stores the record of an execution. */
-  async save(written: Written, life: string, attempts: number, parts: Parts, kept?: Kept) {
+  async save(written: Written, generation: string, attempts: number, parts: Parts, kept?: Kept) {
     const { body, due, nextDelay, awaitedUntil, snapshot } = written;
-    const { version, forgetAfterMs } = this.#place.kind;
+    const { version, forgetAfterMs } = this.#assignment.kind;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
@@ -251,12 +255,13 @@ export class StoredEntity {
     // inbox row would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
-    const inputPrint = before?.inputPrint ?? parts.inputPrint ?? null;
-    const feeds = feedsOf(this.#place.kind, this.row?.columns.feeds);
-    const steps = written.steps && rowsOfSteps(this.#place, written.steps, before?.lastStep, feeds);
+    const inputHash = before?.inputHash ?? parts.inputHash ?? null;
+    const feeds = feedsOf(this.#assignment.kind, this.row?.columns.feeds);
+    const steps =
+      written.steps && rowsOfSteps(this.#assignment, written.steps, before?.lastStep, feeds);
     const envelope = {
       version,
-      inputPrint,
+      inputHash,
       isOver,
       state,
       since,
@@ -268,7 +273,7 @@ export class StoredEntity {
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
     const working = isOver ? 'done' : 'active';
     const status = halted === null ? working : 'halted';
-    const born = (before && this.row?.columns.born) ?? generationOf(life);
+    const born = (before && this.row?.columns.born) ?? generationOf(generation);
     const columns = {
       state,
       since,
@@ -290,8 +295,8 @@ export class StoredEntity {
     const all = steps
       ? { ...parts, messages: [...parts.messages, ...steps.fed], history: steps.history }
       : parts;
-    const { kind, life: writer } = this.#place;
-    const noted = livesWithNote(this.#host.store, kind);
+    const { kind, leaseId: writer } = this.#assignment;
+    const noted = leasesWithSignature(this.#host.store, kind);
     await this.#write(row, all, envelope, !noted.has(writer));
     noted.add(writer);
   }
@@ -301,7 +306,7 @@ export class StoredEntity {
    * value was not already null in `old`, so a lasting failure is reported once.
    */
   #fieldsFrom(context: unknown, old: RecordColumns['fields']): RecordColumns['fields'] {
-    const { kind, key } = this.#place;
+    const { kind, key } = this.#assignment;
     const fields = fieldsFrom(kind, context, (error, field) => {
       if (old?.[field] !== null) this.#host.troubled(this.id, error);
     });
@@ -328,7 +333,7 @@ export class StoredEntity {
   }
 
   #emptyRow(attempts = 0): Row {
-    const { version } = this.#place.kind;
+    const { version } = this.#assignment.kind;
     const since = this.#host.clock.wallNow();
     const none = { halted: null, status: null, born: null, revision: null };
     return {
@@ -466,7 +471,7 @@ export class StoredEntity {
 
   #send(tag: Tag, { body, due, columns }: Row, parts: WriteParts): Promise<boolean> {
     if (this.isClosed) throw new MovedError();
-    const { kind, key, shard, life } = this.#place;
+    const { kind, key, shard, leaseId } = this.#assignment;
     const { once, sent, ran, refused, erases, history = [] } = parts;
     const was = this.tag;
     const index = indexChanges(this.row?.columns, columns);
@@ -475,7 +480,7 @@ export class StoredEntity {
       kind: kind.name,
       key,
       shard,
-      life,
+      life: leaseId,
       was,
       tag,
       body,
@@ -497,22 +502,22 @@ export class StoredEntity {
 
   async #read(once: readonly string[] = [], inbox = 0): Promise<ReadResult> {
     const { store } = this.#host;
-    const { kind, key, shard, life } = this.#place;
+    const { kind, key, shard, leaseId } = this.#assignment;
     if (this.isClosed) throw new MovedError();
     const found = await store.read({
       kind: kind.name,
       key,
       shard,
-      life,
+      life: leaseId,
       was: this.tag,
       once,
       inbox,
     });
-    if (!found.isMine) this.#host.refused(this.#place);
+    if (!found.isMine) this.#host.refused(this.#assignment);
     // Before this node writes its first record, mark its shards as using storage format 2. Nodes of
     // the release with format 1 cannot read such records, and the mark keeps them from owning these
     // shards again.
-    else if (!found.isMarked) await store.mark(life);
+    else if (!found.isMarked) await store.mark(leaseId);
     if (!found.isMine || this.isClosed) throw new MovedError();
     return found;
   }
@@ -529,7 +534,7 @@ export class StoredEntity {
   }
 
   #storedAnswer({ id, print, until, answer }: Receipt): StoredReceipt {
-    const keptMs = isOnce(id) ? this.#place.kind.onceForMs : DURABLE.messageForMs;
+    const keptMs = isOnce(id) ? this.#assignment.kind.onceForMs : DURABLE.messageForMs;
     const kept = isPersistent(id) ? this.#host.clock.wallNow() + keptMs : until;
     return { id: storedId(id), print: print ?? '', answer, until: kept };
   }
@@ -555,12 +560,12 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
  * sender. That prefix is removed, because the whole id may be too long for a database index.
  */
 function storedId(id: string): string {
-  return sortOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
+  return typeOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
 }
 
 /** Converts an entity's generation id, 48 random bits, to the number in the column `born`. */
-export function generationOf(life: string): number {
-  return Buffer.from(life.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
+export function generationOf(generation: string): number {
+  return Buffer.from(generation.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
 }
 
 /** Converts the machine's state to a string for the column `state`, on which `list` filters. */

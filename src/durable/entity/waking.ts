@@ -55,7 +55,7 @@ export class Waking {
   /** Wakes the entity, or queues its key. Returns false if the queue is full. */
   add(key: string, hasRows: boolean): boolean {
     const awake = this.#awake(key);
-    if (awake) awake.look(hasRows);
+    if (awake) awake.wakeForStoredWork(hasRows);
     else if (this.#waiting.size >= MAX_WAITING && !this.#waiting.has(key)) return false;
     else {
       this.#waiting.set(key, hasRows || this.#waiting.get(key) === true);

@@ -3,7 +3,7 @@ import type { Clock } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
 import { ByShard } from './by-shard.ts';
 import { Endings } from './endings.ts';
-import type { EntityPlace } from './entity-host.ts';
+import type { EntityAssignment } from './entity-host.ts';
 import { MOVED, type Outcome } from './outcome.ts';
 import type { ShownState } from './shown-state.ts';
 import type { StoredEntity } from './stored-entity.ts';
@@ -60,7 +60,7 @@ export class Watchers {
    * Passes a newly stored state to the entity's watchers. `read` decodes it, and is called at most
    * once, and only if a watcher wants the state.
    */
-  changed(assignment: EntityPlace, record: StoredEntity, read: () => Next): void {
+  changed(assignment: EntityAssignment, record: StoredEntity, read: () => Next): void {
     this.endings.changed(assignment, record);
     const watchers = this.#waiting.get(assignment.kind.name, assignment.shard, assignment.key);
     if (watchers === undefined) return;

@@ -4,7 +4,12 @@ import { STOP_EVENT } from '../../xstate/logic.ts';
 import type { ActorPath } from '../record/entity-record.ts';
 import { hostOf } from './logic/hosts.ts';
 import { isInvokedCode, isInvokedPromise } from './logic/invoked-logic.ts';
-import { type ActorPlaceholder, endedActor, keptStateOf, withActors } from './logic/places.ts';
+import {
+  type ActorPlaceholder,
+  endedActor,
+  keptStateOf,
+  withActors,
+} from './logic/placeholders.ts';
 
 /** The actors of one entity: its root machine and all descendants. */
 export class ActorTree {
@@ -29,14 +34,14 @@ export class ActorTree {
    * Returns the actor that a placeholder from a record stands for. An actor that has ended gets a
    * stub, which drops events.
    */
-  readonly at = (place: ActorPlaceholder): AnyActorRef =>
-    (place.path && this.find(place.path)) ?? this.#standIn(place);
+  readonly at = (placeholder: ActorPlaceholder): AnyActorRef =>
+    (placeholder.path && this.find(placeholder.path)) ?? this.#standIn(placeholder);
 
-  #standIn(place: ActorPlaceholder): AnyActorRef {
-    const { identity } = place;
-    if (identity === null) return endedActor(place, this.root, this.warn);
+  #standIn(placeholder: ActorPlaceholder): AnyActorRef {
+    const { identity } = placeholder;
+    if (identity === null) return endedActor(placeholder, this.root, this.warn);
     this.#standIns ??= new Map();
-    const actor = this.#standIns.get(identity) ?? endedActor(place, this.root, this.warn);
+    const actor = this.#standIns.get(identity) ?? endedActor(placeholder, this.root, this.warn);
     this.#standIns.set(identity, actor);
     return actor;
   }
@@ -66,7 +71,7 @@ export class ActorTree {
    * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
    * to this entity.
    */
-  placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
+  locate(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);
     const isOwn =
       path !== null || actor.system === this.root.system || keptStateOf(actor) !== undefined;

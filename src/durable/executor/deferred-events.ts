@@ -17,7 +17,7 @@ import type {
   DeferredEvent,
   RefusedEvent,
   StoredDeferrals,
-  StoredQuestion,
+  StoredRequest,
 } from '../record/entity-record.ts';
 import { type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
@@ -40,7 +40,7 @@ interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'poli
 interface Execution {
   readonly root: AnyActorRef;
   readonly asks: Asks;
-  readonly carried: NestedRequests;
+  readonly nested: NestedRequests;
   readonly steps: StepLog | null;
   readonly isInputStopped: boolean;
   readonly isDirty: boolean;
@@ -50,7 +50,7 @@ interface Execution {
   take(event: EventObject, work: undefined, mustGoOn: true): Refusal | null;
   shown(value: unknown): unknown;
   addMessage(message: Outgoing): void;
-  touch(): void;
+  markDirty(): void;
 }
 
 export class DeferredEvents {
@@ -135,7 +135,7 @@ export class DeferredEvents {
     if (refused === undefined) return null;
     this.#refused = this.#refused.filter((each) => each !== refused);
     this.#host.failedReleases?.delete(id);
-    this.#execution.touch();
+    this.#execution.markDirty();
     const { reason, error } = refused;
     return {
       reason: isEntityErrorReason(reason) ? reason : 'threw',
@@ -172,7 +172,7 @@ export class DeferredEvents {
     const { asks } = execution;
     const { id, once, hash } = deferred;
     const { failedReleases, form } = this.#host;
-    execution.touch();
+    execution.markDirty();
     const refusal = failedReleases?.get(id) ?? this.#take(deferred);
     if (execution.invalidation) {
       failedReleases?.set(id, execution.invalidation);
@@ -217,11 +217,11 @@ export class DeferredEvents {
     execution.addMessage({ kind: self.kind, key: self.key, once, body });
     // Stop tracking the requests from other entities whose `replyTo` this event carries. They get
     // their replies when the inbox row becomes a dead letter.
-    const replyTo = (request: StoredQuestion) => {
-      execution.carried.settle(request.id);
+    const replyTo = (request: StoredRequest) => {
+      execution.nested.settle(request.id);
       return request;
     };
-    form.readEvent(message.event, { placeOf: () => null, replyTo });
+    form.readEvent(message.event, { locate: () => null, replyTo });
     const ask = this.#askOf(event);
     if (ask === undefined) return;
     const reply = this.#replyOf(refused);
@@ -238,7 +238,7 @@ export class DeferredEvents {
   #askOf(event: EventObject): Ask | undefined {
     const { replyTo } = fieldsOf(event);
     if (!(replyTo instanceof EntityReplyTo)) return undefined;
-    return this.#execution.asks.get(replyTo.question.id);
+    return this.#execution.asks.get(replyTo.request.id);
   }
 }
 

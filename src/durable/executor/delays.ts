@@ -95,11 +95,11 @@ export class Delays {
 
   #insert(delay: Waiting): void {
     // Delays with the same deadline fire in the order in which they were scheduled.
-    const place = this.#list.findLastIndex(({ at }) => at <= delay.at) + 1;
+    const index = this.#list.findLastIndex(({ at }) => at <= delay.at) + 1;
     // Convert the id to a string. XState allows numeric ids, and compares them as strings.
     const id = delay.id === undefined ? undefined : String(delay.id);
-    this.#list.splice(place, 0, id === delay.id ? delay : { ...delay, id });
-    if (place === 0) this.#arm();
+    this.#list.splice(index, 0, id === delay.id ? delay : { ...delay, id });
+    if (index === 0) this.#arm();
   }
 
   cancel(from: AnyActorRef, id: string): void {

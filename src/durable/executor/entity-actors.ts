@@ -42,7 +42,7 @@ export interface ActorsHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly form: RecordForm;
-  readonly turns: PermitSource;
+  readonly permitSource: PermitSource;
   /**
    * Decides whether attempts of steps may start. It is absent when no node runs the entity, as when
    * `check` restores a record only to test it.
@@ -85,7 +85,7 @@ export interface ActorsOwner {
    * Marks the entity as needing a write, because an actor's state has changed or an effect is
    * waiting.
    */
-  touch(): void;
+  markDirty(): void;
   /** Notes that a transition has changed the state value of the root machine. */
   moved(): void;
   threw(error: unknown): void;
@@ -214,7 +214,7 @@ export class EntityActors implements EffectHost {
       this.#host.delayed?.(lateMs);
       this.machineClock.fired(due);
     }
-    this.touch();
+    this.markDirty();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
     // The target is not an actor or a reference. Earlier releases stored delayed events without
@@ -284,8 +284,8 @@ export class EntityActors implements EffectHost {
     return this.#host.clock;
   }
 
-  get turns(): PermitSource {
-    return this.#host.turns;
+  get permitSource(): PermitSource {
+    return this.#host.permitSource;
   }
 
   chance(): number {
@@ -318,8 +318,8 @@ export class EntityActors implements EffectHost {
     return `actor-${this.#counter}`;
   }
 
-  touch(): void {
-    this.#owner.touch();
+  markDirty(): void {
+    this.#owner.markDirty();
   }
 
   moved(): void {
@@ -332,13 +332,13 @@ export class EntityActors implements EffectHost {
 
   hold(effect: Effect): void {
     this.effects.hold(effect);
-    this.touch();
+    this.markDirty();
   }
 
   schedule(from: AnyActorRef, { to = from, id, event, delay }: Delayed): void {
     if (!isTarget(to)) throw noTarget(event);
     this.delays.add({ from, to, id, event }, delay);
-    this.touch();
+    this.markDirty();
   }
 
   goOnAt(actor: AnyActorRef, due: number): void {
@@ -347,7 +347,7 @@ export class EntityActors implements EffectHost {
 
   cancel(from: AnyActorRef, id: string): void {
     this.delays.cancel(from, id);
-    this.touch();
+    this.markDirty();
   }
 
   cancelAll(from: AnyActorRef): void {
@@ -394,7 +394,7 @@ export class EntityActors implements EffectHost {
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));
-    if (this.effects.held.length > 0) this.touch();
+    if (this.effects.held.length > 0) this.markDirty();
   }
 }
 

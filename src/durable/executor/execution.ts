@@ -15,7 +15,7 @@ import type {
   EntityRecord,
   OldMessage,
   ReturnAddress,
-  StoredQuestion,
+  StoredRequest,
 } from '../record/entity-record.ts';
 import type { RecordFormat } from '../record/envelope.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
@@ -34,7 +34,7 @@ import type { Reconciliation } from './migration/reconcile.ts';
 import { scheduleWarning } from './migration/schedules.ts';
 import { NestedRequests } from './nested-requests.ts';
 import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
-import type { Places, RecordForm } from './record-form.ts';
+import type { RecordForm, ReferenceResolver } from './record-form.ts';
 import type { Refusal } from './refusal.ts';
 import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
@@ -57,12 +57,12 @@ export interface ExecutionHost extends ActorsHost {
   /** When this node got the entity's shard, in milliseconds since 1970. Default: now. */
   readonly ownedSince?: number;
   /** The id of this node. */
-  readonly node: StoredQuestion['from'];
+  readonly node: StoredRequest['from'];
   /**
    * How long another entity or actor may take to reply, after this entity has passed a request's
    * `replyTo` on to it.
    */
-  readonly lentMs: number;
+  readonly delegationMs: number;
   /**
    * The refusals of deferred events that made the machine fail when they finally ran, by event id.
    * The map outlives that execution, so that the next one refuses those events and does not run
@@ -75,7 +75,7 @@ export interface ExecutionHost extends ActorsHost {
    * Called when an actor outside the entity has received the `replyTo`. That actor may reply until
    * the wall-clock time `until`.
    */
-  lent(replyTo: EntityReplyTo, until: number): void;
+  delegated(replyTo: EntityReplyTo, until: number): void;
   /**
    * Called when an actor outside the entity replies to a request that was passed on to it. The
    * reply goes through the entity's queue, since this execution may have been discarded by then.
@@ -86,7 +86,7 @@ export interface ExecutionHost extends ActorsHost {
 export interface LastRecord {
   readonly record: Uint8Array;
   /** Migrates the record from the machine version that wrote it to the current version. */
-  fit(record: EntityRecord): Reconciliation;
+  reconcile(record: EntityRecord): Reconciliation;
 }
 
 /**
@@ -128,9 +128,9 @@ export type { Refusal };
 
 export class Execution implements ActorsOwner, AnswerHost {
   /** The generation id, which distinguishes this entity from a deleted one with the same key. */
-  readonly life: string;
+  readonly generation: string;
   readonly asks: Asks;
-  readonly carried: NestedRequests;
+  readonly nested: NestedRequests;
   readonly deferred: DeferredEvents;
   /**
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
@@ -143,22 +143,22 @@ export class Execution implements ActorsOwner, AnswerHost {
    * True if effects have run that the last record still lists as pending. Another write must then
    * record that they are done.
    */
-  isUnsettled = false;
+  hasUnrecordedEffects = false;
   /** True once a record of this execution has been stored, and its effects have started. */
   hasActed = false;
   /**
    * True if this execution was restored from a record with pending actions, and has not run them
    * yet.
    */
-  hasInheritedActions = false;
+  hasRecoveredActions = false;
   readonly #host: ExecutionHost;
   readonly #actors: EntityActors;
-  readonly #places: Places;
+  readonly #resolver: ReferenceResolver;
   /**
    * The promises, callbacks, observables and steps that were still running according to the record
    * from which this execution was restored.
    */
-  #inherited: readonly AnyActorRef[] = [];
+  #recovered: readonly AnyActorRef[] = [];
   #recordBytes: number;
   #messages: Outgoing[] = [];
   #messageBytes = 0;
@@ -182,26 +182,27 @@ export class Execution implements ActorsOwner, AnswerHost {
   constructor(machine: PreparedMachine, host: ExecutionHost, last: LastRecord | null) {
     const { form, clock, random } = host;
     this.#host = host;
-    this.#places = {
-      placeOf: (actor) => this.#actors.tree.placeOf(actor),
-      replyTo: (question) => new EntityReplyTo(question, this),
+    this.#resolver = {
+      locate: (actor) => this.#actors.tree.locate(actor),
+      replyTo: (request) => new EntityReplyTo(request, this),
     };
-    const fit = last?.fit(this.#read(last.record));
-    if (fit?.misfits.some(halts)) throw unreadable(host.id, fit.misfits.filter(halts));
-    const stored = fit?.record ?? null;
+    const reconciliation = last?.reconcile(this.#read(last.record));
+    if (reconciliation?.incompatibilities.some(halts))
+      throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
+    const stored = reconciliation?.record ?? null;
     // Receipts (stored replies) expire later by the time for which the entity may have had no
     // owner. Count only the time before this node got the shard. Otherwise the receipts of an
     // entity that is often unloaded would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
-    this.carried = new NestedRequests(stored?.carried);
+    this.nested = new NestedRequests(stored?.nested);
     this.deferred = new DeferredEvents(this, host, stored?.deferred);
-    this.life = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
+    this.generation = stored?.life ?? Buffer.from(random.bytes(6)).toString('base64url');
     this.#recordBytes = last?.record.length ?? 0;
-    this.#actors = new EntityActors(machine, host, `${host.id}/${this.life}`, this, stored);
+    this.#actors = new EntityActors(machine, host, `${host.id}/${this.generation}`, this, stored);
     this.#actors.start(machine, stored);
-    if (stored) this.#inherit(stored);
-    if (fit) this.#follow(fit);
+    if (stored) this.#noteRecovered(stored);
+    if (reconciliation) this.#follow(reconciliation);
   }
 
   /**
@@ -210,41 +211,44 @@ export class Execution implements ActorsOwner, AnswerHost {
    */
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
-    const replyTo = (question: StoredQuestion) => {
+    const replyTo = (request: StoredRequest) => {
       // Key the objects by the id and by whether there is a return address. A request that was
       // forwarded after it got its reply has the same id but no return address, and needs an object
       // of its own.
-      const name = `${question.back === null} ${question.id}`;
-      const found = known.get(name) ?? this.replyTo(question);
+      const name = `${request.back === null} ${request.id}`;
+      const found = known.get(name) ?? this.replyTo(request);
       known.set(name, found);
       return found;
     };
-    return this.#host.form.read(record, { placeOf: this.#places.placeOf, replyTo });
+    return this.#host.form.read(record, { locate: this.#resolver.locate, replyTo });
   }
 
   /**
    * Starts the delays and invocations that a migration adds, and warns about those that it drops.
    * Both force a write of the migrated record, so that the next load does not repeat them.
    */
-  #follow({ starts, misfits }: Reconciliation): void {
+  #follow({ starts, incompatibilities }: Reconciliation): void {
     try {
       for (const start of starts) startWork(start, this.#actors.tree, this.#actors);
     } catch (error) {
       this.stop();
       throw error;
     }
-    for (const misfit of misfits.filter(({ reason, isTold }) => reason === 'dropped' || isTold)) {
-      this.#host.warn(loss(misfit));
-      this.touch();
+    for (const incompatibility of incompatibilities.filter(
+      ({ reason, warnsOnLoad }) => reason === 'dropped' || warnsOnLoad,
+    )) {
+      this.#host.warn(loss(incompatibility));
+      this.markDirty();
     }
-    for (const misfit of misfits) {
-      if (misfit.reason === 'changed_schedule') this.#host.warn(scheduleWarning(misfit));
+    for (const incompatibility of incompatibilities) {
+      if (incompatibility.reason === 'changed_schedule')
+        this.#host.warn(scheduleWarning(incompatibility));
     }
   }
 
-  #inherit({ effects, messages }: EntityRecord): void {
-    this.#inherited = this.#actors.tree.running(isInvokedCode);
-    this.hasInheritedActions = effects.length > 0;
+  #noteRecovered({ effects, messages }: EntityRecord): void {
+    this.#recovered = this.#actors.tree.running(isInvokedCode);
+    this.hasRecoveredActions = effects.length > 0;
     for (const message of messages) this.#postOld(message);
   }
 
@@ -331,19 +335,19 @@ export class Execution implements ActorsOwner, AnswerHost {
    * Whether the work that an earlier process left unfinished is still in progress. That includes
    * code that this work has started in turn.
    */
-  get hasInheritedWork(): boolean {
+  get hasRecoveredWork(): boolean {
     // Actions that have run count as unfinished until a record says that they are done, since a
     // crash before that would run them again.
-    if (this.hasInheritedEffects || this.isUnsettled || this.hasDueDelays()) return true;
+    if (this.hasRecoveredEffects || this.hasUnrecordedEffects || this.hasDueDelays()) return true;
     const running = this.#actors.tree.running(isInvokedCode);
-    return !running.every(isQueued) && this.#inheritedAs('done').length === 0;
+    return !running.every(isQueued) && this.#recoveredWithStatus('done').length === 0;
   }
 
   /**
    * Whether actions restored from the record have yet to run, or restored code is still running.
    */
-  get hasInheritedEffects(): boolean {
-    return this.hasInheritedActions || !this.#inheritedAs('active').every(isQueued);
+  get hasRecoveredEffects(): boolean {
+    return this.hasRecoveredActions || !this.#recoveredWithStatus('active').every(isQueued);
   }
 
   /**
@@ -351,9 +355,10 @@ export class Execution implements ActorsOwner, AnswerHost {
    * now. Either a timeout has stopped it, or it waits for a permit.
    */
   get postponedCode(): readonly string[] {
-    return [...this.#inheritedAs('stopped'), ...this.#inheritedAs('active').filter(isQueued)].map(
-      ({ src }) => String(src),
-    );
+    return [
+      ...this.#recoveredWithStatus('stopped'),
+      ...this.#recoveredWithStatus('active').filter(isQueued),
+    ].map(({ src }) => String(src));
   }
 
   /** The names of the invoked code (promises, steps and so on) that starts after the next write. */
@@ -366,8 +371,8 @@ export class Execution implements ActorsOwner, AnswerHost {
    * unfinished. If that code crashes this process, crash-loop isolation then counts the crash
    * against this entity.
    */
-  inheritStarts(): void {
-    this.#inherited = this.#starting;
+  treatStartsAsRecovered(): void {
+    this.#recovered = this.#starting;
   }
 
   get #starting(): readonly AnyActorRef[] {
@@ -377,8 +382,8 @@ export class Execution implements ActorsOwner, AnswerHost {
       .filter((actor) => isInvokedCode(actor) && actor.getSnapshot().status === 'active');
   }
 
-  #inheritedAs(status: string): readonly AnyActorRef[] {
-    return this.#inherited.filter((each) => each.getSnapshot().status === status);
+  #recoveredWithStatus(status: string): readonly AnyActorRef[] {
+    return this.#recovered.filter((each) => each.getSnapshot().status === status);
   }
 
   /** Whether the next write is so large that it should take no more events. */
@@ -432,19 +437,19 @@ export class Execution implements ActorsOwner, AnswerHost {
     return dropped && { reason: 'no_transition', cause: dropped };
   }
 
-  replyTo(question: StoredQuestion): EntityReplyTo {
-    return new EntityReplyTo(question, this);
+  replyTo(request: StoredRequest): EntityReplyTo {
+    return new EntityReplyTo(request, this);
   }
 
   /** Decodes the event of a message. @throws MalformedError */
   readEvent(bytes: Uint8Array): unknown {
-    const replyTo = (question: StoredQuestion) => {
-      this.carried.add(question);
-      return this.replyTo(question);
+    const replyTo = (request: StoredRequest) => {
+      this.nested.add(request);
+      return this.replyTo(request);
     };
-    const event = this.#host.form.readEvent(bytes, { placeOf: this.#places.placeOf, replyTo });
+    const event = this.#host.form.readEvent(bytes, { locate: this.#resolver.locate, replyTo });
     const own = fieldsOf(event).replyTo;
-    if (own instanceof EntityReplyTo) this.carried.settle(own.question.id);
+    if (own instanceof EntityReplyTo) this.nested.settle(own.request.id);
     return event;
   }
 
@@ -454,7 +459,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    * @throws NotStorableError
    */
   shown(value: unknown): unknown {
-    return this.#host.form.shown(value, this.#places);
+    return this.#host.form.shown(value, this.#resolver);
   }
 
   /** Encodes the output of the finished machine as a reply. */
@@ -464,7 +469,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   close(ask: Ask, reply: Reply): void {
     if (ask.answer !== null) return;
     this.asks.close(ask, reply);
-    this.touch();
+    this.markDirty();
   }
 
   /**
@@ -472,10 +477,10 @@ export class Execution implements ActorsOwner, AnswerHost {
    * machine has left the invoking state. `refusal` is set if handling this reply has repeatedly
    * crashed the process, and then makes the execution invalid.
    */
-  hear(id: string, { answer }: Reply, refusal: Refusal | null): void {
-    const [asker] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
-    if (asker && refusal) this.#invalidate(refusal);
-    else if (asker) giveAnswer(asker, answer);
+  receiveReply(id: string, { answer }: Reply, refusal: Refusal | null): void {
+    const [caller] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
+    if (caller && refusal) this.#invalidate(refusal);
+    else if (caller) giveAnswer(caller, answer);
   }
 
   // ---- store, then act --------------------------------------------------------------------------
@@ -483,7 +488,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   /** Encodes the next record. @throws NotStorableError, after which this execution is unusable */
   record(): Written {
     const { tree, counter, storedDelays: delays, spentDelays: spent } = this.#actors;
-    const { clock, form, lentMs } = this.#host;
+    const { clock, form, delegationMs } = this.#host;
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const { stored: deferred, areDue } = this.deferred;
@@ -494,14 +499,24 @@ export class Execution implements ActorsOwner, AnswerHost {
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
     const asks: Parameters<RecordForm['write']>[0]['asks'] = (held) => {
-      const carried = this.carried.store(held, isOver, this.#host.warn);
-      stored = this.asks.store(held, at, at - lentMs, output);
-      return carried ? { ...stored, carried } : stored;
+      const nested = this.nested.store(held, isOver, this.#host.warn);
+      stored = this.asks.store(held, at, at - delegationMs, output);
+      return nested ? { ...stored, nested } : stored;
     };
     const root = tree.root.getPersistedSnapshot();
     const { firedAt } = this.#actors.machineClock;
-    const unwritten = { life: this.life, at, counter, firedAt, root, delays, spent, effects, asks };
-    const body = form.write({ ...unwritten, deferred }, this.#places, this.#recordBytes);
+    const unwritten = {
+      life: this.generation,
+      at,
+      counter,
+      firedAt,
+      root,
+      delays,
+      spent,
+      effects,
+      asks,
+    };
+    const body = form.write({ ...unwritten, deferred }, this.#resolver, this.#recordBytes);
     const steps = this.steps?.take(tree.root.getSnapshot().context);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;
@@ -518,7 +533,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#messageBytes = 0;
     this.#hasActions = effects.some(({ kind }) => kind !== 'start');
     this.isDirty = false;
-    this.isUnsettled = false;
+    this.hasUnrecordedEffects = false;
     const nextDelay = this.#actors.delays.all[0]?.due ?? null;
     const due = dueOfWork(tree, this.#hasActions || areDue) ?? nextDelay;
     return {
@@ -544,11 +559,11 @@ export class Execution implements ActorsOwner, AnswerHost {
   act(): readonly Answered[] {
     this.#actors.effects.run();
     this.hasActed = true;
-    this.hasInheritedActions = false;
-    this.isUnsettled = this.#hasActions;
+    this.hasRecoveredActions = false;
+    this.hasUnrecordedEffects = this.#hasActions;
     const ended = this.invalidation ? [] : this.asks.effectsRan();
     // A reply to another entity is a stored message, so it needs another write.
-    if (ended.some(({ ask }) => ask.back !== null)) this.touch();
+    if (ended.some(({ ask }) => ask.back !== null)) this.markDirty();
     return ended;
   }
 
@@ -569,7 +584,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#hasMoved = true;
   }
 
-  touch(): void {
+  markDirty(): void {
     if (this.isDirty) return;
     this.isDirty = true;
     this.#host.wake();
@@ -581,7 +596,7 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   #invalidate(refusal: Refusal): void {
     this.invalidation ??= refusal;
-    this.touch();
+    this.markDirty();
   }
 
   refuses(cause: unknown): boolean {
@@ -595,8 +610,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     const { work } = this.#actors.effects;
     const replyTo: unknown = Reflect.get(event, 'replyTo');
     try {
-      const bytes = form.writeEvent(event, (question) => this.#pass(question));
-      const back = replyTo instanceof EntityReplyTo ? this.#addressOf(replyTo.question) : null;
+      const bytes = form.writeEvent(event, (request) => this.#pass(request));
+      const back = replyTo instanceof EntityReplyTo ? this.#addressOf(replyTo.request) : null;
       const traced = (work ? work.run(trace) : trace()) ?? null;
       const body = writeMessage({ type: 'event', from, event: bytes, back, trace: traced });
       this.addMessage({ kind: to.kind, key: to.key, once, body });
@@ -609,7 +624,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   addMessage(message: Outgoing): void {
     this.#messages.push(message);
     this.#messageBytes += message.body.length;
-    this.touch();
+    this.markDirty();
   }
 
   ask(to: EntityRef, event: EventObject, id: string): void {
@@ -617,7 +632,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   #withReplyTo(event: EventObject, id: string): EventObject {
-    const { node: from, lentMs: timeoutMs } = this.#host;
+    const { node: from, delegationMs: timeoutMs } = this.#host;
     return Object.assign({}, event, { replyTo: this.replyTo({ id, from, timeoutMs, back: null }) });
   }
 
@@ -629,31 +644,31 @@ export class Execution implements ActorsOwner, AnswerHost {
    * Converts a request for forwarding to another entity. The result has the return address of the
    * first entity that handled the request, so that the receiver replies there directly.
    */
-  #pass(question: StoredQuestion): StoredQuestion {
-    this.carried.settle(question.id);
-    const ask = this.asks.get(question.id);
+  #pass(request: StoredRequest): StoredRequest {
+    this.nested.settle(request.id);
+    const ask = this.asks.get(request.id);
     if (ask?.back && !isPersistent(ask.id)) this.asks.drop(ask.id);
     else if (ask) ask.isLent = true;
-    const back = this.#addressOf(question);
+    const back = this.#addressOf(request);
     // If the request already has its reply, drop the return address, since nobody waits for a
     // second reply.
-    return { ...question, id: idOf(back), back: this.carried.isAnswered(question) ? null : back };
+    return { ...request, id: idOf(back), back: this.nested.isAnswered(request) ? null : back };
   }
 
-  #addressOf({ id, back }: StoredQuestion): ReturnAddress {
+  #addressOf({ id, back }: StoredRequest): ReturnAddress {
     const { kind, key } = this.#host.self;
-    return back ?? { kind, key, life: this.life, id };
+    return back ?? { kind, key, life: this.generation, id };
   }
 
   // ---- ReplyHost: called by a `replyTo` ---------------------------------------------------------
 
-  answer(question: StoredQuestion, value: unknown, isLent: boolean): void {
-    const { id, back } = question;
-    this.carried.answer(question);
+  answer(request: StoredRequest, value: unknown, isDelegated: boolean): void {
+    const { id, back } = request;
+    this.nested.answer(request);
     const ask = this.asks.get(id);
     if (ask?.answer) return;
     const reply = this.#replyOf(value);
-    if (isLent) this.#host.answered(id, reply);
+    if (isDelegated) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
     // This entity does not track the request, either because its `replyTo` arrived nested inside a
     // message or because it was already forwarded. Register it now, so that the next write sends
@@ -661,14 +676,14 @@ export class Execution implements ActorsOwner, AnswerHost {
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
-  lend(replyTo: EntityReplyTo): boolean {
-    const { id, back } = replyTo.question;
-    this.carried.settle(id);
-    const until = this.#host.clock.wallNow() + this.#host.lentMs;
+  delegate(replyTo: EntityReplyTo): boolean {
+    const { id, back } = replyTo.request;
+    this.nested.settle(id);
+    const until = this.#host.clock.wallNow() + this.#host.delegationMs;
     const ask = this.asks.get(id) ?? (back && this.asks.begin({ id, print: null, until, back }));
     if (!ask || ask.answer !== null) return false;
     ask.isLent = true;
-    this.#host.lent(replyTo, ask.until);
+    this.#host.delegated(replyTo, ask.until);
     return true;
   }
 

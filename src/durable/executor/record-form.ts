@@ -14,7 +14,7 @@ import type {
   EntityRecord,
   StoredActor,
   StoredAsk,
-  StoredQuestion,
+  StoredRequest,
 } from '../record/entity-record.ts';
 import { addressIn, addressParts } from '../record/message.ts';
 import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
@@ -22,7 +22,7 @@ import { ExpiringMap } from '../support/expiring-map.ts';
 import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
-import { ActorPlaceholder, endedPlaceholder, withActors } from './logic/places.ts';
+import { ActorPlaceholder, endedPlaceholder, withActors } from './logic/placeholders.ts';
 import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
@@ -36,29 +36,29 @@ const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
  * Converts between one entity's live references and their stored forms. The references are its
  * actors and its `replyTo` objects.
  */
-export interface Places {
+export interface ReferenceResolver {
   /**
    * Says how a record refers to the actor. The result has the actor's `path` from the root, or
    * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
    * to this entity.
    */
-  placeOf(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
-  replyTo(question: StoredQuestion): object;
+  locate(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
+  replyTo(request: StoredRequest): object;
 }
 
 /**
  * The resolver for decoding a value without a running machine. It turns each `replyTo` into
  * `{ id }`.
  */
-const NO_PLACES: Places = { placeOf: () => null, replyTo: ({ id }) => ({ id }) };
+const NO_RESOLVER: ReferenceResolver = { locate: () => null, replyTo: ({ id }) => ({ id }) };
 
 export interface Unwritten
-  extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'carried' | 'messages'> {
+  extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'nested' | 'messages'> {
   /**
    * Returns the requests to store. It is called after the other fields are encoded, and `held`
    * lists the requests whose `replyTo` was found in them.
    */
-  asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'carried'>;
+  asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'nested'>;
 }
 
 type AskParts = readonly [
@@ -84,7 +84,7 @@ type RecordParts = readonly [
     spilledUntil: number,
     asks: AskParts[],
     firedAt?: number,
-    carried?: EntityRecord['carried'],
+    nested?: EntityRecord['nested'],
   ],
 ];
 
@@ -110,14 +110,14 @@ export class RecordForm {
    * The resolver for the entity whose values are being read or written. Each read or write sets it
    * first, because all entities share this object.
    */
-  #places = NO_PLACES;
+  #resolver = NO_RESOLVER;
   /** The placeholders for the actors in the value that is being read, one for each actor. */
   readonly #actors = new Map<string, ActorPlaceholder>();
   /**
    * Called for each `replyTo` that the codec meets while writing. It gets that `replyTo`'s request,
    * and returns the request to encode in its place.
    */
-  #met: (question: StoredQuestion) => StoredQuestion = (question) => question;
+  #met: (request: StoredRequest) => StoredRequest = (request) => request;
   /**
    * The numbers given to the ended actors in the record that is being written. Several ended actors
    * may have the same id, and the number tells them apart.
@@ -143,11 +143,11 @@ export class RecordForm {
    *
    * @throws NotStorableError if no record can hold the state
    */
-  write(record: Unwritten, places: Places, storedBytes = 0): Uint8Array {
+  write(record: Unwritten, resolver: ReferenceResolver, storedBytes = 0): Uint8Array {
     const isLarger = storedBytes > RECORD_LIMITS.maxBytes;
     const limits = isLarger ? { ...RECORD_LIMITS, maxBytes: storedBytes } : RECORD_LIMITS;
     try {
-      return this.#write(record, places, limits);
+      return this.#write(record, resolver, limits);
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
     }
@@ -158,30 +158,30 @@ export class RecordForm {
     const root = trimmedChildren(record.root, storage);
     const effects = record.effects.map((effect) => trimmedEffect(effect, storage));
     try {
-      return this.#write({ ...record, root, effects }, places, limits);
+      return this.#write({ ...record, root, effects }, resolver, limits);
     } catch (error) {
       if (!(error instanceof NotStorableError)) throw error;
       throw new NotStorableError(error.path.replace(/^root\./, ''), error.reason);
     }
   }
 
-  #write(record: Unwritten, places: Places, limits: SizeLimits): Uint8Array {
+  #write(record: Unwritten, resolver: ReferenceResolver, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
     const state = spent?.length ? { root, delays, spent } : { root, delays };
     const held = new ExpiringMap<string, number>();
     let holder: number = HOLDER.state;
-    this.#places = places;
-    this.#met = (question) => {
-      held.set(question.id, holder | (held.get(question.id) ?? 0));
-      return question;
+    this.#resolver = resolver;
+    this.#met = (request) => {
+      held.set(request.id, holder | (held.get(request.id) ?? 0));
+      return request;
     };
     const storedEffects = () => {
       holder = HOLDER.effects;
       return effects;
     };
     const bookkeeping = () => {
-      const { asks, spilledUntil, carried } = record.asks(held);
-      const rare = carried?.length ? [firedAt ?? 0, carried] : firedAt ? [firedAt] : [];
+      const { asks, spilledUntil, nested } = record.asks(held);
+      const rare = nested?.length ? [firedAt ?? 0, nested] : firedAt ? [firedAt] : [];
       return [life, at, counter, spilledUntil, asks.map(askParts), ...rare];
     };
     const parts = [
@@ -202,14 +202,14 @@ export class RecordForm {
   }
 
   /** Decodes a record. The entity's actors become `ActorPlaceholder`s. @throws MalformedError */
-  read(bytes: Uint8Array, places = NO_PLACES): EntityRecord {
-    this.#beginRead(places);
+  read(bytes: Uint8Array, resolver = NO_RESOLVER): EntityRecord {
+    this.#beginRead(resolver);
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
     const [
       { root, delays, spent = [], deferred },
       effects,
-      [life, at, counter, spilledUntil, stored, firedAt, carried],
+      [life, at, counter, spilledUntil, stored, firedAt, nested],
     ] = parts as RecordParts;
     const asks = stored.map(([id, print, answer, until, isLent, back]) => {
       return { id, print, answer, until, isLent, back: addressIn(back) };
@@ -225,7 +225,7 @@ export class RecordForm {
       effects,
       asks,
       spilledUntil,
-      ...(carried && { carried }),
+      ...(nested && { nested }),
       ...(deferred && { deferred }),
       messages: [],
     };
@@ -253,9 +253,9 @@ export class RecordForm {
    *
    * @throws NotStorableError
    */
-  shown(value: unknown, places: Places): unknown {
-    this.#places = places;
-    this.#met = (question) => question;
+  shown(value: unknown, resolver: ReferenceResolver): unknown {
+    this.#resolver = resolver;
+    this.#met = (request) => request;
     const bytes = this.#codec.write(value, RECORD_LIMITS);
     return withActors(this.readEvent(bytes), ({ id }) => ({ id }));
   }
@@ -267,23 +267,20 @@ export class RecordForm {
    *
    * @throws NotStorableError
    */
-  writeEvent(
-    event: EventObject,
-    forward: (question: StoredQuestion) => StoredQuestion,
-  ): Uint8Array {
-    this.#places = NO_PLACES;
+  writeEvent(event: EventObject, forward: (request: StoredRequest) => StoredRequest): Uint8Array {
+    this.#resolver = NO_RESOLVER;
     this.#met = forward;
     return this.#codec.write(event, RECORD_LIMITS);
   }
 
   /** Decodes the event of a message. @throws MalformedError */
-  readEvent(bytes: Uint8Array, places = NO_PLACES): unknown {
-    this.#beginRead(places);
+  readEvent(bytes: Uint8Array, resolver = NO_RESOLVER): unknown {
+    this.#beginRead(resolver);
     return this.#codec.read(bytes);
   }
 
-  #beginRead(places: Places): void {
-    this.#places = places;
+  #beginRead(resolver: ReferenceResolver): void {
+    this.#resolver = resolver;
     if (this.#actors.size > 0) this.#actors.clear();
   }
 
@@ -313,12 +310,12 @@ export class RecordForm {
 
   #toParts(value: object): readonly unknown[] | null {
     if (value instanceof EntityReplyTo) {
-      const { id, from, timeoutMs, back } = this.#met(value.question);
+      const { id, from, timeoutMs, back } = this.#met(value.request);
       return [KIND.replyTo, id, from, timeoutMs, ...(back ? addressParts(back) : [])];
     }
-    const place = isActor(value) ? this.#places.placeOf(value) : null;
-    if (place && isActor(value)) {
-      return place.path ? [KIND.actor, ...place.path] : this.#endedParts(value);
+    const placeholder = isActor(value) ? this.#resolver.locate(value) : null;
+    if (placeholder && isActor(value)) {
+      return placeholder.path ? [KIND.actor, ...placeholder.path] : this.#endedParts(value);
     }
     const parts = this.#foreign.toParts(value);
     return parts && [KIND.outside, ...parts];
@@ -337,7 +334,7 @@ export class RecordForm {
       const [id, from, timeoutMs, ...back] = parts;
       const isFine = typeof id === 'string' && isNodeId(from) && typeof timeoutMs === 'number';
       return isFine
-        ? this.#places.replyTo({ id, from, timeoutMs, back: addressIn(back) })
+        ? this.#resolver.replyTo({ id, from, timeoutMs, back: addressIn(back) })
         : undefined;
     }
     if (kind === KIND.ended) return this.#same(endedPlaceholder(parts));
@@ -351,10 +348,10 @@ export class RecordForm {
    * references to one actor are then the same object, so that a migration can compare them with
    * `===`.
    */
-  #same(place: ActorPlaceholder | undefined): ActorPlaceholder | undefined {
-    const name = place?.path ? JSON.stringify(place.path) : place?.identity;
-    if (!place || !name) return place;
-    if (!this.#actors.has(name)) this.#actors.set(name, place);
+  #same(placeholder: ActorPlaceholder | undefined): ActorPlaceholder | undefined {
+    const name = placeholder?.path ? JSON.stringify(placeholder.path) : placeholder?.identity;
+    if (!placeholder || !name) return placeholder;
+    if (!this.#actors.has(name)) this.#actors.set(name, placeholder);
     return this.#actors.get(name);
   }
 }

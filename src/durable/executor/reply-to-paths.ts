@@ -27,7 +27,7 @@ export function replyToPaths(root: AnyActorRef): ReadonlyMap<string, string> {
   addActor('', root);
   // Breadth-first search: the loop also visits the entries that it appends.
   for (const [path, value] of found) {
-    if (value instanceof EntityReplyTo) paths.set(value.question.id, path);
+    if (value instanceof EntityReplyTo) paths.set(value.request.id, path);
     else if (Array.isArray(value)) {
       // Search backwards, since new requests are usually at the end.
       for (let at = value.length - 1; at >= 0 && found.length < MAX_VALUES; at -= 1) {

@@ -70,8 +70,8 @@ function copiedFacts(
     const copier = new Copier(isSecret, maxBytes);
     const copies = { event: copier.event(facts.event), emitted: facts.emitted.map(copier.event) };
     const omitted = facts.omitted ?? copier.omitted;
-    const told = omitted === undefined ? {} : { omitted };
-    return { bytes: writeFacts({ ...copies, ...told }, maxBytes), ...told };
+    const omission = omitted === undefined ? {} : { omitted };
+    return { bytes: writeFacts({ ...copies, ...omission }, maxBytes), ...omission };
   };
   let why: string;
   try {

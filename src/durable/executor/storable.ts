@@ -16,7 +16,7 @@ import { liveFieldsOf } from '../../xstate/snapshots.ts';
 import type { StoredActor, StoredEffect } from '../record/entity-record.ts';
 import { RecordCodec } from '../record/record-codec.ts';
 import { isActor } from './logic/outward.ts';
-import { type EndedState, keptStateOf } from './logic/places.ts';
+import { type EndedState, keptStateOf } from './logic/placeholders.ts';
 import { marked, withMarks } from './logic/trimmed.ts';
 
 /**

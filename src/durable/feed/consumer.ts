@@ -63,7 +63,7 @@ export class Consumer {
         this.#exclusiveUntil = host.clock.now() + FEEDS.exclusiveMs;
       },
       parked: () => this.#retries.soon(),
-      tell: (key, error) => this.#report(key, error),
+      report: (key, error) => this.#report(key, error),
     };
   }
 
@@ -71,7 +71,7 @@ export class Consumer {
    * Scans soon, because this node has written new transitions. Transitions that other nodes write
    * are found by the next regular scan.
    */
-  nudge(): void {
+  notify(): void {
     this.#backoffMs = MIN_BACKOFF_MS;
     this.#fresh.soon();
   }

@@ -34,7 +34,7 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   conflicted(): void;
   /** Called after transitions were rolled back and marked for a retry. */
   parked(): void;
-  tell(key: string, error: FeedError): void;
+  report(key: string, error: FeedError): void;
 }
 
 /** The transitions that a transaction has taken, each with its failure, or null on success. */
@@ -89,7 +89,7 @@ export class Delivery {
 
   async #fill(transaction: FeedTransaction, taken: Taken): Promise<void> {
     const { clock, isLocking, isStopped } = this.#host;
-    if (!(await this.#takeTurn(transaction))) return;
+    if (!(await this.#lockFeedIfExclusive(transaction))) return;
     const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
       const [step] = this.#remaining;
@@ -117,7 +117,7 @@ export class Delivery {
    * consumer holds it. The retry of a failed transition takes no lock, so that it cannot block
    * other consumers if it hangs. It has a transaction to itself anyway.
    */
-  async #takeTurn(transaction: FeedTransaction): Promise<boolean> {
+  async #lockFeedIfExclusive(transaction: FeedTransaction): Promise<boolean> {
     if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
     this.hasYielded = (await transaction.tryLockFeed?.()) === false;
     if (this.hasYielded) this.#remaining = [];
@@ -141,14 +141,14 @@ export class Delivery {
     body: Uint8Array,
     shared: FeedTransaction,
   ): Promise<Failure | null> {
-    const { queue, clock, limitMs, handle, isLocking, tell } = this.#host;
+    const { queue, clock, limitMs, handle, isLocking, report } = this.#host;
     let entry: ReturnType<typeof readEntry>;
     try {
       entry = readEntry(step.key, body);
     } catch (cause) {
       return { reason: 'unreadable', cause };
     }
-    const tooLate = (error: FeedError) => tell(step.key, error);
+    const tooLate = (error: FeedError) => report(step.key, error);
     const call = new HandlerCall({ queue, clock, limitMs, tooLate }, shared);
     const run = () => call.run((tx) => handle(entry, tx));
     return isLocking ? whileLocking(queue, run) : run();
@@ -179,12 +179,12 @@ export class Delivery {
   }
 
   #failed(step: WaitingStep, { reason, ...rest }: Failure): void {
-    const { queue, limitMs, parked, tell } = this.#host;
+    const { queue, limitMs, parked, report } = this.#host;
     parked();
     const attempt = failuresOf(step) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
     const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
-    tell(step.key, new FeedError(queue, reason, { ...rest, detail }));
+    report(step.key, new FeedError(queue, reason, { ...rest, detail }));
   }
 
   #skip(key: string): void {

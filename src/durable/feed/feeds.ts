@@ -198,7 +198,7 @@ export class StoreFeeds {
    * may be new transitions for them.
    */
   posted(rows: readonly { readonly kind: string }[]): void {
-    if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.nudge();
+    if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.notify();
   }
 
   /**

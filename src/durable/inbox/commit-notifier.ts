@@ -17,14 +17,14 @@ import { Alarm } from '../support/timers.ts';
 const DELAYS_MS = [10, 40, 160, 640];
 
 export class CommitNotifier {
-  readonly #mesh: Pick<EntityMesh, 'routes' | 'hint'>;
+  readonly #mesh: Pick<EntityMesh, 'routes' | 'notifyKind'>;
   readonly #alarm: Alarm;
   /** The nodes to notify of new inbox rows, by kind. */
   readonly #nodes = new Map<string, Set<string>>();
   #step = 0;
   #isStopped = false;
 
-  constructor(mesh: Pick<EntityMesh, 'routes' | 'hint'>, clock: Clock) {
+  constructor(mesh: Pick<EntityMesh, 'routes' | 'notifyKind'>, clock: Clock) {
     this.#mesh = mesh;
     this.#alarm = new Alarm(clock, () => this.#notify());
   }
@@ -46,7 +46,8 @@ export class CommitNotifier {
   }
 
   #notify(): void {
-    for (const [kind, nodes] of this.#nodes) for (const node of nodes) this.#mesh.hint(node, kind);
+    for (const [kind, nodes] of this.#nodes)
+      for (const node of nodes) this.#mesh.notifyKind(node, kind);
     this.#step += 1;
     this.#schedule();
   }

@@ -38,7 +38,7 @@ import { insertWithDatabase, insertWithQuery } from '../store/sqlite/user-transa
 import type { Transaction } from '../store/transaction.ts';
 import { backoffMs, pause } from '../support/timers.ts';
 import { CommitNotifier } from './commit-notifier.ts';
-import { type Turn, WaitingPosts } from './waiting-posts.ts';
+import { type PostScope, WaitingPosts } from './waiting-posts.ts';
 
 export interface PosterHost {
   readonly mesh: EntityMesh;
@@ -73,9 +73,9 @@ interface Call {
 }
 
 export class Poster {
-  readonly #life: Life;
+  readonly #nodeRun: Life;
   readonly #host: PosterHost;
-  readonly #hints: CommitNotifier;
+  readonly #commitNotifier: CommitNotifier;
   /**
    * The last pending post for each entity (`kind/key`) and for each transaction. The next post
    * waits for it, which keeps posts in call order.
@@ -98,10 +98,10 @@ export class Poster {
   #open = 0;
   #isStopped = false;
 
-  constructor(life: Life, host: PosterHost) {
-    this.#life = life;
+  constructor(nodeRun: Life, host: PosterHost) {
+    this.#nodeRun = nodeRun;
     this.#host = host;
-    this.#hints = new CommitNotifier(host.mesh, life.ports.clock);
+    this.#commitNotifier = new CommitNotifier(host.mesh, nodeRun.ports.clock);
   }
 
   /**
@@ -122,7 +122,7 @@ export class Poster {
       key: checkKey(key),
       once: once === undefined ? null : idOfOnce(once),
       body: this.#bodyOf(type, `${kind}/${key}`, event, checkBy(options.by) ?? null),
-      until: this.#life.ports.clock.now() + timeLimitMs(timeoutMs),
+      until: this.#nodeRun.ports.clock.now() + timeLimitMs(timeoutMs),
       signal: usableSignal(options.signal) ?? undefined,
       delivered: 'no',
       cause: undefined,
@@ -130,19 +130,19 @@ export class Poster {
     if (call.signal?.aborted) throw failure(call, 'cancelled', call.signal.reason);
     if (tx === undefined) {
       checkMayWait();
-      return this.#inTurn(`${kind}/${key}`, call, () => this.#store(call));
+      return this.#inOrder(`${kind}/${key}`, call, () => this.#store(call));
     }
     if (isDatabase(tx)) {
       const { address, isSure } = this.#ownAddress(kind) ?? refuse('no_store');
       if (address.store !== 'sqlite') refuse('other_database');
       insertWithDatabase(tx, address, this.#rowOf(call, isSure));
       if (this.#isGuess(isSure)) this.#guess(kind, address.id);
-      this.#hints.expect(kind, key);
+      this.#commitNotifier.expect(kind, key);
       return Promise.resolve();
     }
     if (!isTransaction(tx)) refuse('no_transaction');
-    const insert = this.#waiting.add(tx, (turn) => this.#insert(call, tx, turn));
-    return withinStep(tx, this.#inTurn(tx, call, insert));
+    const insert = this.#waiting.add(tx, (scope) => this.#insert(call, tx, scope));
+    return withinStep(tx, this.#inOrder(tx, call, insert));
   }
 
   /**
@@ -166,7 +166,7 @@ export class Poster {
       if (!routes.isElsewhere(kind, storeId)) continue;
       const why =
         'this node has posted them to another store than that of the kind. Only a node that serves from there passes them on, and later posts may overtake them';
-      this.#life.reporter.entityTroubled(kind, new MessagesWaitError(kind, why));
+      this.#nodeRun.reporter.entityTroubled(kind, new MessagesWaitError(kind, why));
     }
   }
 
@@ -176,7 +176,7 @@ export class Poster {
    * use.
    */
   #isGuess(isSure: boolean): boolean {
-    return !isSure || this.#life.isGuest === true;
+    return !isSure || this.#nodeRun.isGuest === true;
   }
 
   #guess(kind: string, storeId: string): void {
@@ -190,7 +190,7 @@ export class Poster {
    */
   stop(): Promise<unknown> | null {
     this.#isStopped = true;
-    this.#hints.stop();
+    this.#commitNotifier.stop();
     const closed = [...this.#sessions.values()].map(async (session) => (await session).close());
     this.#sessions.clear();
     return closed.length === 0 ? null : Promise.allSettled(closed);
@@ -202,7 +202,7 @@ export class Poster {
    * @throws EntityError, NotSerializableError
    */
   #bodyOf(type: 'event' | 'create', entity: string, event: unknown, from: string | null) {
-    const { node, ports } = this.#life;
+    const { node, ports } = this.#nodeRun;
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));
     try {
       if (type === 'event') checkEvent(event);
@@ -210,7 +210,7 @@ export class Poster {
       // encoding to compare two events with the same idempotency key, or the inputs of two `create`
       // calls.
       this.#form.outside.writeAsMessage(event);
-      const bytes = this.#form.writeEvent(event as EventObject, (question) => question);
+      const bytes = this.#form.writeEvent(event as EventObject, (request) => request);
       const trace = ports.counters.probe?.trace() ?? null;
       return writeMessage({ type, from, event: bytes, back: null, trace });
     } catch (cause) {
@@ -224,7 +224,7 @@ export class Poster {
    * Runs `work` after the earlier posts of the same lane have succeeded or failed. A lane is an
    * entity (`kind/key`) or a transaction.
    */
-  async #inTurn(lane: unknown, call: Call, work: () => Promise<void>): Promise<void> {
+  async #inOrder(lane: unknown, call: Call, work: () => Promise<void>): Promise<void> {
     const limit = DURABLE.maxOpenRequests;
     if (this.#open >= limit)
       throw failure(call, 'overloaded', new RangeError(`the limit is ${limit}`));
@@ -259,7 +259,7 @@ export class Poster {
   }
 
   #addressOf({ store }: Home): StoreAddress | null {
-    return store.addressOf?.(this.#life.clusterName) ?? null;
+    return store.addressOf?.(this.#nodeRun.clusterName) ?? null;
   }
 
   #ownAddress(kind: string): { readonly address: StoreAddress; readonly isSure: boolean } | null {
@@ -274,35 +274,43 @@ export class Poster {
    * Inserts a post in the application's transaction. This method never retries a statement or times
    * it out, because the application controls the transaction.
    */
-  async #insert(call: Call, tx: Transaction, turn: Turn): Promise<void> {
+  async #insert(call: Call, tx: Transaction, scope: PostScope): Promise<void> {
     const { kind, key } = call;
     const own = this.#ownAddress(kind);
     // If this node does not know the store's address, it must first ask another node. During that
     // wait, a pooled client may move on to another caller's transaction. So set a marker in the
     // current transaction, which the insert checks.
     const isMarked = own === null && isOfPostgres(tx);
-    if (isMarked) await markTransaction(turn.tx);
+    if (isMarked) await markTransaction(scope.tx);
     const address =
       own?.address ??
-      (await this.#ask(call, 'address', null).finally(turn.waited)) ??
+      (await this.#ask(call, 'address', null).finally(scope.waited)) ??
       refuse('no_store');
     const row = this.#rowOf(call, own?.isSure ?? true);
-    if (address.store === 'postgres') await insertWithPostgres(turn.tx, address, row, isMarked);
+    if (address.store === 'postgres') await insertWithPostgres(scope.tx, address, row, isMarked);
     else if (isOfPostgres(tx)) refuse('other_database');
-    else if (address.store === 'sqlite') await insertWithQuery(turn.tx, address, row);
+    else if (address.store === 'sqlite') await insertWithQuery(scope.tx, address, row);
     else await insertInMemory(tx, address.id, row);
     if (own && this.#isGuess(own.isSure)) this.#guess(kind, address.id);
-    this.#hints.expect(kind, key);
+    this.#commitNotifier.expect(kind, key);
   }
 
   #rowOf({ kind, key, once, body }: Call, isSure: boolean): TransactionRow {
-    return { cluster: this.#life.clusterName, kind, key, shard: shardOf(key), once, body, isSure };
+    return {
+      cluster: this.#nodeRun.clusterName,
+      kind,
+      key,
+      shard: shardOf(key),
+      once,
+      body,
+      isSure,
+    };
   }
 
   // ---- without a transaction --------------------------------------------------------------------
 
   async #store(call: Call): Promise<void> {
-    const { clock, random } = this.#life.ports;
+    const { clock, random } = this.#nodeRun.ports;
     const { kind, key, once, body } = call;
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
@@ -312,7 +320,7 @@ export class Poster {
     // its open store session. A guest (a client) sends it to another node, because the guest's
     // database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
-    const asks = answerer === self || (answerer !== undefined && this.#life.isGuest);
+    const asks = answerer === self || (answerer !== undefined && this.#nodeRun.isGuest);
     const home = asks ? null : this.#homeOf(kind);
     for (let failures = 0; home !== null; failures += 1) {
       try {
@@ -349,10 +357,10 @@ export class Poster {
     const posted = () => {
       if (isGuess) this.#guess(kind, store.id);
       const owner = mesh.routes.ownerOf(kind, shardOf(key));
-      if (owner === undefined) this.#hints.expect(kind, key);
-      else mesh.nudge(owner, kind, [key]);
+      if (owner === undefined) this.#commitNotifier.expect(kind, key);
+      else mesh.notifyKeys(owner, kind, [key]);
     };
-    const served = { kind: { name: kind }, store, clock: this.#life.ports.clock, posted };
+    const served = { kind: { name: kind }, store, clock: this.#nodeRun.ports.clock, posted };
     call.delivered = 'maybe';
     await this.#inTime(call, storePost(served, args)).catch((error) => {
       if (error instanceof StoreError && error.outcome === 'undone') call.delivered = delivered;
@@ -362,14 +370,14 @@ export class Poster {
   }
 
   #sessionOf(store: EntityStore): Promise<StoreSession> {
-    const { clusterName, ports, isGuest } = this.#life;
+    const { clusterName, ports, isGuest } = this.#nodeRun;
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
     // Choose the environment name that `open` checks against the store's. A guest (a client)
     // without the option `environment` skips the check. A guest with the option must not post to a
     // store of another environment.
-    const environment = this.#life.environment ?? (isGuest ? undefined : null);
+    const environment = this.#nodeRun.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);
     opened.catch(() => this.#sessions.delete(store));
@@ -384,7 +392,7 @@ export class Poster {
    */
   async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);
-    const timeoutMs = Math.max(1, call.until - this.#life.ports.clock.now());
+    const timeoutMs = Math.max(1, call.until - this.#nodeRun.ports.clock.now());
     try {
       return await this.#host.router.query(call.kind, name, args, {
         timeoutMs,
@@ -399,7 +407,7 @@ export class Poster {
 
   /** Waits for `awaited`, but rejects when the post times out or its signal is aborted. */
   #inTime<T>(call: Call, awaited: Promise<T>): Promise<T> {
-    const { clock } = this.#life.ports;
+    const { clock } = this.#nodeRun.ports;
     const { signal, until } = call;
     return new Promise((resolve, reject) => {
       let detach: (() => void) | undefined;

@@ -27,7 +27,7 @@ const RETRY_MS = 500;
 /** Maximum number of partly received batches to keep. Nearly all batches have a single chunk. */
 const MAX_UNFINISHED = 16;
 
-const NO_SEQUENCE = { channel: 0, turn: 0, place: 0 };
+const NO_SEQUENCE = { channel: 0, series: 0, index: 0 };
 const codec = new RecordCodec(NOTHING_FOREIGN);
 
 export interface RelayHost {
@@ -89,7 +89,7 @@ export class Relay {
         const { node } = ownership.ownerOf(kind, shardOf(key));
         if (node !== null && !byNode.get(node)?.push(key)) byNode.set(node, [key]);
       }
-      for (const [node, own] of byNode) this.#host.mesh.nudge(node, kind, own);
+      for (const [node, own] of byNode) this.#host.mesh.notifyKeys(node, kind, own);
     }
   }
 
@@ -111,7 +111,7 @@ export class Relay {
    * served from this store again. Such a batch is not delivered in this store, for two reasons. It
    * may already have arrived in the other store, and later messages have overtaken it here.
    */
-  packed(kinds: readonly string[]): void {
+  batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
     const left = kinds.filter((kind) => this.#host.ownership().formatOf(kind) === 2);
     const now = clock.now();

@@ -10,7 +10,7 @@
  */
 import type { Transaction } from '../store/transaction.ts';
 
-export interface Turn {
+export interface PostScope {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
   /**
@@ -29,7 +29,7 @@ export class WaitingPosts {
    * Registers a post in `tx`, and returns a function that runs its `work`. Call that function when
    * the earlier posts of `tx` have settled.
    */
-  add(tx: Transaction, work: (turn: Turn) => Promise<void>): () => Promise<void> {
+  add(tx: Transaction, work: (scope: PostScope) => Promise<void>): () => Promise<void> {
     this.#called += 1;
     const number = this.#called;
     let through = number;

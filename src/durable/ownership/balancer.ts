@@ -160,7 +160,7 @@ export class Balancer {
 
   #take(leaseId: LeaseId, taken: readonly ShardClaim[]): void {
     const { shards, peers } = this.#needs;
-    for (const claim of taken) shards.learn({ ...claim, life: leaseId });
+    for (const claim of taken) shards.learn({ ...claim, leaseId });
     peers.announce(leaseId, taken);
   }
 
@@ -182,11 +182,11 @@ export class Balancer {
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.
-    if (!this.#isLeaving && all.some((shard) => shard.life === null)) return;
+    if (!this.#isLeaving && all.some((shard) => shard.leaseId === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
     // Count a shard that is being handed over as already belonging to the node that receives it.
     // Otherwise that node would be given more than its share.
-    const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.life);
+    const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
     // A leaving node hands shards only to other processes. This process may hold a second lease in
     // the same store, but that lease is about to end as well.

@@ -165,7 +165,7 @@ export class Departures {
     const { host, shards } = this.#needs;
     let owners: ReadonlySet<LeaseId | null> | null = null;
     const isOwner = (to: LeaseId | null) => {
-      owners ??= new Set(shards.all().map(({ life }) => life));
+      owners ??= new Set(shards.all().map(({ leaseId: life }) => life));
       return owners.has(to);
     };
     const isEligible = (each: Departure) =>

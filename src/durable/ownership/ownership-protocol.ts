@@ -134,7 +134,7 @@ export class OwnershipProtocol {
   #learn({ life, shards }: Extract<OwnershipMessage, { type: 'owner' }>): void {
     for (const [kind, shard, epoch] of shards) {
       if (shard >= this.#needs.shardCount) continue;
-      this.#needs.shards.learn({ kind, shard, epoch, life });
+      this.#needs.shards.learn({ kind, shard, epoch, leaseId: life });
     }
     this.#needs.balancer.scheduleRebalance();
   }

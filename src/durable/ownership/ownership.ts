@@ -226,7 +226,7 @@ export class Ownership {
   }
 
   ownerOf(kind: string, shard: number): ShardOwner {
-    const { life = null, epoch = 0 } = this.#shards.get(kind, shard) ?? {};
+    const { leaseId: life = null, epoch = 0 } = this.#shards.get(kind, shard) ?? {};
     return { node: life === null ? null : this.#nameOf(life), epoch };
   }
 

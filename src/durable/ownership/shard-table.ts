@@ -8,7 +8,7 @@ export interface Shard {
   readonly shard: number;
   readonly state: ShardState;
   /** The owner's lease id; null if the shard has no owner, or while the owner is in doubt. */
-  readonly life: LeaseId | null;
+  readonly leaseId: LeaseId | null;
   readonly epoch: number;
   /** When this node first saw the shard without a live owner; null while it has one. */
   readonly freeSinceMs: number | null;
@@ -16,7 +16,7 @@ export interface Shard {
 
 /** The ownership of a shard by one lease, during one epoch. */
 export interface Tenure extends ShardClaim {
-  readonly life: LeaseId;
+  readonly leaseId: LeaseId;
 }
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
@@ -104,13 +104,13 @@ export class ShardTable {
   read(rows: readonly ShardRow[], requestedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];
     let isRewound = false;
-    for (const { kind, shard, life, epoch, isFree } of rows) {
+    for (const { kind, shard, life: leaseId, epoch, isFree } of rows) {
       const entry = this.#entry(kind, shard);
       if (entry.learnedAt > requestedAt && epoch <= entry.epoch) continue;
       const hasRegressed = epoch < entry.epoch;
       isRewound ||= hasRegressed;
       entry.freeSinceMs = isFree ? (entry.freeSinceMs ?? nowMs) : null;
-      const owner = isFree ? null : life;
+      const owner = isFree ? null : leaseId;
       if (hasRegressed && owner !== null && owner === this.#own) {
         regressed.push({ kind, shard, epoch });
         this.#set(entry, null, epoch);
@@ -126,11 +126,11 @@ export class ShardTable {
    * Records a shard's owner, learned from a peer's message or from the store's reply to a claim.
    * Returns false, and changes nothing, unless the epoch is newer than the known one.
    */
-  learn({ kind, shard, epoch, life }: Tenure): boolean {
+  learn({ kind, shard, epoch, leaseId }: Tenure): boolean {
     const entry = this.#entry(kind, shard);
     if (epoch <= entry.epoch) return false;
     entry.freeSinceMs = null;
-    this.#set(entry, life, epoch);
+    this.#set(entry, leaseId, epoch);
     return true;
   }
 
@@ -152,20 +152,20 @@ export class ShardTable {
   }
 
   #set(entry: Entry, leaseId: LeaseId | null, epoch: number): void {
-    const isMoved = entry.life !== leaseId || entry.epoch !== epoch;
+    const isMoved = entry.leaseId !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
     // On a new epoch, unload the shard's entities even if the owner is the same as before. Another
     // node may have owned the shard in between, and changed them.
     if (entry.epoch !== epoch) this.#send(entry, 'elsewhere');
-    entry.life = leaseId;
+    entry.leaseId = leaseId;
     entry.epoch = epoch;
     this.#compare(entry);
     this.#host.moved(entry.kind, entry.shard);
   }
 
   #compare(entry: Entry): void {
-    const isMine = entry.life !== null && entry.life === this.#own;
+    const isMine = entry.leaseId !== null && entry.leaseId === this.#own;
     this.#send(entry, isMine ? 'mine' : 'elsewhere');
   }
 
@@ -194,7 +194,7 @@ export class ShardTable {
       kind,
       shard,
       state: 'remote',
-      life: null,
+      leaseId: null,
       epoch: -1,
       freeSinceMs: null,
       learnedAt: 0,

@@ -97,16 +97,18 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const groups = new Set([...old.groups.filter((group) => wanted.has(group)), ...wanted]);
   const rate = rateRoom(starts, rules, time.earliest);
   const reserved = sum(all.map((member) => member.reserved));
-  const turns = allocate(all, groups, Math.min(rate.room - reserved, PERMITS.maxUnstarted));
+  const allocations = allocate(all, groups, Math.min(rate.room - reserved, PERMITS.maxUnstarted));
 
   // Grant only the permits of the reporting node. The permits that were allocated to other nodes
   // stay free, and those nodes take them with their own writes.
-  const granted = turns.filter(({ member }) => member.id === report.id).map(({ group }) => group);
+  const granted = allocations
+    .filter(({ member }) => member.id === report.id)
+    .map(({ group }) => group);
   for (const group of granted) rotate(groups, group);
   const others = all.filter(({ id }) => id !== report.id);
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
-  const entitled = turns.filter(({ member }) => member.id !== report.id);
+  const entitled = allocations.filter(({ member }) => member.id !== report.id);
   // Do not let the ledger's time decrease just because this node's estimate is early. The exception
   // is when `old.at` is later than even `time.latest`, which means that the store's clock was set
   // back.
@@ -212,20 +214,20 @@ function allocate(members: readonly Member[], rotation: ReadonlySet<string>, mos
   const responsive = members.filter(({ silentMs }) => silentMs < PERMITS.unresponsiveMs);
   const takers = new Set(responsive.map((member) => ({ member, wants: new Map(member.wants) })));
   const groups = new Set(rotation);
-  const turns: { readonly member: Member; readonly group: string }[] = [];
+  const allocations: { readonly member: Member; readonly group: string }[] = [];
   // `rotate` moves a served group to the end of the set, so this loop visits it again.
   for (const group of groups) {
-    if (turns.length >= free) break;
+    if (allocations.length >= free) break;
     const count = held.get(group) ?? 0;
     const taker = [...takers].find(({ wants }) => (wants.get(group) ?? 0) > 0);
     if (taker === undefined || count >= perGroup) continue;
     taker.wants.set(group, (taker.wants.get(group) ?? 0) - 1);
     held.set(group, count + 1);
-    turns.push({ member: taker.member, group });
+    allocations.push({ member: taker.member, group });
     rotate(takers, taker);
     rotate(groups, group);
   }
-  return turns;
+  return allocations;
 }
 
 function withGrants(report: Report, granted: readonly string[]): Report {

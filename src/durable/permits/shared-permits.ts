@@ -301,11 +301,11 @@ export class SharedPermits extends Permits {
     const held = heldByGroup(members);
     const perGroup = lowest([...this.#allRules, ...members.flatMap((m) => m.rules)], 'perGroup');
     const wants: (readonly [string, number])[] = [];
-    let places: number = PERMITS.maxWantedGroups;
+    let groupsLeft: number = PERMITS.maxWantedGroups;
     for (const [group, waiters] of this.queue.groups()) {
       wants.push([group, Math.min(waiters, most)]);
-      if ((held.get(group) ?? 0) < perGroup) places -= 1;
-      if (places === 0) break;
+      if ((held.get(group) ?? 0) < perGroup) groupsLeft -= 1;
+      if (groupsLeft === 0) break;
     }
     return wants;
   }

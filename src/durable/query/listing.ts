@@ -75,7 +75,7 @@ export async function countEntities(host: ListHost, args: unknown): Promise<numb
 
 /** The state shared by all lists and counts of one kind on this node. */
 interface Shared {
-  readonly shapes: Signatures;
+  readonly signatures: Signatures;
   open: number;
   /**
    * Resolves when the last queued page has loaded its records. Pages load one at a time, so that
@@ -89,7 +89,7 @@ const sharedOf = new WeakMap<StoreSession, Map<string, Shared>>();
 function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: string): Shared {
   const kinds = sharedOf.get(store) ?? new Map<string, Shared>();
   const shared = kinds.get(kind) ?? {
-    shapes: new Signatures(kind, store, clock),
+    signatures: new Signatures(kind, store, clock),
     open: 0,
     loading: Promise.resolve(),
   };
@@ -98,7 +98,7 @@ function sharedBy({ store, clock }: Pick<ListHost, 'store' | 'clock'>, kind: str
 }
 
 export function signaturesOf(host: Pick<ListHost, 'store' | 'clock'>, kind: string): Signatures {
-  return sharedBy(host, kind).shapes;
+  return sharedBy(host, kind).signatures;
 }
 
 class Listing {
@@ -129,7 +129,7 @@ class Listing {
     }
     shared.open += 1;
     try {
-      const conditions = await selection.conditions(store, shared.shapes, clock.wallNow());
+      const conditions = await selection.conditions(store, shared.signatures, clock.wallNow());
       return await work(new Listing(host, selection, conditions, shared));
     } finally {
       shared.open -= 1;

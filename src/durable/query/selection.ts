@@ -75,10 +75,10 @@ export class Selection {
    *
    * @throws EntityError, StoreError
    */
-  async conditions(store: StoreSession, shapes: Signatures, now: number): Promise<Conditions> {
+  async conditions(store: StoreSession, signatures: Signatures, now: number): Promise<Conditions> {
     const { name, version } = this.#kind;
     const { fields, status, olderThanMs } = this.#criteria;
-    const writers = [{ version, isOld: false }, ...(await this.#writers(shapes))];
+    const writers = [{ version, isOld: false }, ...(await this.#writers(signatures))];
     const states = writers.some(({ isOld }) => this.#needsState(isOld))
       ? await store.states(name)
       : [];
@@ -133,10 +133,10 @@ export class Selection {
    * Lists the machine versions and storage formats that the kind's stored records may have. It may
    * omit those that make no difference to the filter.
    */
-  async #writers(shapes: Signatures): Promise<readonly Writer[]> {
+  async #writers(signatures: Signatures): Promise<readonly Writer[]> {
     const { fields, sorted, ifUntraceable } = this.#criteria;
     if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
-    const stored = () => shapes.all((signature) => this.#faultOf(signature));
+    const stored = () => signatures.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
     // Consider only versions that have a migration. A record of any other version cannot be
     // migrated, so it is matched under its stored state name.

@@ -28,7 +28,7 @@ export interface Signature {
  * Checks whether a query can handle records with this schema signature. It returns null if so, and
  * otherwise why the query could miss them, such as a missing index.
  */
-export type Judge = (shape: Signature) => string | null;
+export type Judge = (signature: Signature) => string | null;
 
 /**
  * A special note that stands for no signature. It says that the records have been scanned once, so
@@ -78,21 +78,21 @@ export class Signatures {
     if (noted !== null) return noted;
     await this.#recheckWitnesses(judge);
     const found = await this.#signaturesAfter('', judge);
-    const notes = before.notes.filter(({ shape }) => shape !== SCANNED.shape);
+    const notes = before.notes.filter(({ shape: signature }) => signature !== SCANNED.shape);
     const added = [...found]
-      .filter((shape) => notes.every((note) => note.shape !== shape))
-      .map((shape) => ({ shape, writer: '' }));
-    const removed = notes.filter(({ shape, isGone }) => isGone && !found.has(shape));
+      .filter((signature) => notes.every((note) => note.shape !== signature))
+      .map((signature) => ({ shape: signature, writer: '' }));
+    const removed = notes.filter(({ shape: signature, isGone }) => isGone && !found.has(signature));
     if (!before.isOpen && notes.length === before.notes.length) added.push(SCANNED);
     if (added.length + removed.length > 0) await this.#store.noteShapes(this.#kind, added, removed);
     return [...found].map(parseSignature);
   }
 
   async #recheckWitnesses(judge: Judge): Promise<void> {
-    for (const [shape, key] of [...this.#witnesses]) {
-      if (judge(parseSignature(shape)) === null) continue;
+    for (const [signature, key] of [...this.#witnesses]) {
+      if (judge(parseSignature(signature)) === null) continue;
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
-      this.#witnesses.delete(shape);
+      this.#witnesses.delete(signature);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
       // That record has been migrated or deleted. Continue scanning from its key: `migrateAll`
       // works in key order, so the next outdated record probably follows it.
@@ -104,10 +104,14 @@ export class Signatures {
     const found = new Set<string>();
     let steps: number = LISTS.firstSteps;
     for (let after = first; ; steps = Math.min(steps * LISTS.growth, LISTS.maxSteps)) {
-      const { shapes, reached } = await this.#store.scanShapes(this.#kind, after, steps);
-      for (const { shape, key } of shapes) {
-        this.#check(shape, key, judge);
-        found.add(shape);
+      const { shapes: signatures, reached } = await this.#store.scanShapes(
+        this.#kind,
+        after,
+        steps,
+      );
+      for (const { shape: signature, key } of signatures) {
+        this.#check(signature, key, judge);
+        found.add(signature);
       }
       if (reached === null) return found;
       after = reached;
@@ -115,10 +119,10 @@ export class Signatures {
     }
   }
 
-  #check(shape: string, key: string, judge: Judge): void {
-    const fault = judge(parseSignature(shape));
+  #check(signature: string, key: string, judge: Judge): void {
+    const fault = judge(parseSignature(signature));
     if (fault === null) return;
-    this.#witnesses.set(shape, key);
+    this.#witnesses.set(signature, key);
     throw outdated(this.#kind, `the entity ${preview(key)} ${fault}`);
   }
 }
@@ -134,10 +138,10 @@ export function outdated(kind: string, why: string): EntityError {
  * notes are incomplete, or because the query could miss records with one of the signatures.
  */
 function notedSignatures({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
-  const texts = new Set(notes.map(({ shape }) => shape));
+  const texts = new Set(notes.map(({ shape: signature }) => signature));
   if (!texts.delete(SCANNED.shape)) return null;
-  const shapes = [...texts].map(parseSignature);
-  return shapes.every((shape) => judge(shape) === null) ? shapes : null;
+  const signatures = [...texts].map(parseSignature);
+  return signatures.every((signature) => judge(signature) === null) ? signatures : null;
 }
 
 function parseSignature(text: string): Signature {

@@ -190,7 +190,7 @@ export interface ReturnAddress {
 }
 
 /** The stored form of a `replyTo` object. It identifies the request that the `replyTo` answers. */
-export interface StoredQuestion {
+export interface StoredRequest {
   /** The request id, which stays the same on retries. */
   readonly id: string;
   /** The id of the caller's node. */
@@ -300,7 +300,7 @@ export interface EntityRecord {
    * message. Each item has the request's id and the calling entity as `kind/key`. Missing if there
    * are none.
    */
-  readonly carried?: readonly (readonly [id: string, asker: string])[] | undefined;
+  readonly nested?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
   /**

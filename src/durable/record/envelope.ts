@@ -9,7 +9,7 @@ import { RecordCodec } from './record-codec.ts';
 
 /**
  * The storage format of an envelope. An envelope is encoded as the array `[format, version,
- * inputPrint, isOver, state, since, due, record]`. `inputPrint` is the hash of the input; in format
+ * inputHash, isOver, state, since, due, record]`. `inputHash` is the hash of the input; in format
  * 1, that position holds a copy of the column `halted`. An entity with a history or a feed appends
  * the `seq` and `at` of its last transition. docs/formats.md specifies the formats.
  *
@@ -31,7 +31,7 @@ export interface Envelope {
   /** The version of the machine that wrote the record. */
   readonly version: number;
   /** A hash of the input of `create`. Null for an entity that was not started by `create`. */
-  readonly inputPrint: string | null;
+  readonly inputHash: string | null;
   /** True if the entity's machine has finished. */
   readonly isOver: boolean;
   /** The root machine's state as a string. `since` is when the machine entered it. */
@@ -50,8 +50,8 @@ export class EnvelopeCodec {
   readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
   write(envelope: Envelope, format: RecordFormat): Uint8Array {
-    const { version, inputPrint, isOver, state, since, due, record, lastStep } = envelope;
-    const parts = [format, version, inputPrint, isOver, state, since, due, record];
+    const { version, inputHash, isOver, state, since, due, record, lastStep } = envelope;
+    const parts = [format, version, inputHash, isOver, state, since, due, record];
     if (lastStep) parts.push(lastStep.seq, lastStep.at);
     return this.#codec.write(parts);
   }
@@ -64,12 +64,12 @@ export class EnvelopeCodec {
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
-    const [format, version, print, isOver, state, since, due, record, seq, at] = list;
+    const [format, version, hash, isOver, state, since, due, record, seq, at] = list;
     if (!READABLE_FORMATS.includes(format) || !(record instanceof Uint8Array)) {
       throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2 or 3`);
     }
-    const inputPrint = format === 1 ? null : print;
+    const inputHash = format === 1 ? null : hash;
     const lastStep = seq === undefined ? undefined : { seq, at };
-    return { version, inputPrint, isOver, state, since, due, record, lastStep };
+    return { version, inputHash, isOver, state, since, due, record, lastStep };
   }
 }

@@ -39,7 +39,7 @@ export type Message =
        * The generation id of the entity that sent the request. If that entity was deleted and
        * created again, the new one drops the reply.
        */
-      readonly life: string;
+      readonly generation: string;
       readonly id: string;
       readonly answer: Uint8Array;
     };
@@ -59,7 +59,7 @@ const codec = new RecordCodec(NOTHING_FOREIGN);
 
 export function writeMessage(message: Message): Uint8Array {
   if (message.type === 'answer') {
-    return codec.write([message.type, message.life, message.id, message.answer]);
+    return codec.write([message.type, message.generation, message.id, message.answer]);
   }
   const { type, from, event, back, trace, deferredId } = message;
   const parts = [type, from ?? '', event, back && addressParts(back), trace];
@@ -67,7 +67,12 @@ export function writeMessage(message: Message): Uint8Array {
 }
 
 export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Array): Outgoing {
-  return { kind, key, once: null, body: writeMessage({ type: 'answer', life, id, answer }) };
+  return {
+    kind,
+    key,
+    once: null,
+    body: writeMessage({ type: 'answer', generation: life, id, answer }),
+  };
 }
 
 /**
@@ -85,7 +90,7 @@ export function readMessage(body: Uint8Array): Message {
   }
   const isAnswer = type === 'answer' && typeof first === 'string' && typeof second === 'string';
   if (isAnswer && third instanceof Uint8Array) {
-    return { type, life: first, id: second, answer: third };
+    return { type, generation: first, id: second, answer: third };
   }
   throw new UnreadableRecordError('the body of a row in its inbox is no message of this release');
 }

@@ -8,13 +8,13 @@
  */
 type RequestIdType = 'once' | 'format1' | 'call';
 
-export function sortOfId(id: string): RequestIdType {
+export function typeOfId(id: string): RequestIdType {
   if (id.startsWith('=')) return 'once';
   return id.includes('#') ? 'format1' : 'call';
 }
 
 export function isOnce(id: string): boolean {
-  return sortOfId(id) === 'once';
+  return typeOfId(id) === 'once';
 }
 
 /**
@@ -22,7 +22,7 @@ export function isOnce(id: string): boolean {
  * be repeated much later. Such replies are stored in their own table, outside the record.
  */
 export function isPersistent(id: string): boolean {
-  return sortOfId(id) !== 'call';
+  return typeOfId(id) !== 'call';
 }
 
 export function onceId(idempotencyKey: string): string {

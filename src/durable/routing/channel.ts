@@ -123,7 +123,7 @@ export class Channel {
    * Nothing is sent until the other requests in flight have come back, too.
    */
   #isMoving = false;
-  #turn = 0;
+  #series = 0;
   #index = 0;
   #tries = 0;
   #retry: Timer = null;
@@ -219,10 +219,10 @@ export class Channel {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Start a new series of request numbers (`turn`) whenever nothing is in flight. The receiving
+    // Start a new series of request numbers whenever nothing is in flight. The receiving
     // node may have restarted, and would then not know the old numbers.
     if (this.#underWay === 0) {
-      this.#turn += 1;
+      this.#series += 1;
       this.#index = 0;
     }
     this.#node = node;
@@ -255,7 +255,7 @@ export class Channel {
       kind,
       key,
       epoch: mesh.routes.epochOf(kind, shard),
-      sequence: { channel: number, turn: this.#turn, place: this.#index },
+      sequence: { channel: number, series: this.#series, index: this.#index },
       request: exchange.request,
       // Round to an integer. With a fraction, V8 would change the hidden class of all request
       // objects.
@@ -277,7 +277,7 @@ export class Channel {
         noticed: (delivered, cause) => {
           if (delivered === 'yes' && exchange.noticed) return exchange.noticed(cause);
           if (delivered === 'yes') pending.delivered = delivered;
-          if (delivered === 'yes') this.#endTurn(pending);
+          if (delivered === 'yes') this.#endSeries(pending);
           pending.cause = cause;
         },
       });
@@ -339,12 +339,12 @@ export class Channel {
     exchange.answered({ type: 'failed', ...failure }, true);
   }
 
-  #endTurn(pending: Pending): void {
+  #endSeries(pending: Pending): void {
     if (this.#host.suspect === pending) this.#host.suspect = null;
   }
 
   #return(pending: Pending): void {
-    this.#endTurn(pending);
+    this.#endSeries(pending);
     pending.isUnderWay = false;
     this.#underWay -= 1;
     this.#isMoving = true;
@@ -367,7 +367,7 @@ export class Channel {
 
   #remove(pending: Pending): Delivered {
     const delivered = deliveredOf(pending);
-    this.#endTurn(pending);
+    this.#endSeries(pending);
     if (pending.isUnderWay) this.#underWay -= 1;
     pending.isUnderWay = false;
     if (this.#open.delete(pending) && this.isIdle) {
@@ -389,10 +389,10 @@ export class Channel {
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
-  return losses.filter(({ node, epoch }, place) => {
-    const before = losses.slice(0, place);
+  return losses.filter(({ node, epoch }, index) => {
+    const before = losses.slice(0, index);
     const isNewOwner = epoch > 0 && before.every((each) => each.epoch < epoch);
-    return place === 0 || isNewOwner || before.some((each) => each.node === node);
+    return index === 0 || isNewOwner || before.some((each) => each.node === node);
   }).length;
 }
 

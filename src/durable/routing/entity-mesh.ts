@@ -30,7 +30,7 @@ const KEYS_PER_NOTIFICATION = 50;
 export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** Called when the inbox has new rows for these entities. */
-  nudged(kind: string, keys: readonly string[]): void;
+  notified(kind: string, keys: readonly string[]): void;
   /** Called when this node can get free permits of the `limit()` with this name. */
   offered(limit: string): void;
   /**
@@ -38,7 +38,7 @@ export interface MeshHost {
    * the permits of a `limit()`.
    */
   pauseRequested(limit: string, pauseMs: number): void;
-  heard(message: unknown, from: string): void;
+  received(message: unknown, from: string): void;
   nodeUp(node: string): void;
   nodeGone(node: string, isGuest: boolean): void;
   /** Called when a node has announced which kinds it serves. */
@@ -167,10 +167,10 @@ export class EntityMesh implements EndpointHandler {
    * Notifies a node of new inbox rows for these keys. If the notification is lost, that node finds
    * the rows with its next poll of the inbox.
    */
-  nudge(node: string, kind: string, keys: readonly string[]): void {
+  notifyKeys(node: string, kind: string, keys: readonly string[]): void {
     const endpoint = this.routes.endpointOf(node);
     for (let at = 0; endpoint && at < keys.length; at += KEYS_PER_NOTIFICATION) {
-      trySend(endpoint, [FRAME.nudge, 0, kind, keys.slice(at, at + KEYS_PER_NOTIFICATION)]);
+      trySend(endpoint, [FRAME.notification, 0, kind, keys.slice(at, at + KEYS_PER_NOTIFICATION)]);
     }
   }
 
@@ -178,9 +178,9 @@ export class EntityMesh implements EndpointHandler {
    * Asks a node to poll its inbox soon. The message is an inbox notification with an empty list of
    * keys.
    */
-  hint(node: string, kind: string): void {
+  notifyKind(node: string, kind: string): void {
     const endpoint = this.routes.endpointOf(node);
-    if (endpoint) trySend(endpoint, [FRAME.nudge, 0, kind, []]);
+    if (endpoint) trySend(endpoint, [FRAME.notification, 0, kind, []]);
   }
 
   /** Notifies a node that it can get free permits of a `limit()`. The notification may be lost. */
@@ -218,7 +218,7 @@ export class EntityMesh implements EndpointHandler {
     if (typeof number !== 'number') return;
     if (frame === FRAME.answer) return this.#done(number, readAnswer(message));
     if (frame === FRAME.ownership) {
-      this.#host.heard(third, association.nodeId);
+      this.#host.received(third, association.nodeId);
       const owner = typeof fourth === 'string' ? fourth : undefined;
       return this.#learn(third, association.nodeId, owner);
     }
@@ -229,8 +229,8 @@ export class EntityMesh implements EndpointHandler {
       if (typeof fourth === 'number') return this.#host.pauseRequested(third, fourth);
       return this.#host.offered(third);
     }
-    if (frame === FRAME.nudge && isString(third) && Array.isArray(fourth)) {
-      return this.#host.nudged(
+    if (frame === FRAME.notification && isString(third) && Array.isArray(fourth)) {
+      return this.#host.notified(
         third,
         fourth.filter((key) => keyFault(key) === null),
       );
@@ -297,7 +297,7 @@ export class EntityMesh implements EndpointHandler {
   }
 
   #learn(message: unknown, from: string, named?: string): void {
-    const owner = this.routes.heard(message, from, named);
+    const owner = this.routes.received(message, from, named);
     if (owner === null) return;
     for (const guest of this.routes.guests) sendOwner(guest, message, owner);
     this.#host.routed();

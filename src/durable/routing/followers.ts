@@ -218,10 +218,13 @@ class Follower {
 
 /**
  * Whether the entity shown in `last` has since been deleted, and perhaps created again. A node of
- * storage format 1 reports no generation id (`life`), so a missing id counts as unchanged.
+ * storage format 1 reports no generation id, so a missing id counts as unchanged.
  */
 function isOtherGeneration(shown: ShownState, last: ShownState): boolean {
-  return shown.state === undefined || (shown.life ?? last.life) !== (last.life ?? shown.life);
+  return (
+    shown.state === undefined ||
+    (shown.generation ?? last.generation) !== (last.generation ?? shown.generation)
+  );
 }
 
 function isSameState(one: ShownState, other: ShownState): boolean {

@@ -19,7 +19,7 @@ export const FRAME = {
   answer: 2,
   ownership: 3,
   notice: 4,
-  nudge: 5,
+  notification: 5,
   permits: 6,
 } as const;
 /**
@@ -115,12 +115,12 @@ export interface Sequence {
   readonly channel: number;
   /**
    * Identifies a series of consecutively numbered requests. It increases whenever the caller
-   * restarts `place` at 0: after a request came back unprocessed, after a change of node, or after
+   * restarts `index` at 0: after a request came back unprocessed, after a change of node, or after
    * a time with no request in flight.
    */
-  readonly turn: number;
-  /** The index of the request within its series (`turn`), starting at 0. */
-  readonly place: number;
+  readonly series: number;
+  /** The index of the request within its series, starting at 0. */
+  readonly index: number;
 }
 
 export interface RequestFrame {
@@ -208,8 +208,8 @@ export function writeRequest(
   number: number,
   { kind, key, epoch, sequence, request, timeoutMs, isRepeated }: RequestFrame,
 ): readonly unknown[] {
-  const { channel, turn, place } = sequence;
-  const wire: unknown[] = [FRAME.request, from, number, kind, key, epoch, channel, turn, place];
+  const { channel, series, index } = sequence;
+  const wire: unknown[] = [FRAME.request, from, number, kind, key, epoch, channel, series, index];
   wire.push(wireTypeOf(request));
   switch (request.type) {
     case 'ask':
@@ -257,12 +257,12 @@ function wireTypeOf(request: EntityRequest): string {
 
 /** Decodes a request. Null if it is malformed, or of a type that only a later release knows. */
 export function readRequest(wire: readonly unknown[]): RequestFrame | null {
-  const [, , , kind, key, epoch, channel, turn, place, type, ...content] = wire;
+  const [, , , kind, key, epoch, channel, series, index, type, ...content] = wire;
   if (typeof kind !== 'string' || typeof key !== 'string') return null;
-  if (!isWhole(epoch) || !isWhole(channel) || !isWhole(turn) || !isWhole(place)) return null;
+  if (!isWhole(epoch) || !isWhole(channel) || !isWhole(series) || !isWhole(index)) return null;
   const request = readContent(type, content);
   const timeoutMs = typeof content[3] === 'number' ? content[3] : DURABLE.askMs;
-  const sequence = { channel, turn, place };
+  const sequence = { channel, series, index };
   return (
     request && { kind, key, epoch, sequence, request, timeoutMs, isRepeated: content[7] === true }
   );
@@ -339,16 +339,23 @@ export function writeAnswer(number: number, answer: EntityAnswer): readonly unkn
   }
 }
 
-function stateParts({ tag, state, life, revision, version, delays }: ShownState): unknown[] {
-  return [tag, state, life, revision, version, delays];
+function stateParts({ tag, state, generation, revision, version, delays }: ShownState): unknown[] {
+  return [tag, state, generation, revision, version, delays];
 }
 
-function readState([tag, state, life, revision, version, delays]: readonly unknown[]): ShownState {
+function readState([
+  tag,
+  state,
+  generation,
+  revision,
+  version,
+  delays,
+]: readonly unknown[]): ShownState {
   return {
     type: 'state',
     tag: typeof tag === 'number' ? tag : null,
     state,
-    life: isString(life) ? life : null,
+    generation: isString(generation) ? generation : null,
     revision: isWhole(revision) ? revision : 0,
     version: isWhole(version) ? version : 0,
     delays: Array.isArray(delays) ? delays.filter(isDelay) : [],

@@ -92,9 +92,10 @@ export class ResultCall {
     const timeoutMs = Math.max(1, Math.min(longestMs, until - clock.now()));
     // Fail if the owner reports another generation id. The entity has then been deleted and created
     // again, and the call would wait for the wrong one.
-    let noticed = (_life: unknown) => {};
+    let noticed = (_generation: unknown) => {};
     const replaced = new Promise<never>((_, reject) => {
-      noticed = (life) => this.#isSameGeneration(life) || reject(this.#error('forgotten'));
+      noticed = (generation) =>
+        this.#isSameGeneration(generation) || reject(this.#error('forgotten'));
     });
     try {
       const request = { type: 'result', tag: this.#tag } as const;
@@ -103,8 +104,8 @@ export class ResultCall {
       this.#hasOwnerAnswered = true;
       if (answer.type === 'state') return await this.#resultInState(answer);
       if (answer.type !== 'answer' || answer.value === undefined) return null;
-      const { life, output } = fieldsOf(answer.value);
-      if (this.#isSameGeneration(life)) return { output };
+      const { life: generation, output } = fieldsOf(answer.value);
+      if (this.#isSameGeneration(generation)) return { output };
       throw this.#error('forgotten');
     } catch (error) {
       if (!(error instanceof EntityError)) throw error;
@@ -124,14 +125,14 @@ export class ResultCall {
     }
   }
 
-  #isSameGeneration(life: unknown): boolean {
+  #isSameGeneration(generation: unknown): boolean {
     this.#hasOwnerAnswered = true;
     // An owner of storage format 1 reports no generation id, so null matches any.
-    this.#generation ??= life ?? null;
-    return life === null || life === this.#generation;
+    this.#generation ??= generation ?? null;
+    return generation === null || generation === this.#generation;
   }
 
-  async #resultInState({ tag, state, life }: ShownState): Promise<Result> {
+  async #resultInState({ tag, state, generation }: ShownState): Promise<Result> {
     const { clock } = this.#route;
     // The tag identifies the entity's latest write. If it is unchanged, the long poll has ended
     // without a new state.
@@ -144,7 +145,7 @@ export class ResultCall {
       return null;
     }
     this.#tag = tag;
-    if (!this.#isSameGeneration(life)) throw this.#error('forgotten');
+    if (!this.#isSameGeneration(generation)) throw this.#error('forgotten');
     const { status, output, halted } = fieldsOf(state);
     if (status === 'done') return { output };
     if (typeof halted !== 'string') return null;

@@ -93,8 +93,8 @@ export class Routes {
     const { nodeId } = association;
     if (this.#endpoints.get(nodeId)?.endpoint.number !== number) return;
     this.#endpoints.delete(nodeId);
-    for (const [life, node] of this.#leaseHolders)
-      if (node === nodeId) this.#leaseHolders.delete(life);
+    for (const [leaseId, node] of this.#leaseHolders)
+      if (node === nodeId) this.#leaseHolders.delete(leaseId);
   }
 
   /** Records an owner. The highest epoch wins, since messages may arrive out of order. */
@@ -109,7 +109,7 @@ export class Routes {
    * named it. Returns the node that has gained shards according to the message, or null if there is
    * none.
    */
-  heard(message: unknown, from: string, owner?: string): string | null {
+  received(message: unknown, from: string, owner?: string): string | null {
     const news = readMessage(message);
     if (news?.type === 'hello' && news.life !== null) this.#leaseHolders.set(news.life, from);
     if (news?.type !== 'owner') return null;

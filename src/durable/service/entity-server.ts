@@ -79,10 +79,10 @@ const SWEEP_MS = 500;
 export interface ServerHost {
   readonly mesh: EntityMesh;
   /** The lease ids of this process, one for each `EntityServer`. */
-  readonly lives: Set<number>;
+  readonly leaseIds: Set<number>;
   /** Isolates entities that may have crashed a process. All servers of this process share it. */
   readonly crashIsolation: CrashIsolation;
-  readonly turns: NodePermits;
+  readonly nodePermits: NodePermits;
   readonly attempts: RunningAttempts;
   readonly blocks: BlockReports;
   readonly idle: IdleCache;
@@ -109,7 +109,7 @@ export class EntityServer {
   readonly permits: StorePermits;
   readonly #storeName: string;
   readonly #store: StoreSession;
-  readonly #life: Life;
+  readonly #nodeRun: Life;
   readonly #host: ServerHost;
   readonly #form: RecordForm;
   readonly #postRelay: Relay;
@@ -129,9 +129,9 @@ export class EntityServer {
   #open = 0;
   #stopped: Promise<void> | null = null;
 
-  constructor(home: EntityStore, opened: StoreSession, life: Life, host: ServerHost) {
+  constructor(home: EntityStore, opened: StoreSession, nodeRun: Life, host: ServerHost) {
     const { name, simulation } = home;
-    const { node, ports, reporter, limits } = life;
+    const { node, ports, reporter, limits } = nodeRun;
     const { clock, counters, random } = ports;
     const { mesh, refTo, crashIsolation } = host;
     const { nodeId } = node.loopback;
@@ -150,13 +150,13 @@ export class EntityServer {
     this.#feeds = new StoreFeeds(host.feeds, { store, clock, isLocking, troubled });
     this.#storeName = name;
     this.#store = store;
-    this.#life = life;
+    this.#nodeRun = nodeRun;
     this.#host = host;
     this.#form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
     this.#postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
     const ledgers = Reflect.has(opened, 'swapLimit') ? store : missingLimitSession(name);
-    this.permits = new StorePermits(host.turns, {
+    this.permits = new StorePermits(host.nodePermits, {
       node: nodeId,
       store: ledgers,
       clock,
@@ -176,7 +176,7 @@ export class EntityServer {
         form,
         envelopes,
         crashIsolation,
-        turns: this.permits,
+        permitSource: this.permits,
         attempts: host.attempts,
         idle: host.idle,
         refusals: new Refusals(),
@@ -188,9 +188,9 @@ export class EntityServer {
         attemptFailed: (entity, failure) => reporter.attemptFailed(entity, failure),
         dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
         posted,
-        waiting: (kinds, packed) => {
+        waiting: (kinds, forwarding) => {
           this.#postRelay.waiting(kinds);
-          this.#postRelay.packed(packed);
+          this.#postRelay.batchesFound(forwarding);
           this.#feeds.waiting(kinds);
         },
         refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
@@ -203,7 +203,7 @@ export class EntityServer {
       },
       ownership,
     );
-    const timing = timingFor(life.leaseMs);
+    const timing = timingFor(nodeRun.leaseMs);
     this.ownership = new Ownership({
       node: nodeId,
       store,
@@ -212,10 +212,10 @@ export class EntityServer {
       host: this.table,
       shards: DURABLE.shards,
       timing,
-      siblings: host.lives,
+      siblings: host.leaseIds,
       mesh: { send: host.say, probe: host.probe },
-      unmet: (other) => life.warn?.([missingLinkWarning(nodeId, other, name)]),
-      overridden: (other) => life.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      unmet: (other) => nodeRun.warn?.([missingLinkWarning(nodeId, other, name)]),
+      overridden: (other) => nodeRun.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
     });
     this.#sweep = new Alarm(clock, () => {
@@ -228,7 +228,7 @@ export class EntityServer {
       envelopes,
       clock,
       random,
-      address: home.addressOf?.(life.clusterName) ?? null,
+      address: home.addressOf?.(nodeRun.clusterName) ?? null,
       maxBytes: limits.maxMessageBytes,
       isSecret,
       posted,
@@ -256,15 +256,15 @@ export class EntityServer {
     if (request.type === 'relay') return void this.#relay(kind, request, response);
     if (request.type === 'query') return void this.#query(kind, request, response);
     this.ownership.outdated(kind, shardOf(key), epoch);
-    const turn = this.#arrivals.accept(response.association.uid, sequence);
-    if (turn === null) return response.answer(this.#elsewhere(kind, key));
+    const channel = this.#arrivals.accept(response.association.uid, sequence);
+    if (channel === null) return response.answer(this.#elsewhere(kind, key));
     const respond: Respond = (outcome) => {
       const isMoved = outcome.type === 'moved';
       if (request.type === 'read' || request.type === 'result') notifyCause(outcome, response);
       if (request.type === 'forget') this.table.watchers.endings.erase(kind, key);
       const answer = isMoved ? this.#elsewhere(kind, key, outcome.mayHaveRun) : outcome;
-      if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(turn, sequence);
-      this.#arrivals.ended(turn);
+      if (isMoved || comesAgain(request, answer)) this.#arrivals.returned(channel, sequence);
+      this.#arrivals.ended(channel);
       response.answer(answer);
     };
     if (request.type === 'read') return void this.table.read(kind, key).then(respond);
@@ -279,7 +279,7 @@ export class EntityServer {
     const entity = this.table.entity(kind, key);
     if (entity) return this.#enqueue(entity, queued, frame, response, respond);
     void this.table.settled(kind, key).then(() => {
-      const found = this.#arrivals.isPresent(turn, sequence) && this.table.entity(kind, key);
+      const found = this.#arrivals.isPresent(channel, sequence) && this.table.entity(kind, key);
       if (found) this.#enqueue(found, queued, frame, response, respond);
       else respond(MOVED);
     });
@@ -304,15 +304,15 @@ export class EntityServer {
       const problem = `the event has a replyTo of its own, ${preview(replyTo)}, where an ask puts its own`;
       throw new TypeError(`${problem}: rename the field, or use send()`);
     }
-    const until = this.#life.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
-    const print = isOnce(id) ? eventHash(event, this.#form.outside) : null;
+    const until = this.#nodeRun.ports.clock.wallNow() + timeoutMs + REPEATED_FOR_MS;
+    const hash = isOnce(id) ? eventHash(event, this.#form.outside) : null;
     const from = association.nodeId;
     return {
       type: 'event',
       event,
       id,
       callId,
-      print,
+      hash,
       isSent,
       isCreation,
       from,
@@ -331,11 +331,11 @@ export class EntityServer {
     response: Response,
     respond: Respond,
   ): void {
-    const { clock, counters } = this.#life.ports;
+    const { clock, counters } = this.#nodeRun.ports;
     const { kind, request, timeoutMs, isRepeated } = frame;
     const isFull = this.#queued - this.#open >= DURABLE.maxWaitingEvents;
     if (isFull) {
-      entity.look(false);
+      entity.wakeForStoredWork(false);
       return respond(
         failed('store', 'no', new StoreError(this.#storeName, 'overloaded', 'undone')),
       );
@@ -379,7 +379,7 @@ export class EntityServer {
 
   async #result(kind: string, key: string, response: Response): Promise<Parameters<Respond>[0]> {
     const limitMs = DURABLE.watchMs * WATCH_SHARE;
-    const found = (life: string | null) => response.notify('yes', life);
+    const found = (nodeRun: string | null) => response.notify('yes', nodeRun);
     const outcome = await waitForResult(
       { ...this.#forQueries, table: this.table },
       { kind, key, limitMs, found },
@@ -420,7 +420,7 @@ export class EntityServer {
     const report = () => {
       if (this.#split.has(kind)) return;
       this.#split.add(kind);
-      this.#life.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
+      this.#nodeRun.reporter.entityTroubled(kind, new StoresDifferError(kind, node));
     };
     if (storeId === this.storeId) this.ownership.clonedStores.expect(node, report);
     else report();
@@ -429,7 +429,7 @@ export class EntityServer {
   serve(kind: EntityKind): void {
     this.table.serve(kind);
     this.#feeds.serve(kind);
-    const { inventory } = this.#life.node;
+    const { inventory } = this.#nodeRun.node;
     if (inventory === null) return;
     inventory.forget(`entity:${kind.name}`);
     const listed = new StoredKind(kind, inventory, this.#forAdmin);
@@ -439,7 +439,7 @@ export class EntityServer {
 
   /** Resolves when the owners of all shards of the kind are known. */
   async start(kind: string): Promise<void> {
-    const { clock } = this.#life.ports;
+    const { clock } = this.#nodeRun.ports;
     // Wait until the end of the tick, so that all kinds that the application registers in this tick
     // start together.
     await new Promise<void>((resolve) => clock.endOfTurn(resolve));
@@ -454,7 +454,7 @@ export class EntityServer {
    * Hands a kind over to the other nodes that serve it. This node keeps serving its other kinds.
    */
   async withdraw(kind: string): Promise<void> {
-    const { clock } = this.#life.ports;
+    const { clock } = this.#nodeRun.ports;
     const { routes, self } = this.#host.mesh;
     const limitMs = this.table.handOverMs(kind);
     const gracePeriodMs = limitMs * GRACE_PERIOD_SHARE;
@@ -471,7 +471,7 @@ export class EntityServer {
   }
 
   #hide(kind: string): void {
-    const { inventory } = this.#life.node;
+    const { inventory } = this.#nodeRun.node;
     const machine = `entity:${kind}`;
     // If the application has meanwhile moved the kind to another store, the inventory's entry
     // belongs to that store's server, so keep it.
@@ -494,11 +494,11 @@ export class EntityServer {
    * entities itself, and then has no other way to learn the owners.
    */
   meet(node: string): void {
-    const { leaseId: life } = this.ownership;
+    const { leaseId } = this.ownership;
     this.ownership.peerUp(node);
     // Poll the inbox: notifications from this peer may have been lost while it was disconnected.
     this.table.poll.soon();
-    if (life !== null) this.#host.mesh.say(ownerMessage(life, this.table.shards), node);
+    if (leaseId !== null) this.#host.mesh.say(ownerMessage(leaseId, this.table.shards), node);
   }
 
   stopAttempts(): void {
@@ -535,7 +535,7 @@ export class EntityServer {
   /** Whether the owner of the entity is this node, or a node to which it has a link. */
   #isServed(kind: string, key: string): boolean {
     const { node: owner } = this.ownership.ownerOf(kind, shardOf(key));
-    const { node } = this.#life;
+    const { node } = this.#nodeRun;
     return [node.loopback, ...node.linked()].some(({ nodeId }) => nodeId === owner);
   }
 

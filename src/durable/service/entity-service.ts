@@ -53,7 +53,7 @@ export class EntityService {
   #poster: Poster | null = null;
   readonly #earlyPosts: EarlyPosts;
   /** The current run of the node, or the last one while the node is stopped. */
-  #life: Life | null = null;
+  #nodeRun: Life | null = null;
   /**
    * Warnings that were raised before the node first started, and are emitted when it does. The
    * router limits how many it raises.
@@ -74,7 +74,7 @@ export class EntityService {
       clock,
       counters,
       random,
-      dead: (...letter) => this.#life?.node.deadLetters.unanswerable(...letter),
+      dead: (...letter) => this.#nodeRun?.node.deadLetters.unanswerable(...letter),
       warn: (warning) => {
         this.#warnings.push(warning);
         this.#flushWarnings();
@@ -84,11 +84,11 @@ export class EntityService {
     });
     actors.entities = this.router;
     actors.servesKinds = () => this.#served.size > 0;
-    actors.lives.add((life) => {
-      this.#begin(life);
+    actors.lives.add((nodeRun) => {
+      this.#begin(nodeRun);
       this.#flushWarnings();
     });
-    actors.membershipChanges.add(() => this.#standingChanged());
+    actors.membershipChanges.add(() => this.#membershipChanged());
     actors.beforeLeaving.add(() => this.#leave());
     const session = () => this.#session;
     actors.serving.add({
@@ -143,7 +143,7 @@ export class EntityService {
     // it another store.
     const served = this.#served.get(name);
     if (served?.store === store) await this.#serveIn(session, served);
-    if (store !== null && this.#life?.isGuest) await this.#poster?.open(store);
+    if (store !== null && this.#nodeRun?.isGuest) await this.#poster?.open(store);
     await session.mesh.whenHeard();
   }
 
@@ -178,7 +178,7 @@ export class EntityService {
     return present?.store === store && present.kind.machine.source === kind.machine.source;
   }
 
-  #standingChanged(): void {
+  #membershipChanged(): void {
     const session = this.#session;
     if (session === null) return;
     if (!this.#isHeldBack) return this.#resume();
@@ -198,7 +198,7 @@ export class EntityService {
    * @throws InvalidEntityOptionError
    */
   #storeOf({ kind, store }: Served): EntityStore | null {
-    if (this.#life?.isGuest) return null;
+    if (this.#nodeRun?.isGuest) return null;
     if (store !== null) return store;
     // The cast is safe: lower layers know a store only as a `ClusterStore`, but every store is
     // created in this layer, as an `EntityStore`.
@@ -268,7 +268,7 @@ export class EntityService {
 
   /** Registers the handler of a change feed. @throws InvalidEntityOptionError */
   feed: Feeds['add'] = (...call) => {
-    if (this.#session === null || !this.#life?.isGuest) return this.#feeds.add(...call);
+    if (this.#session === null || !this.#nodeRun?.isGuest) return this.#feeds.add(...call);
     throw new InvalidEntityOptionError('a guest has no store: call feed() on a node of the kind');
   };
 
@@ -297,12 +297,12 @@ export class EntityService {
   }
 
   #flushWarnings(): void {
-    this.#life?.warn?.(this.#warnings.splice(0));
+    this.#nodeRun?.warn?.(this.#warnings.splice(0));
   }
 
-  #begin(life: Life): void {
+  #begin(nodeRun: Life): void {
     const { router } = this;
-    const session: EntitySession = new EntitySession(life, {
+    const session: EntitySession = new EntitySession(nodeRun, {
       probe: (node) => this.#host.probe(node),
       refTo: (kind, key) => this.refTo(kind, key),
       routed: () => router.routed(),
@@ -318,10 +318,11 @@ export class EntityService {
         router.stop();
       },
     });
-    if (life.isGuest) this.#feeds.refuse((...trouble) => life.reporter.entityTroubled(...trouble));
-    this.#life = life;
+    if (nodeRun.isGuest)
+      this.#feeds.refuse((...trouble) => nodeRun.reporter.entityTroubled(...trouble));
+    this.#nodeRun = nodeRun;
     this.#session = session;
-    this.#poster = new Poster(life, {
+    this.#poster = new Poster(nodeRun, {
       mesh: session.mesh,
       router,
       refTo: (kind, key) => this.refTo(kind, key),

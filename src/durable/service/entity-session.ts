@@ -45,7 +45,7 @@ export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'route
 
 export class EntitySession {
   readonly mesh: EntityMesh;
-  readonly #life: Life;
+  readonly #nodeRun: Life;
   readonly #host: SessionHost;
   readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
   /** The servers whose store is open. */
@@ -71,26 +71,28 @@ export class EntitySession {
   /** True once shutdown has started. No further store is opened. */
   #isLeaving = false;
 
-  constructor(life: Life, host: SessionHost) {
-    this.#life = life;
+  constructor(nodeRun: Life, host: SessionHost) {
+    this.#nodeRun = nodeRun;
     this.#host = host;
-    this.#attempts = new RunningAttempts(life.ports.clock);
+    this.#attempts = new RunningAttempts(nodeRun.ports.clock);
     this.#blocks = new BlockReports(this.#attempts, {
-      troubled: (entity, error) => life.reporter.entityTroubled(entity, error),
-      warn: (warning) => life.warn?.([warning]),
+      troubled: (entity, error) => nodeRun.reporter.entityTroubled(entity, error),
+      warn: (warning) => nodeRun.warn?.([warning]),
     });
-    this.#idle = new IdleCache(life.entityCacheBytes ?? defaultBudget(life.ports.heapLimitBytes));
-    this.mesh = new EntityMesh(life.node, {
+    this.#idle = new IdleCache(
+      nodeRun.entityCacheBytes ?? defaultBudget(nodeRun.ports.heapLimitBytes),
+    );
+    this.mesh = new EntityMesh(nodeRun.node, {
       serve: (frame, response) => {
-        const refusal = life.node.refusalOf(permissionFor(frame.request), response.association);
+        const refusal = nodeRun.node.refusalOf(permissionFor(frame.request), response.association);
         const server = this.#serving.get(frame.kind);
         if (refusal !== null) response.answer(notAllowed(refusal));
         else if (server) server.answer(frame, response);
         else response.answer(ELSEWHERE);
       },
-      nudged: (kind, keys) => {
+      notified: (kind, keys) => {
         if (keys.length === 0) this.#serving.get(kind)?.table.poll.soon();
-        for (const key of keys) this.#serving.get(kind)?.table.nudge(kind, key);
+        for (const key of keys) this.#serving.get(kind)?.table.notify(kind, key);
       },
       offered: (limit) => this.#each(({ permits }) => permits.notified(limit)),
       pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),
@@ -101,7 +103,7 @@ export class EntitySession {
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
-      heard: (message, from) => this.#each(({ ownership }) => ownership.receive(message, from)),
+      received: (message, from) => this.#each(({ ownership }) => ownership.receive(message, from)),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
       nodeGone: (node, isGuest) =>
         this.#each(({ ownership, table }) => {
@@ -175,7 +177,7 @@ export class EntitySession {
     this.#isLeaving = true;
     const leave = async (server: EntityServer) => {
       await server.leave();
-      await atMost(this.#life.ports.clock, CLOSE_MS, server.stop());
+      await atMost(this.#nodeRun.ports.clock, CLOSE_MS, server.stop());
     };
     await Promise.all([...this.#opened].map(leave));
   }
@@ -274,7 +276,7 @@ export class EntitySession {
   }
 
   async #reportLeftEntities(kind: string, own: EntityStore): Promise<void> {
-    const { clusterName, ports, reporter } = this.#life;
+    const { clusterName, ports, reporter } = this.#nodeRun;
     const stores = { own, ofCluster: this.#host.store() };
     if (await hasLeftEntities(stores, clusterName, kind, ports.clock)) {
       reporter.entityTroubled(kind, new EntitiesLeftBehindError(kind));
@@ -302,17 +304,17 @@ export class EntitySession {
 
   /** Retries while the store is unavailable. Rejects on an error that is not retryable. */
   async #open(store: EntityStore): Promise<EntityServer> {
-    const { clusterName, ports, environment = null } = this.#life;
+    const { clusterName, ports, environment = null } = this.#nodeRun;
     const { clock } = ports;
     const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
     for (let tries = 1; ; tries += 1) {
       try {
         const opened = await store.open(clusterName, clock, { environment });
-        if (tries > 1) this.#life.reporter.storeRecovered(store.name);
+        if (tries > 1) this.#nodeRun.reporter.storeRecovered(store.name);
         if (!this.#isLeaving && kinds().length > 0) return this.#newServer(store, opened);
         await opened.close();
       } catch (error) {
-        if (tries === 1) this.#life.reporter.storeFailed(store.name, error);
+        if (tries === 1) this.#nodeRun.reporter.storeFailed(store.name, error);
         if (!(error instanceof StoreError && error.retryable)) throw error;
         for (const { kind } of kinds()) this.mesh.routes.failed(kind.name, error);
         await pause(clock, REOPEN_MS);
@@ -325,11 +327,11 @@ export class EntitySession {
 
   #newServer(store: EntityStore, opened: StoreSession): EntityServer {
     const { refTo, probe, routed } = this.#host;
-    const server: EntityServer = new EntityServer(store, opened, this.#life, {
+    const server: EntityServer = new EntityServer(store, opened, this.#nodeRun, {
       mesh: this.mesh,
-      lives: this.#leaseIds,
+      leaseIds: this.#leaseIds,
       crashIsolation: this.#crashIsolation,
-      turns: this.#permits,
+      nodePermits: this.#permits,
       attempts: this.#attempts,
       blocks: this.#blocks,
       idle: this.#idle,

@@ -21,10 +21,10 @@ export interface ResultWait {
   readonly key: string;
   readonly limitMs: number;
   /**
-   * Called if the entity exists and has not ended. `life` is its generation id, by which the caller
+   * Called if the entity exists and has not ended. `generation` is its id, by which the caller
    * detects that the entity was deleted and created again.
    */
-  found(life: string | null): void;
+  found(generation: string | null): void;
 }
 
 /** A reply without a value, which makes the caller repeat the request. */
@@ -45,7 +45,7 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
   if (outcome === null && present.type === 'state') {
     isMissing = present.state === undefined;
     if (isMissing) outcome = await outcomeOfMissing(host, call);
-    else call.found(present.life);
+    else call.found(present.generation);
   }
   if (outcome !== null) watch.cancel();
   // Prefer the state that `watch` has seen to the outcome of the reads above. If the entity
@@ -66,7 +66,7 @@ function mayHaveEnded({ row }: StoredEntity): boolean {
 function endIn(shown: ShownState | Outcome): Outcome | null {
   if (shown.type !== 'state') return shown;
   const { status, output, halted } = fieldsOf(shown.state);
-  if (status === 'done') return { type: 'answer', value: { life: shown.life, output } };
+  if (status === 'done') return { type: 'answer', value: { life: shown.generation, output } };
   if (typeof halted !== 'string') return null;
   return failed(shown.isUnreadable ? 'unreadable' : 'halted', 'no', new Error(halted));
 }
@@ -82,7 +82,7 @@ async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Out
     // then exists only as a row of the inbox.
     const { body, inbox } = await store.read({ ...readOf(kind.name, key), inbox: 1 });
     if (body !== null) return AGAIN;
-    if (inbox.length > 0) table.nudge(kind.name, key);
+    if (inbox.length > 0) table.notify(kind.name, key);
     if (inbox.length > 0 || kind.keepAwake.has(key)) return null;
   } catch (cause) {
     const isTransient =

@@ -13,7 +13,7 @@ import type { EntityKind } from '../entity/kind.ts';
 import { readersOf } from '../entity/step-rows.ts';
 import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
 import {
-  droppedQuestion,
+  droppedRequest,
   failedRestore,
   halts,
   missingField,
@@ -41,7 +41,7 @@ import type { Verdict } from './report.ts';
  */
 export interface DryRunResult extends Verdict {
   /** The record to write, and the entity's generation id. Null if the entity is incompatible. */
-  readonly next: { readonly written: Written; readonly life: string } | null;
+  readonly next: { readonly written: Written; readonly generation: string } | null;
 }
 
 /**
@@ -69,14 +69,14 @@ export class DryRun {
       random,
       form: this.form,
       node: NO_NODE_ID,
-      lentMs: kind.onceForMs,
+      delegationMs: kind.onceForMs,
       watchesContext: false,
       wasHalted: false,
       policies: kind.policies,
-      turns: NO_PERMITS,
+      permitSource: NO_PERMITS,
       trace: () => undefined,
       wake: ignore,
-      lent: ignore,
+      delegated: ignore,
       answered: ignore,
       warn: ignore,
       attemptFailed: ignore,
@@ -102,41 +102,50 @@ export class DryRun {
 
   of({ key, body, fields }: ScannedRecord): DryRunResult {
     const kind = this.#kind;
-    const misfits: Placed[] = [];
+    const incompatibilities: Placed[] = [];
     let envelope: Envelope | undefined;
     let next: DryRunResult['next'] = null;
     try {
       envelope = this.envelopes.read(body);
-      next = this.#load(key, envelope, misfits);
-      if (isLeftRunning(kind, key, fields, envelope)) misfits.push(NOT_KEPT_AWAKE);
+      next = this.#load(key, envelope, incompatibilities);
+      if (isLeftRunning(kind, key, fields, envelope)) incompatibilities.push(NOT_KEPT_AWAKE);
     } catch (error) {
-      const misfit = envelope ? failedRestore(envelope.version, error) : unreadableBytes(error);
-      if (!misfits.some(halts)) misfits.push(placed(misfit, [], entryFor(kind.version, kind)));
+      const incompatibility = envelope
+        ? failedRestore(envelope.version, error)
+        : unreadableBytes(error);
+      if (!incompatibilities.some(halts))
+        incompatibilities.push(placed(incompatibility, [], entryFor(kind.version, kind)));
     }
     const failed = ({ index, option }: IndexValueError) =>
-      void misfits.push(placed(noIndexValue(index, option), [], entryFor(kind.version, kind)));
+      void incompatibilities.push(
+        placed(noIndexValue(index, option), [], entryFor(kind.version, kind)),
+      );
     const present = next && fieldsFrom(kind, next.written.snapshot.context, failed);
     const isMended = Object.entries(present ?? {}).some(
       ([name, value]) => fields?.[name] === null && value !== null,
     );
     const isOutdated = envelope?.version !== kind.version || this.lacks(fields) || isMended;
-    return { isOutdated, misfits, next };
+    return { isOutdated, incompatibilities, next };
   }
 
   /**
    * Loads and migrates a record, and returns the record that would be written next. It appends the
-   * incompatibilities that it finds to `misfits`, even when it throws.
+   * incompatibilities that it finds to `incompatibilities`, even when it throws.
    */
-  #load(key: string, { record, version }: Envelope, misfits: Placed[]): DryRunResult['next'] {
+  #load(
+    key: string,
+    { record, version }: Envelope,
+    incompatibilities: Placed[],
+  ): DryRunResult['next'] {
     const kind = this.#kind;
-    const fit = (stored: EntityRecord) => {
-      const fitted = reconcileRecord(stored, version, kind, true, this.#host.clock.wallNow());
-      const missing = this.#missingIn(fitted.record, key).map(missingField);
-      misfits.push(
-        ...fitted.misfits,
+    const reconcile = (stored: EntityRecord) => {
+      const reconciled = reconcileRecord(stored, version, kind, true, this.#host.clock.wallNow());
+      const missing = this.#missingIn(reconciled.record, key).map(missingField);
+      incompatibilities.push(
+        ...reconciled.incompatibilities,
         ...missing.map((m) => placed(m, [], entryFor(version, kind))),
       );
-      return fitted;
+      return reconciled;
     };
     // Always log transitions, as if the kind had a feed. A migration can cause a transition, by
     // starting a child actor that sends to its parent. If the entity's row names a feed, that feed
@@ -156,7 +165,7 @@ export class DryRun {
     // Clear any error that is left from the previous record. It is set when a migration tries to
     // use an actor reference, which is not possible without a node.
     this.#references.takeRefusal();
-    const execution = new Execution(kind.machine, host, { record, fit });
+    const execution = new Execution(kind.machine, host, { record, reconcile });
     try {
       if (execution.invalidation) throw execution.invalidation.cause;
       const written = execution.record();
@@ -166,12 +175,12 @@ export class DryRun {
       // machine no longer holds is answered with `undefined`.
       const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
       if (
-        execution.carried.hasDropped ||
+        execution.nested.hasDropped ||
         (isUnheld && version !== kind.version && !execution.isFinished)
       ) {
-        misfits.push(placed(droppedQuestion(), [], entryFor(version, kind)));
+        incompatibilities.push(placed(droppedRequest(), [], entryFor(version, kind)));
       }
-      return { written, life: execution.life };
+      return { written, generation: execution.generation };
     } finally {
       execution.stop();
     }

@@ -12,7 +12,7 @@ import { pause } from '../support/timers.ts';
  */
 const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 export class Owners {
   readonly #session: StoreSession;
@@ -32,7 +32,7 @@ export class Owners {
   }
 
   /** The lease id of the shard's last owner, whether or not that lease is still active. */
-  lifeOf(shard: number): LeaseId {
+  leaseIdOf(shard: number): LeaseId {
     return this.#shards.get(shard)?.life ?? NOBODY;
   }
 
@@ -42,7 +42,7 @@ export class Owners {
    *
    * @throws EntityError if a running node could not read the new records; StoreError
    */
-  async look(): Promise<void> {
+  async refresh(): Promise<void> {
     const rows = (await this.#session.shards()).filter(({ kind }) => kind === this.#kind.name);
     this.#shards = new Map(rows.map((row) => [row.shard, row]));
     const first = await this.#obstacles();
@@ -50,7 +50,7 @@ export class Owners {
     const hasLease = (row: LeaseRow) => this.#clock.now() - sinceMs < leaseMsOf(row);
     let present = first;
     while (present.some(hasLease)) {
-      await pause(this.#clock, LOOK_MS);
+      await pause(this.#clock, POLL_MS);
       present = await this.#obstacles();
       const running = present.find(({ life, beat }) =>
         first.every((each) => each.life !== life || each.beat !== beat),

@@ -61,7 +61,7 @@ export type Progress = Pick<Report, 'total' | 'outdated' | 'migrated'>;
 export interface Verdict {
   readonly isOutdated: boolean;
   readonly isMigrated?: boolean;
-  readonly misfits: readonly Placed[];
+  readonly incompatibilities: readonly Placed[];
 }
 
 const MAX_KEYS = 10;
@@ -90,16 +90,18 @@ export class Tally {
     return { ...this.#progress };
   }
 
-  add(key: string, { isOutdated, isMigrated, misfits }: Verdict): void {
+  add(key: string, { isOutdated, isMigrated, incompatibilities }: Verdict): void {
     this.#progress.total += 1;
     if (isOutdated) this.#progress.outdated += 1;
     if (isMigrated) this.#progress.migrated += 1;
     const groups = new Set<Group>();
     // If any incompatibility halts the entity, count only the halting ones. The others then do not
     // matter.
-    for (const misfit of misfits.some(halts) ? misfits.filter(halts) : misfits) {
-      const group = this.#groupOf(misfit);
-      if (group.states.size <= MAX_STATES) group.states.add(misfit.state || null);
+    for (const incompatibility of incompatibilities.some(halts)
+      ? incompatibilities.filter(halts)
+      : incompatibilities) {
+      const group = this.#groupOf(incompatibility);
+      if (group.states.size <= MAX_STATES) group.states.add(incompatibility.state || null);
       groups.add(group);
     }
     for (const group of groups) {
@@ -108,10 +110,10 @@ export class Tally {
     }
   }
 
-  #groupOf(misfit: Placed): Group {
+  #groupOf(incompatibility: Placed): Group {
     const idOf = ({ reason, inside, ofMany }: Placed) => [reason, ofMany, ...inside].join('\0');
-    const hasRoom = this.#groups.size < MAX_NAMES || this.#groups.has(idOf(misfit));
-    const first = hasRoom ? misfit : { ...misfit, ...OTHERS };
+    const hasRoom = this.#groups.size < MAX_NAMES || this.#groups.has(idOf(incompatibility));
+    const first = hasRoom ? incompatibility : { ...incompatibility, ...OTHERS };
     const group = this.#groups.get(idOf(first)) ?? { first, keys: [], states: new Set(), count: 0 };
     this.#groups.set(idOf(first), group);
     return group;

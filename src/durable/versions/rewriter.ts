@@ -33,18 +33,18 @@ const UNSEEN_MS = 120_000;
 
 export class Rewriter {
   readonly #kind: EntityKind;
-  readonly #rehearsal: DryRun;
+  readonly #dryRun: DryRun;
   readonly #host: RowHost;
   readonly #owners: Owners;
 
   constructor(
     kind: EntityKind,
-    rehearsal: DryRun,
+    dryRun: DryRun,
     needs: { readonly store: StoreSession; readonly clock: Clock; readonly random: Random },
   ) {
-    const { form, envelopes } = rehearsal;
+    const { form, envelopes } = dryRun;
     this.#kind = kind;
-    this.#rehearsal = rehearsal;
+    this.#dryRun = dryRun;
     this.#owners = new Owners(needs.store, kind, needs.clock);
     this.#host = {
       ...needs,
@@ -67,7 +67,7 @@ export class Rewriter {
    * @throws EntityError while a node serves another version; StoreError
    */
   begin(): Promise<void> {
-    return this.#owners.look();
+    return this.#owners.refresh();
   }
 
   /**
@@ -82,8 +82,8 @@ export class Rewriter {
     let keys: string[] = [];
     for (const record of records) {
       const { key, body, fields } = record;
-      const isOther = (this.#rehearsal.versionOf(body) ?? version) !== version;
-      const verdict = isOther || this.#rehearsal.lacks(fields) ? null : this.#rehearsal.of(record);
+      const isOther = (this.#dryRun.versionOf(body) ?? version) !== version;
+      const verdict = isOther || this.#dryRun.lacks(fields) ? null : this.#dryRun.of(record);
       if (verdict === null || (verdict.isOutdated && verdict.next)) keys.push(key);
       else verdicts.set(key, verdict);
     }
@@ -105,7 +105,7 @@ export class Rewriter {
   /** Tries to rewrite each key once, and returns the errors by key. */
   async #round(keys: readonly string[], verdicts: Map<string, Verdict>) {
     try {
-      await this.#owners.look();
+      await this.#owners.refresh();
     } catch (error) {
       return new Map(keys.map((key) => [key, error]));
     }
@@ -120,16 +120,23 @@ export class Rewriter {
 
   async #rewrite(key: string): Promise<Verdict | null> {
     const [kind, shard, { clock, form }] = [this.#kind, shardOf(key), this.#host];
-    const place = { kind, key, shard, life: this.#owners.lifeOf(shard), epoch: 0, since: 0 };
-    const stored = new StoredEntity(place, this.#host, () => {});
+    const assignment = {
+      kind,
+      key,
+      shard,
+      leaseId: this.#owners.leaseIdOf(shard),
+      epoch: 0,
+      since: 0,
+    };
+    const stored = new StoredEntity(assignment, this.#host, () => {});
     await stored.read();
     const { row, halted, attempts, isStopped } = stored;
     if (!row?.body) return null;
     const record = { key, body: row.body, fields: row.columns.fields };
-    const { next, misfits, isOutdated } = this.#rehearsal.of(record);
-    if (next === null || !isOutdated) return { misfits, isOutdated: true };
+    const { next, incompatibilities, isOutdated } = this.#dryRun.of(record);
+    if (next === null || !isOutdated) return { incompatibilities, isOutdated: true };
 
-    const { written, life } = next;
+    const { written, generation } = next;
     const { due, receipts } = written;
     const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
     // Wake the entity with a harmless message, because nodes notice a message sooner than a new due
@@ -145,11 +152,11 @@ export class Rewriter {
     }, DOUBT_MS);
     try {
       const kept = { since: row.columns.since, halted };
-      await stored.save(written, life, attempts, { receipts, messages }, kept);
+      await stored.save(written, generation, attempts, { receipts, messages }, kept);
     } finally {
       clock.clearTimeout(timer);
     }
-    return { misfits, isOutdated, isMigrated: true };
+    return { incompatibilities, isOutdated, isMigrated: true };
   }
 }
 

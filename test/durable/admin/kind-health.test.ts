@@ -200,7 +200,7 @@ test('a singleton that cannot begin counts as halted, also after a forget', asyn
 
 test('a long wait for a place is told, though an earlier one ends and later ones begin', () => {
   const clock = new TestClock();
-  const entity = (key: string) => ({ place: { key } }) as Entity;
+  const entity = (key: string) => ({ assignment: { key } }) as Entity;
   const [a, b, c, d] = [entity('a'), entity('b'), entity('c'), entity('d')];
   const told: Entity[] = [];
   const places = new AwakeSlots(1, clock, (each) => told.push(each));

@@ -79,7 +79,7 @@ test('an answer that comes during a write waits for the next write', async () =>
 });
 
 test('an answer to an event with `once` goes to the store, if it comes during a write', async () => {
-  const { memory, storeSecond } = await answerDuringWrite({ id: '=payment', print: 'a' });
+  const { memory, storeSecond } = await answerDuringWrite({ id: '=payment', hash: 'a' });
   storeSecond();
   expect(memory.answers).toEqual([
     { id: '=payment', print: 'a', answer: { value: { type: 'LATE' } } },
@@ -133,7 +133,7 @@ test('an event without a transition fails, and may succeed later', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(machine, memory);
   await tick();
-  const enter = () => ask({ type: 'ENTER' }, { id: '=enter', print: 'a' });
+  const enter = () => ask({ type: 'ENTER' }, { id: '=enter', hash: 'a' });
   await expect(enter()).rejects.toMatchObject({
     ...{ reason: 'no_transition', delivered: 'no' },
     cause: { message: 'the machine has no transition for "ENTER" in its state "shut"' },
@@ -241,7 +241,7 @@ test('an answer that cannot be sent fails its own question', async () => {
 test('another event with the id of one that runs once is refused', async () => {
   const { ask } = openShop(counter);
   const once = { id: '=payment', print: 'a' };
-  const answers = [ask({ type: 'ADD' }, once), ask({ type: 'SKIP' }, { ...once, print: 'b' })];
+  const answers = [ask({ type: 'ADD' }, once), ask({ type: 'SKIP' }, { ...once, hash: 'b' })];
   await expect(answers[1]).rejects.toMatchObject({
     reason: 'once_conflict',
     cause: expect.any(OnceConflictError),
@@ -252,7 +252,7 @@ test('another event with the id of one that runs once is refused', async () => {
 test('answers of events that run once go to the store, and leave the record', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
-  await ask({ type: 'ADD' }, { id: '=payment', print: 'a' });
+  await ask({ type: 'ADD' }, { id: '=payment', hash: 'a' });
   expect(memory.answers).toEqual([{ id: '=payment', print: 'a', answer: { value: 1 } }]);
   await ask({ type: 'ADD' }, { id: 'next' });
   expect(memory.answers).toEqual([]);

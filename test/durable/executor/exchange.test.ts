@@ -68,7 +68,7 @@ test('messages arrive once and in order, whatever dies in between', { tags: 'slo
     }
     await tick();
     // The poll of the inbox finds the rows whose sender has died before it could tell of them.
-    to.entity.look(true);
+    to.entity.wakeForStoredWork(true);
     const list = Array.from({ length: MESSAGES }, (_, at) => at + 1);
     expect(await to.snapshot(), `seed ${seed}`).toMatchObject({ context: { list } });
     expect([[...asker.open], memory.inbox('other')], `seed ${seed}`).toEqual([[], []]);

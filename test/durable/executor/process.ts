@@ -253,8 +253,15 @@ export class Shop {
       maxAwake: Number.POSITIVE_INFINITY,
       keepAwake: new Set(given.sleeps ? [] : [key]),
     };
-    const place = { kind, key, shard: shardOf(key), life: LIFE, epoch: 1, since: clock.wallNow() };
-    this.entity = new Entity(place, this.#host(memory), {
+    const assignment = {
+      kind,
+      key,
+      shard: shardOf(key),
+      leaseId: LIFE,
+      epoch: 1,
+      since: clock.wallNow(),
+    };
+    this.entity = new Entity(assignment, this.#host(memory), {
       gateOf: () => new AttemptGate(clock),
       admit: () => null,
       claim: () => undefined,
@@ -264,7 +271,7 @@ export class Shop {
       },
       changed: () => {},
     });
-    this.entity.look(false);
+    this.entity.wakeForStoredWork(false);
   }
 
   #host(memory: MemoryStore): EntityHost {
@@ -282,14 +289,14 @@ export class Shop {
       form,
       envelopes,
       crashIsolation: new CrashIsolation(),
-      turns: new NodePermits(),
+      permitSource: new NodePermits(),
       attempts: new RunningAttempts(this.clock),
       idle: new IdleCache(2 ** 28),
       refusals: new Refusals(),
       inventory: null,
       refTo: (_, key) => entity(key),
       posted: (rows) => {
-        for (const { key } of rows) memory.shops.get(key)?.entity.look(true);
+        for (const { key } of rows) memory.shops.get(key)?.entity.wakeForStoredWork(true);
       },
       refused: () => {},
       rewound: () => {},
@@ -309,7 +316,7 @@ export class Shop {
       event,
       id,
       callId: id.startsWith('=') ? `q${questions}` : id,
-      print: null,
+      hash: null,
       isSent: false,
       isCreation: false,
       from: ASKER,

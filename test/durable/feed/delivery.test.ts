@@ -32,7 +32,7 @@ test('a failed transaction ends the delivery, so that no step overtakes an earli
     isExclusive: () => false,
     conflicted: () => {},
     parked: () => {},
-    tell: () => {},
+    report: () => {},
   };
   await new Delivery(host, steps).run();
   expect(handled).toEqual(['a 0']);

@@ -28,7 +28,7 @@ function table() {
     isFree = false,
   ) => shards.read([{ kind: KIND, shard: 3, life, epoch, isFree, isMarked: true }], askedAt, 50);
   const learn = (life: LeaseId, epoch: number) =>
-    shards.learn({ kind: KIND, shard: 3, life, epoch });
+    shards.learn({ kind: KIND, shard: 3, leaseId: life, epoch });
   const known = () => shards.get(KIND, 3);
   return { told, shards, read, learn, known };
 }
@@ -40,14 +40,14 @@ describe('what a node knows of a shard', () => {
     read(OWN, 4);
     read(OTHER, 5);
     expect(told).toEqual(['gained 3 at 4', 'lost 3']);
-    expect(known()).toMatchObject({ life: OTHER, epoch: 5, state: 'remote' });
+    expect(known()).toMatchObject({ leaseId: OTHER, epoch: 5, state: 'remote' });
   });
 
   it('comes from messages, of which the highest epoch counts', () => {
     const { told, learn, known } = table();
     expect(learn(OTHER, 5)).toBe(true);
     expect(learn(OWN, 4)).toBe(false);
-    expect(known()).toMatchObject({ life: OTHER, epoch: 5 });
+    expect(known()).toMatchObject({ leaseId: OTHER, epoch: 5 });
     expect(told).toEqual([]);
   });
 
@@ -85,7 +85,7 @@ describe('what a node knows of a shard', () => {
     const askedAt = shards.nextSequence();
     shards.doubt(KIND, 3);
     read(OWN, 4, askedAt);
-    expect(known()).toMatchObject({ life: null, state: 'remote' });
+    expect(known()).toMatchObject({ leaseId: null, state: 'remote' });
     read(OWN, 4);
     expect(told).toEqual(['gained 3 at 4', 'lost 3', 'gained 3 at 4']);
   });
@@ -101,9 +101,9 @@ describe('what a node knows of a shard', () => {
   it('remembers since when a shard is free', () => {
     const { shards, read, known } = table();
     read(OTHER, 4, shards.nextSequence(), true);
-    expect(known()).toMatchObject({ life: null, freeSinceMs: 50 });
+    expect(known()).toMatchObject({ leaseId: null, freeSinceMs: 50 });
     read(OTHER, 5);
-    expect(known()).toMatchObject({ life: OTHER, freeSinceMs: null });
+    expect(known()).toMatchObject({ leaseId: OTHER, freeSinceMs: null });
   });
 });
 

@@ -126,7 +126,7 @@ test('the inbox of the sample has an answer, an event, questions and a row of pl
 test('a record may end with the open questions that have come inside messages', () => {
   const sample = 'gqRyb290gaZzdGF0dXOmYWN0aXZlpmRlbGF5c5CQl6FsAQAAkACRkqFxp2Rlc2tzL2E=';
   const record = new RecordForm(NOTHING_FOREIGN).read(Buffer.from(sample, 'base64'));
-  expect(record).toMatchObject({ life: 'l', firedAt: 0, carried: [['q', 'desks/a']] });
+  expect(record).toMatchObject({ life: 'l', firedAt: 0, nested: [['q', 'desks/a']] });
 });
 
 describeSqlite('with SQLite', () => {

@@ -5,13 +5,15 @@ test('a turn is forgotten only when none of its requests is open', () => {
   const arrivals = new Arrivals();
   const open = new Map<number, ReturnType<Arrivals['accept']>>();
   const accept = (place: number) => {
-    open.set(place, arrivals.accept('a', { channel: 1, turn: 1, place }));
+    open.set(place, arrivals.accept('a', { channel: 1, series: 1, index: place }));
     return open.get(place) !== null;
   };
   const end = (place: number) => arrivals.ended(open.get(place) ?? expect.unreachable());
   const askFrom = (node: string) => {
     for (let channel = 1; channel <= 10_000; channel += 1) {
-      arrivals.ended(arrivals.accept(node, { channel, turn: 1, place: 0 }) ?? expect.unreachable());
+      arrivals.ended(
+        arrivals.accept(node, { channel, series: 1, index: 0 }) ?? expect.unreachable(),
+      );
     }
   };
   expect(accept(0)).toBe(true);

@@ -3,7 +3,12 @@ import { noState, type ShownState } from '../../../src/durable/entity/shown-stat
 import { Followers } from '../../../src/durable/routing/followers.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 
-const shown = (version: number): ShownState => ({ ...noState(7), state: {}, life: 'a', version });
+const shown = (version: number): ShownState => ({
+  ...noState(7),
+  state: {},
+  generation: 'a',
+  version,
+});
 
 test('a watcher that comes during the check for one that has left gets its first state', async () => {
   let present = shown(1);

@@ -123,7 +123,7 @@ test('a spawned child of format 1 does not become a new invocation of its actor'
   const kind = { name: 'k', machine, version: 1, migrations: {}, policies: LEGACY_POLICIES };
   const fit = reconcileRecord(record, 1, kind);
   expect(Object.keys(fit.record.root.children ?? {})).toEqual(['w1']);
-  expect(fit.misfits).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);
+  expect(fit.incompatibilities).toMatchObject([{ reason: 'not_started', name: 'deaf' }]);
 });
 
 describe('a delayed event', () => {

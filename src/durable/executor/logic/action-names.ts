@@ -27,7 +27,7 @@ import {
   matchInline,
   withCurrentReplyHash,
 } from './inline-actions.ts';
-import { ActorPlaceholder, withActors } from './places.ts';
+import { ActorPlaceholder, withActors } from './placeholders.ts';
 
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;
 
@@ -90,7 +90,7 @@ export class ActionNames {
   again(
     stored: StoredAction,
     host: EffectHost,
-    actorAt: (place: ActorPlaceholder) => AnyActorRef,
+    actorAt: (placeholder: ActorPlaceholder) => AnyActorRef,
   ): Effect {
     const { name, key, step, at, id } = stored;
     const action = this.#find(name, (machine, way) =>
@@ -126,19 +126,19 @@ export class ActionNames {
 
   /**
    * Follows the machine path at the start of an action's `name` down from the root machine, and
-   * calls `look` with the machine that it leads to. Resolving the path on demand also works for a
+   * calls `find` with the machine that it leads to. Resolving the path on demand also works for a
    * machine that is used in several places, or that spawns itself.
    */
   #find<T>(
     name: string,
-    look: (machine: AnyStateMachine, way: string) => T | undefined,
+    find: (machine: AnyStateMachine, way: string) => T | undefined,
     logic = this.#root,
     way = this.#rootName,
   ): T | undefined {
     if (!isMachine(logic) || !name.startsWith(way)) return undefined;
-    let found = look(logic, way);
+    let found = find(logic, way);
     for (const { step, read } of childrenOf(logic)) {
-      if (name.startsWith(way + step)) found ??= this.#find(name, look, read(), way + step);
+      if (name.startsWith(way + step)) found ??= this.#find(name, find, read(), way + step);
     }
     return found;
   }
@@ -150,17 +150,17 @@ export class ActionNames {
     if (name === undefined) this.#warnOfNoName(host, exec);
     const run = () => {
       const hasChanged = host.watchesContext ? contextWatch(info.context) : null;
-      const look = () => {
+      const check = () => {
         if (hasChanged?.()) this.warnOfChange(host, `The action ${labelOf(exec, name)}`);
       };
       // `key` is a documented argument of entity actions, but XState's types do not declare it.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
-      look();
+      check();
       // Check only for native promises. Calling `then` on another thenable, such as a query
       // builder, would start its query.
       if (!types.isPromise(result)) return;
       this.#warnOfPromise(host, labelOf(exec, name));
-      result.then(look, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
+      result.then(check, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
     };
     const store = (): StoredAction | null => {
       if (name === undefined) return null;

@@ -40,7 +40,7 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     }
     const to = new EntityRef({ entities: null }, kind, String(key));
     const host = hostOf(scope);
-    host.ask(to, { ...fieldsOf(payload), type }, questionOf(state));
+    host.ask(to, { ...fieldsOf(payload), type }, requestIdOf(state));
     // Cancel any earlier timeout. An operator's repair can make this invocation send its request
     // again, while the timeout of the first request is still scheduled.
     host.cancel(scope.self, DEADLINE_ID);
@@ -67,7 +67,7 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     },
     transition: (state: CodeState, event, scope) => {
       if (state.status !== 'active') return state;
-      hostOf(scope).touch();
+      hostOf(scope).markDirty();
       if (event.type === STOP_EVENT) return { ...state, status: 'stopped', input: undefined };
       if (event.type === GO_ON) return ask(state, scope);
       const isAnswer = event.type === ANSWERED && state.asked !== undefined;
@@ -101,7 +101,7 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
  * The id of the invocation's request. It is built from the counter at the end of the idempotency
  * key, which is unique within the entity's lifetime.
  */
-function questionOf({ key }: CodeState): string {
+function requestIdOf({ key }: CodeState): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);
 }
 
@@ -117,7 +117,7 @@ export function isAsking(actor: AnyActorRef): boolean {
 
 /** Whether the actor is the invocation that sent the request with this id. */
 export function awaitsAnswer(actor: AnyActorRef, id: string): boolean {
-  return isAsking(actor) && questionOf(actor.getSnapshot()) === id;
+  return isAsking(actor) && requestIdOf(actor.getSnapshot()) === id;
 }
 
 export function giveAnswer(actor: AnyActorRef, answer: Answer): void {

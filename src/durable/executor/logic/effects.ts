@@ -82,7 +82,7 @@ export interface EffectHost {
   /** True if the record from which the entity is restored is marked as halted or unreadable. */
   readonly wasHalted: boolean;
   readonly clock: Clock;
-  readonly turns: PermitSource;
+  readonly permitSource: PermitSource;
   readonly gate: AttemptGate;
   readonly attempts: RunningAttempts;
   /**
@@ -127,7 +127,7 @@ export interface EffectHost {
   /** Returns a random number, uniform in [0, 1). */
   chance(): number;
   /** Notes that an actor's state has changed, so a new record must be written. */
-  touch(): void;
+  markDirty(): void;
   /** Notes that a transition has changed the state value of the root machine. */
   moved(): void;
   /** Reports a fault that does not stop the entity and that no caller would see. */

@@ -29,7 +29,7 @@ import { EntityReplyTo } from './entity-reply-to.ts';
 import { type HostedSystem, hostedOf } from './hosts.ts';
 import { notInSetup } from './machine-checks.ts';
 import { isOutside } from './outward.ts';
-import { keptStateOf } from './places.ts';
+import { keptStateOf } from './placeholders.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 

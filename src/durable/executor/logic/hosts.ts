@@ -49,13 +49,13 @@ export class HostedSystem {
    * The number of transitions since the last external event. It is counted to detect endless loops.
    */
   #steps = 0;
-  #untouched: EventObject | null = null;
+  #eventWithoutEffect: EventObject | null = null;
 
   constructor(host: EffectHost, system: System) {
     this.host = host;
-    const tell = replaceTell(system, (told) => {
-      this.#hear(told);
-      tell?.(told);
+    const inspect = replaceTell(system, (inspection) => {
+      this.#receive(inspection);
+      inspect?.(inspection);
     });
     // Cancel an actor's delays when it ends. XState calls `cancelAll` at that point, after the
     // actor's last transition and the callbacks that it deferred.
@@ -68,13 +68,13 @@ export class HostedSystem {
    * Whether the event came from outside the actor system and has had no effect so far, so that it
    * can still be refused. An effect here is creating an actor or sending another event.
    */
-  isUntouched(event: EventObject): boolean {
-    return this.#untouched === event;
+  hasHadNoEffect(event: EventObject): boolean {
+    return this.#eventWithoutEffect === event;
   }
 
   /** Notes that the event has had an effect that cannot be rolled back. */
   noteEffect(): void {
-    this.#untouched = null;
+    this.#eventWithoutEffect = null;
   }
 
   /** Runs an actor's logic. The children that XState creates meanwhile are appended to `made`. */
@@ -118,20 +118,25 @@ export class HostedSystem {
     throw new EndlessLoopError(name, DURABLE.maxSteps, type);
   }
 
-  #hear(told: Told): void {
+  #receive(inspection: Told): void {
     const logic = this.#logic;
-    if (told.type === '@xstate.microstep') {
-      if (logic?.countsMicrosteps && told.event) this.countStep(logic, told.event);
+    if (inspection.type === '@xstate.microstep') {
+      if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);
       const { steps } = this.host;
-      if (steps && !parentOf(told.actorRef) && edgesIn(told).length > 0) steps.tookEdge();
-    } else if (told.type === '@xstate.event' && told.event) {
-      const isFirst = this.#depth === 0 && !isFromChild(told.event);
+      if (steps && !parentOf(inspection.actorRef) && edgesIn(inspection).length > 0)
+        steps.tookEdge();
+    } else if (inspection.type === '@xstate.event' && inspection.event) {
+      const isFirst = this.#depth === 0 && !isFromChild(inspection.event);
       if (isFirst) this.#steps = 0;
-      this.#untouched = isFirst && told.sourceRef === undefined ? told.event : null;
-    } else if (told.type === '@xstate.actor' && parentOf(told.actorRef) === this.#self) {
+      this.#eventWithoutEffect =
+        isFirst && inspection.sourceRef === undefined ? inspection.event : null;
+    } else if (
+      inspection.type === '@xstate.actor' &&
+      parentOf(inspection.actorRef) === this.#self
+    ) {
       // Wrap the child's logic before calling `noteEffect`. If `adopt` throws, the event then still
       // counts as having had no effect, and can be refused.
-      const child = told.actorRef as AnyActorRef;
+      const child = inspection.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);
       this.noteEffect();

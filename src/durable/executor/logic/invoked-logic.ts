@@ -119,7 +119,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         const inside = running.get(self);
         if (inside) logic.transition(state, event, inside);
       };
-      host.touch();
+      host.markDirty();
       throwIfFailed(event);
       if (event.type === STOP_EVENT) {
         host.hold({ self, step: null, kind: 'stop', run: pass, store: () => null });

@@ -84,7 +84,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     const { hosted } = held;
     const { host } = hosted;
     const isRoot = parentOf(scope.self) === undefined;
-    const mayBeRefused = isRoot && hosted.isUntouched(event) && event.type !== STOP_EVENT;
+    const mayBeRefused = isRoot && hosted.hasHadNoEffect(event) && event.type !== STOP_EVENT;
     const hasChanged = host.watchesContext && before ? contextWatch(before.context) : null;
     const steps = isRoot ? host.steps : null;
     let snapshot: AnyMachineSnapshot;
@@ -101,12 +101,12 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
         if (!Object.is(context, snapshot.context)) snapshot = { ...snapshot, context };
       }
     } catch (error) {
-      if (before && mayBeRefused && hosted.isUntouched(event) && host.refuses(error)) {
+      if (before && mayBeRefused && hosted.hasHadNoEffect(event) && host.refuses(error)) {
         held.discard();
         return before;
       }
       held.release();
-      host.touch();
+      host.markDirty();
       throw error;
     } finally {
       if (hasChanged?.())
@@ -120,7 +120,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     // Request a write if the event may have changed something. A machine returns the same snapshot
     // object if nothing has changed, but other logic gives no such sign. A transition that the
     // history or a feed has logged also needs a write.
-    if (snapshot !== before || machine === null || isStep) host.touch();
+    if (snapshot !== before || machine === null || isStep) host.markDirty();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
   };

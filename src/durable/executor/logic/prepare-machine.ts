@@ -38,23 +38,23 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
   }
   const actions = new ActionNames(machine, name);
   const known = new WeakMap<AnyActorLogic, AnyActorLogic>();
-  const kind: Kind = { actions, wrap: (logic, place) => known.get(logic) ?? wrap(logic, place) };
+  const kind: Kind = { actions, wrap: (logic, path) => known.get(logic) ?? wrap(logic, path) };
 
-  const wrap = (logic: AnyActorLogic, place: string): AnyActorLogic => {
-    checkRelease(logic, place);
-    if (isMachine(logic)) checkDeferrals(logic, place, logic !== machine);
-    if (isMachine(logic)) checkMachine(logic, place);
+  const wrap = (logic: AnyActorLogic, path: string): AnyActorLogic => {
+    checkRelease(logic, path);
+    if (isMachine(logic)) checkDeferrals(logic, path, logic !== machine);
+    if (isMachine(logic)) checkMachine(logic, path);
     const isCode = !isMachine(logic) && logic.start !== undefined;
-    const wrapped = isCode ? wrapCode(logic, place) : wrapComputing(logic, place, kind);
+    const wrapped = isCode ? wrapCode(logic, path) : wrapComputing(logic, path, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
     // Skip logic that `setup` provides through a getter. A getter may return a new machine on every
     // read, so this recursion would never end. Such logic is wrapped when its first child is
     // created.
     for (const { step, isGetter, read } of childrenOf(logic)) {
-      if (!isGetter) kind.wrap(read(), place + step);
+      if (!isGetter) kind.wrap(read(), path + step);
     }
-    actions.add(logic, place);
+    actions.add(logic, path);
     return wrapped;
   };
   return { source: machine, logic: wrap(machine, name), actions };

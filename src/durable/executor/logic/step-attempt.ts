@@ -53,7 +53,7 @@ export class StepAttempt implements TicketHolder {
    * permit after a long wait, or a call of `report`. Null if neither has happened.
    */
   advancedAt: number | null = null;
-  readonly #place: Pick<Ticket, 'group' | 'queuedAt'>;
+  readonly #position: Pick<Ticket, 'group' | 'queuedAt'>;
   #ticket: Ticket | null = null;
   readonly #rules: StepRules;
   readonly #scope: AnyActorScope;
@@ -71,9 +71,9 @@ export class StepAttempt implements TicketHolder {
     rules: StepRules,
     scope: AnyActorScope,
     host: EffectHost,
-    place: Pick<Ticket, 'group' | 'queuedAt'>,
+    position: Pick<Ticket, 'group' | 'queuedAt'>,
   ) {
-    this.#place = place;
+    this.#position = position;
     this.#rules = rules;
     this.#scope = scope;
     this.#host = host;
@@ -84,14 +84,14 @@ export class StepAttempt implements TicketHolder {
    * start at once. Otherwise the step gets the event `admitted` later.
    */
   request(): boolean {
-    const { gate, turns, clock } = this.#host;
+    const { gate, permitSource, clock } = this.#host;
     if (!gate.admits(this.#rules.timeoutMs)) {
       gate.wait(this.#resume);
       return false;
     }
-    const permits = turns.of(this.#rules, stepName(this.#scope.self), clock);
-    const { group, queuedAt } = this.#place;
-    const kept = isLimited(this.#rules) ? turns.claim?.(this.path) : undefined;
+    const permits = permitSource.of(this.#rules, stepName(this.#scope.self), clock);
+    const { group, queuedAt } = this.#position;
+    const kept = isLimited(this.#rules) ? permitSource.claim?.(this.path) : undefined;
     if (kept?.permits === permits && kept.group === group && kept.queuedAt === queuedAt) {
       kept.holder = this;
       this.#ticket = kept;
@@ -133,7 +133,7 @@ export class StepAttempt implements TicketHolder {
 
   runOnceStored(args: AttemptArgs): void {
     const now = this.#host.clock.wallNow();
-    if (now - this.#place.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
+    if (now - this.#position.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
       // Check again that the attempt may start. During the write, the machine may have left the
@@ -158,7 +158,7 @@ export class StepAttempt implements TicketHolder {
     this.#started = { key, attempt, at: clock.now() };
     host.openAttempts += 1;
     if (isLimited(this.#rules)) {
-      host.turns.waited?.(name.step, Math.max(0, clock.wallNow() - this.#place.queuedAt));
+      host.permitSource.waited?.(name.step, Math.max(0, clock.wallNow() - this.#position.queuedAt));
     }
     this.#abort = attempts.begin(name, () =>
       runAttempt(this.#rules, { input, key, attempt, progress: copy }, clock, {

@@ -32,8 +32,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
    * @throws what the option `group` throws
    */
   const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
-    const place = { group: groupOf(rules, input), queuedAt };
-    const attempt = new StepAttempt(rules, scope, hostOf(scope), place);
+    const position = { group: groupOf(rules, input), queuedAt };
+    const attempt = new StepAttempt(rules, scope, hostOf(scope), position);
     attempts.set(scope.self, attempt);
     return attempt;
   };
@@ -51,8 +51,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     } catch (error) {
       return ended(state, { error });
     }
-    const place = isLimited(rules) && { queuedAt };
-    const next = { ...kept, ...place, status: 'queued', retryAt: null } as const;
+    const position = isLimited(rules) && { queuedAt };
+    const next = { ...kept, ...position, status: 'queued', retryAt: null } as const;
     const queued = { ...state, step: next };
     return attempt.request() ? begin(queued, scope) : queued;
   };
@@ -163,7 +163,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       // Stop a step whose parent has failed. XState leaves the children of a failed actor running,
       // and would never stop them.
       const isOrphan = host.pathOf(scope.self) === null;
-      host.touch();
+      host.markDirty();
       switch (isOrphan ? STOP_EVENT : type) {
         case STOP_EVENT:
           attempts.get(scope.self)?.stopOnceStored();

@@ -5,7 +5,7 @@
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { ActorPlaceholder } from '../logic/places.ts';
+import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**
  * Call this before a migration function runs on `old`, since that function may mutate it. The
@@ -18,7 +18,7 @@ export function watchReferences(old: unknown): (result: unknown) => boolean {
   const references = [...before.keys()].filter(isReference);
   const addresses = references.filter((each) => each instanceof EntityRef);
   const own = references.filter((each) => !(each instanceof EntityRef));
-  const shapes = [...new Set(own.map((each) => definedFields(each).join()))];
+  const fieldLists = [...new Set(own.map((each) => definedFields(each).join()))];
   return (result) => {
     if (references.length === 0) return false;
     const after = objectsIn(result);
@@ -29,7 +29,7 @@ export function watchReferences(old: unknown): (result: unknown) => boolean {
       const { kind, key } = fieldsOf(each);
       if (typeof kind === 'string' && typeof key === 'string' && lostIds.has(`${kind}/${key}`))
         return true;
-      return shapes.some((shape) => shape.split(',').every((name) => name in each));
+      return fieldLists.some((fieldList) => fieldList.split(',').every((name) => name in each));
     });
   };
 }

@@ -50,7 +50,7 @@ export interface Incompatibility {
    * If true, loading the entity emits a warning about this incompatibility. Without this flag, only
    * a few values of `reason`, such as `dropped`, cause a warning on load.
    */
-  readonly isTold?: boolean;
+  readonly warnsOnLoad?: boolean;
 }
 
 /**
@@ -87,21 +87,32 @@ export interface Entry {
   readonly isNew: boolean;
 }
 
-export function placed(misfit: Incompatibility, inside: readonly string[], entry: Entry): Placed {
-  const { advice, part } = misfit;
-  if (part === undefined) return { ...misfit, inside, remedy: advice ?? '' };
+export function placed(
+  incompatibility: Incompatibility,
+  inside: readonly string[],
+  entry: Entry,
+): Placed {
+  const { advice, part } = incompatibility;
+  if (part === undefined) return { ...incompatibility, inside, remedy: advice ?? '' };
   const whole = inside.reduceRight((inner, src) => `children: { '${src}': { ${inner} } }`, part);
   const migration = entry.isNew
     ? `raise version to ${entry.version + 1}, with migrate: { ${entry.version}: { ${whole} } }`
     : `add to migrate[${entry.version}]: ${whole}`;
   const dropping = part.endsWith("'NEW_NAME' }") ? ', or null for NEW_NAME to drop it' : '';
-  return { ...misfit, inside, remedy: `${advice ? `${advice} ` : ''}${migration}${dropping}` };
+  return {
+    ...incompatibility,
+    inside,
+    remedy: `${advice ? `${advice} ` : ''}${migration}${dropping}`,
+  };
 }
 
 /** The error that halts an incompatible entity. `id` is `kind/key`. */
-export function unreadable(id: string | null, misfits: readonly Placed[]): UnreadableRecordError {
-  const texts = misfits.map((each) => `${faultOf(each)}: ${each.remedy}`);
-  const { cause } = misfits.find((each) => 'cause' in each) ?? {};
+export function unreadable(
+  id: string | null,
+  incompatibilities: readonly Placed[],
+): UnreadableRecordError {
+  const texts = incompatibilities.map((each) => `${faultOf(each)}: ${each.remedy}`);
+  const { cause } = incompatibilities.find((each) => 'cause' in each) ?? {};
   const reason = `${id === null ? 'it' : `'${id}'`} does not fit the machine: ${texts.join('; ')}`;
   return new UnreadableRecordError(reason, cause === undefined ? undefined : { cause });
 }
@@ -110,8 +121,11 @@ export function unreadable(id: string | null, misfits: readonly Placed[]): Unrea
  * Builds the warning for an entity that continues although it has lost something in a migration,
  * such as a delay.
  */
-export function loss(misfit: Placed): NotDurableError {
-  return new NotDurableError(faultOf(misfit), `If that is not meant, ${misfit.remedy}.`);
+export function loss(incompatibility: Placed): NotDurableError {
+  return new NotDurableError(
+    faultOf(incompatibility),
+    `If that is not meant, ${incompatibility.remedy}.`,
+  );
 }
 
 function faultOf({ inside, ofOne }: Placed): string {
@@ -246,42 +260,42 @@ export function unknownInvocation(src: string, id: string, state: string | null)
   };
 }
 
-const whichOf = (id: string, state: string, rival: string) =>
-  `lead \`states\` to '${rival}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
+const whichOf = (id: string, state: string, candidate: string) =>
+  `lead \`states\` to '${candidate}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /**
  * A running invocation was matched to the `invoke` in `state`. But its stored input matches the
- * `invoke` in the state `rival`, so its result would probably go to the wrong state.
+ * `invoke` in the state `candidate`, so its result would probably go to the wrong state.
  */
 export function movedInvocation(
   src: string,
   id: string,
   state: string,
-  rival: string,
+  candidate: string,
 ): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
-    ofOne: `its invocation of '${src}' has the input of the invoke in '${rival}', and would end in '${state}'`,
-    ofMany: `wait for an invocation of \`${src}\` that has the input of the one in \`${rival}\``,
-    advice: whichOf(id, state, rival),
+    ofOne: `its invocation of '${src}' has the input of the invoke in '${candidate}', and would end in '${state}'`,
+    ofMany: `wait for an invocation of \`${src}\` that has the input of the one in \`${candidate}\``,
+    advice: whichOf(id, state, candidate),
     state,
   };
 }
 
-export function rivalInvocation(
+export function ambiguousInvocation(
   src: string,
   id: string,
   state: string,
-  rival: string,
+  candidate: string,
 ): Incompatibility {
   return {
     reason: 'ambiguous',
     name: src,
-    ofOne: `its invocation of '${src}' will end in '${state}', and may belong to '${rival}'`,
-    ofMany: `wait for an invocation of \`${src}\` that may belong to \`${rival}\``,
-    isTold: true,
-    advice: whichOf(id, state, rival),
+    ofOne: `its invocation of '${src}' will end in '${state}', and may belong to '${candidate}'`,
+    ofMany: `wait for an invocation of \`${src}\` that may belong to \`${candidate}\``,
+    warnsOnLoad: true,
+    advice: whichOf(id, state, candidate),
     state,
   };
 }
@@ -292,7 +306,7 @@ const BY_ID = 'give each of these invokes an id, and the old ones their stored i
  * The state invokes one actor several times, and the record has a different number of such
  * children. So the children cannot be matched to the invokes.
  */
-export function unknownTwin(src: string, id: string, state: string): Incompatibility {
+export function unmatchedDuplicate(src: string, id: string, state: string): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -303,7 +317,7 @@ export function unknownTwin(src: string, id: string, state: string): Incompatibi
   };
 }
 
-export function twinsByOrder(src: string, id: string, state: string): Incompatibility {
+export function duplicatesByOrder(src: string, id: string, state: string): Incompatibility {
   return {
     reason: 'ambiguous',
     name: src,
@@ -314,7 +328,7 @@ export function twinsByOrder(src: string, id: string, state: string): Incompatib
   };
 }
 
-export function otherSort(src: string, state: string | null): Incompatibility {
+export function otherLogicType(src: string, state: string | null): Incompatibility {
   return {
     reason: 'unknown_actor',
     name: src,
@@ -374,7 +388,7 @@ export function untakenDeferredEvent(type: string): Incompatibility {
   };
 }
 
-export function droppedQuestion(): Incompatibility {
+export function droppedRequest(): Incompatibility {
   return {
     reason: 'dropped',
     name: 'replyTo',
@@ -479,10 +493,10 @@ export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatib
  * `Reconciler` catches it, and records them.
  */
 export class IncompatibilityError extends Error {
-  readonly misfits: readonly Incompatibility[];
+  readonly incompatibilities: readonly Incompatibility[];
 
-  constructor(...misfits: readonly Incompatibility[]) {
-    super(misfits.map(({ ofOne }) => ofOne).join('; '));
-    this.misfits = misfits;
+  constructor(...incompatibilities: readonly Incompatibility[]) {
+    super(incompatibilities.map(({ ofOne }) => ofOne).join('; '));
+    this.incompatibilities = incompatibilities;
   }
 }

@@ -185,12 +185,12 @@ const PARTS = [
  * Validates one migration and those of its children. `outer` lists the enclosing migrations, and
  * stops the recursion: a machine that spawns itself may list its migration as its own child.
  */
-function checkMigration(migration: unknown, place: string, outer: readonly unknown[]): void {
+function checkMigration(migration: unknown, path: string, outer: readonly unknown[]): void {
   if (outer.includes(migration)) return;
-  const parts = tableAt(place, migration, PARTS);
+  const parts = tableAt(path, migration, PARTS);
   const each = (part: string, isRight: (value: unknown) => boolean, rule: string) => {
-    for (const [name, value] of Object.entries(tableAt(`${place}.${part}`, parts[part]))) {
-      if (!isRight(value)) throw wrong(`${place}.${part}.${name}`, rule, value);
+    for (const [name, value] of Object.entries(tableAt(`${path}.${part}`, parts[part]))) {
+      if (!isRight(value)) throw wrong(`${path}.${part}.${name}`, rule, value);
     }
   };
   const isNameOrNull = (value: unknown) => value === null || isName(value);
@@ -199,27 +199,27 @@ function checkMigration(migration: unknown, place: string, outer: readonly unkno
   each('delays', isNameOrNull, 'the new name of the delay, or null');
   each('inputs', (value) => value === undefined || isFunction(value), 'a function of the input');
   if (parts.context !== undefined && !isFunction(parts.context)) {
-    throw wrong(`${place}.context`, 'a function of the old context', parts.context);
+    throw wrong(`${path}.context`, 'a function of the old context', parts.context);
   }
-  tableAt(`${place}.start`, parts.start, ['delays', 'actors']);
+  tableAt(`${path}.start`, parts.start, ['delays', 'actors']);
   const isNames = (value: unknown) => Array.isArray(value) && value.every(isName);
   each('start', (value) => value === undefined || isNames(value), 'a list of names');
   if (parts.reschedule !== undefined && !isNames(parts.reschedule)) {
-    throw wrong(`${place}.reschedule`, 'a list of names of delays', parts.reschedule);
+    throw wrong(`${path}.reschedule`, 'a list of names of delays', parts.reschedule);
   }
-  for (const [name, child] of Object.entries(tableAt(`${place}.children`, parts.children))) {
-    checkMigration(child, `${place}.children.${name}`, [...outer, migration]);
+  for (const [name, child] of Object.entries(tableAt(`${path}.children`, parts.children))) {
+    checkMigration(child, `${path}.children.${name}`, [...outer, migration]);
   }
 }
 
 type Table = Readonly<Record<string, unknown>>;
 
 /** Validates a plain object, whose keys must be among `known`. Returns `{}` for undefined. */
-function tableAt(place: string, value: unknown, known?: readonly string[]): Table {
+function tableAt(path: string, value: unknown, known?: readonly string[]): Table {
   if (value === undefined) return {};
-  if (!isTable(value)) throw wrong(place, 'a plain object', value);
+  if (!isTable(value)) throw wrong(path, 'a plain object', value);
   const problem = known ? unknownName(Object.keys(value), known, 'part') : null;
-  if (problem !== null) throw new InvalidEntityOptionError(`${place} has the ${problem}`);
+  if (problem !== null) throw new InvalidEntityOptionError(`${path} has the ${problem}`);
   return value;
 }
 
@@ -234,6 +234,6 @@ function isTable(value: unknown): value is Table {
 const isFunction = (value: unknown) => typeof value === 'function';
 const isName = (value: unknown) => typeof value === 'string' && value !== '';
 
-function wrong(place: string, rule: string, value: unknown): InvalidEntityOptionError {
-  return new InvalidEntityOptionError(`${place} must be ${rule}, got ${preview(value)}`);
+function wrong(path: string, rule: string, value: unknown): InvalidEntityOptionError {
+  return new InvalidEntityOptionError(`${path} must be ${rule}, got ${preview(value)}`);
 }

@@ -156,8 +156,8 @@ export class Chart {
    */
   resolve(leaves: readonly Leaf[]): { value: StateValue; nodes: readonly StateNode[] } {
     const chosen = new Map<StateNode, Set<StateNode>>();
-    const misfits = leaves.flatMap((leaf) => this.#choose(leaf, chosen) ?? []);
-    if (misfits.length > 0) throw new IncompatibilityError(...misfits);
+    const incompatibilities = leaves.flatMap((leaf) => this.#choose(leaf, chosen) ?? []);
+    if (incompatibilities.length > 0) throw new IncompatibilityError(...incompatibilities);
     const nodes: StateNode[] = [];
     const enter = (node: StateNode): StateValue => {
       nodes.push(node);
@@ -207,7 +207,7 @@ export class Chart {
   history(
     stored: StoredHistory,
     stages: readonly Stage[],
-    tell: (misfit: Incompatibility) => void,
+    report: (incompatibility: Incompatibility) => void,
   ) {
     // Convert the state ids to strings, since XState allows numeric ones.
     const ids = Object.entries(stored).map(
@@ -219,26 +219,26 @@ export class Chart {
       remembered: states.map(trace),
     }));
     const free = this.#histories.filter((node) => entries.every((e) => e.traced.node !== node));
-    const fitted: Record<string, readonly { readonly id: string }[]> = {};
+    const reconciled: Record<string, readonly { readonly id: string }[]> = {};
     for (const { traced, remembered } of entries) {
       const name = traced.path?.join('.') ?? traced.before;
       const node =
         traced.node && isHistory(traced.node)
           ? traced.node
-          : this.#heirOf(traced, remembered, free);
+          : this.#successorOf(traced, remembered, free);
       const gone = remembered.filter((each) => each.node === undefined);
       const nodes = remembered.flatMap((each) => each.node ?? []);
       if (node === undefined) {
-        tell(this.#renamedParent(traced, gone, free) ?? droppedHistory(name));
+        report(this.#renamedParent(traced, gone, free) ?? droppedHistory(name));
       } else if (gone.length > 0) {
         for (const { path, before } of gone) {
-          tell(unknownState(path?.join('.') ?? before, before, true));
+          report(unknownState(path?.join('.') ?? before, before, true));
         }
       } else if (nodes.every((each) => isBelow(each, node.parent))) {
-        fitted[node.id] = [...new Set(nodes)].map(({ id }) => ({ id: escapedId(id) }));
-      } else tell(droppedHistory(name));
+        reconciled[node.id] = [...new Set(nodes)].map(({ id }) => ({ id: escapedId(id) }));
+      } else report(droppedHistory(name));
     }
-    return fitted;
+    return reconciled;
   }
 
   /**
@@ -246,13 +246,13 @@ export class Chart {
    * `free` with the same parent, if there is exactly one. `free` has those that no stored one has
    * matched.
    */
-  #heirOf({ path }: Traced, remembered: readonly Traced[], free: readonly StateNode[]) {
-    const heirs = free.filter(({ parent }) =>
+  #successorOf({ path }: Traced, remembered: readonly Traced[], free: readonly StateNode[]) {
+    const successors = free.filter(({ parent }) =>
       path
         ? parent !== undefined && pathString(parent) === path.slice(0, -1).join('.')
         : remembered.every(({ node }) => node && isBelow(node, parent)),
     );
-    return heirs.length === 1 ? heirs[0] : undefined;
+    return successors.length === 1 ? successors[0] : undefined;
   }
 
   /**

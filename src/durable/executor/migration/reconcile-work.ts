@@ -29,7 +29,7 @@ import { chartOf, pathString, type Traced } from './reconcile-states.ts';
 /**
  * Everything that is needed to match one actor's stored delays and children to its current machine.
  */
-export interface Scene {
+export interface MigratedActor {
   /** The actor's current machine. Null for logic without states. */
   readonly machine: AnyStateMachine | null;
   /** The states that the actor is in. */
@@ -58,33 +58,33 @@ export interface Scene {
    * findings would not halt the entity.
    */
   readonly reportsAmbiguities: boolean;
-  tell(incompatibility: incompatibilities.Incompatibility): void;
+  report(incompatibility: incompatibilities.Incompatibility): void;
 }
 
 /**
- * A one-to-one matching between stored work (delays or children) and places in the chart (`after`
- * or `invoke` entries). `free` has the places that are not matched yet.
+ * A one-to-one matching between stored work (delays or children) and slots in the chart (`after`
+ * or `invoke` entries). `free` has the slots that are not matched yet.
  */
-class Pairs<TWork, TPlace> {
-  readonly placeOf = new Map<TWork, TPlace>();
-  readonly free: Set<TPlace>;
+class Pairs<TWork, TSlot> {
+  readonly slotOf = new Map<TWork, TSlot>();
+  readonly free: Set<TSlot>;
 
-  constructor(places: readonly TPlace[]) {
-    this.free = new Set(places);
+  constructor(slots: readonly TSlot[]) {
+    this.free = new Set(slots);
   }
 
-  pair(work: TWork, place: TPlace): void {
-    if (!this.placeOf.has(work) && this.free.delete(place)) this.placeOf.set(work, place);
+  pair(work: TWork, slot: TSlot): void {
+    if (!this.slotOf.has(work) && this.free.delete(slot)) this.slotOf.set(work, slot);
   }
 
   /**
-   * Matches each unmatched item of `all` to the free place that `suits` accepts for it, provided
-   * that there is exactly one such place.
+   * Matches each unmatched item of `all` to the free slot that `suits` accepts for it, provided
+   * that there is exactly one such slot.
    */
-  pairSingle(all: readonly TWork[], suits: (work: TWork, place: TPlace) => boolean): void {
+  pairSingle(all: readonly TWork[], suits: (work: TWork, slot: TSlot) => boolean): void {
     for (const work of all) {
-      if (this.placeOf.has(work)) continue;
-      const [only, ...others] = [...this.free].filter((place) => suits(work, place));
+      if (this.slotOf.has(work)) continue;
+      const [only, ...others] = [...this.free].filter((slot) => suits(work, slot));
       if (only !== undefined && others.length === 0) this.pair(work, only);
     }
   }
@@ -92,7 +92,7 @@ class Pairs<TWork, TPlace> {
 
 const NOWHERE: Traced = { node: undefined, path: null, before: '' };
 
-function traceIn({ machine, nodes, stages }: Scene, stateId: string): Traced {
+function traceIn({ machine, nodes, stages }: MigratedActor, stateId: string): Traced {
   if (machine === null) return NOWHERE;
   return chartOf(machine).tracer([stateId], stages, (node) => nodes.includes(node))(stateId);
 }
@@ -107,7 +107,7 @@ export interface After {
   readonly node: StateNode;
 }
 
-interface FittedDelays {
+interface ReconciledDelays {
   /**
    * For each pending delay, this maps its stored event type to the `after` that now handles it. A
    * delay that is not listed is dropped.
@@ -124,35 +124,35 @@ interface FittedDelays {
  * list them.
  */
 export function reconcileDelays(
-  scene: Scene,
+  actor: MigratedActor,
   waiting: readonly string[],
   spent: readonly string[] | null,
-): FittedDelays {
-  const { stages, tell } = scene;
-  const places = scene.isActive ? scene.nodes.flatMap(aftersOf) : [];
-  const hidden = scene.hidden.flatMap(aftersOf);
+): ReconciledDelays {
+  const { stages, report } = actor;
+  const slots = actor.isActive ? actor.nodes.flatMap(aftersOf) : [];
+  const hidden = actor.hidden.flatMap(aftersOf);
   const known = [
-    ...[...places, ...hidden].map(({ name }) => name),
+    ...[...slots, ...hidden].map(({ name }) => name),
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
     // The event type joins the delay's name and the state's id with a dot. Both may contain dots
     // themselves, so the split is ambiguous. If a current `after` has exactly this type, use its
     // name.
-    const same = [...places, ...hidden].find((place) => place.type === type);
+    const same = [...slots, ...hidden].find((slot) => slot.type === type);
     const { delay, stateId } = afterIn(type, same ? [same.name] : known);
     const name = renamed('delays', delay, stages);
-    return name === null ? [] : [{ type, name, state: traceIn(scene, stateId) }];
+    return name === null ? [] : [{ type, name, state: traceIn(actor, stateId) }];
   };
   // Deduplicate the event types. A delay can be stored twice, because XState starts it again when
   // it enters a state that is already active.
   const [running, fired] = [[...new Set(waiting)].flatMap(read), [...new Set(spent)].flatMap(read)];
-  const pairs = new Pairs<(typeof running)[number], After>([...places, ...hidden]);
+  const pairs = new Pairs<(typeof running)[number], After>([...slots, ...hidden]);
   pairs.pairSingle(
     [...running, ...fired],
-    ({ name, state }, place) => name === place.name && state.node === place.node,
+    ({ name, state }, slot) => name === slot.name && state.node === slot.node,
   );
-  for (const place of hidden) pairs.free.delete(place);
+  for (const slot of hidden) pairs.free.delete(slot);
   // If a delay has no match in its own state, it continues in another state that has a delay of the
   // same name. The most similar paths are paired first, so that parallel states keep their own
   // delays.
@@ -160,40 +160,40 @@ export function reconcileDelays(
     const ways = delays.flatMap((delay) =>
       [...pairs.free]
         .filter(({ name }) => name === delay.name)
-        .map((place) => ({
+        .map((slot) => ({
           delay,
-          place,
-          distance: distanceOf(delay.state.path, place.node.path),
+          slot,
+          distance: distanceOf(delay.state.path, slot.node.path),
         })),
     );
     ways.sort((a, b) => a.distance - b.distance);
-    for (const { delay, place } of ways) pairs.pair(delay, place);
+    for (const { delay, slot } of ways) pairs.pair(delay, slot);
   }
 
   const names = started('delays', stages);
   const starts = [...pairs.free].filter(({ name }) => names.includes(name));
-  const idle = [...pairs.free].filter((place) => !starts.includes(place));
+  const idle = [...pairs.free].filter((slot) => !starts.includes(slot));
   const afters = new Map<string, After>();
-  for (const delay of scene.isActive ? running : []) {
-    const place = pairs.placeOf.get(delay);
+  for (const delay of actor.isActive ? running : []) {
+    const slot = pairs.slotOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
-    if (place) afters.set(delay.type, place);
+    if (slot) afters.set(delay.type, slot);
     // The delay has no match. Halt if the policy `removedWork` says so. Also halt if the chart has
     // an unmatched `after`, which may be this delay under a new name. Otherwise drop the delay.
-    else if (scene.removedWork === 'halts' || idle.length > 0) {
-      tell(incompatibilities.unknownDelay(delay.name, delay.type, state));
-    } else tell(incompatibilities.droppedDelay(delay.name, state));
+    else if (actor.removedWork === 'halts' || idle.length > 0) {
+      report(incompatibilities.unknownDelay(delay.name, delay.type, state));
+    } else report(incompatibilities.droppedDelay(delay.name, state));
   }
-  for (const delay of scene.isActive && scene.isWayDown ? fired : []) {
-    if (pairs.placeOf.has(delay)) continue;
-    tell(
+  for (const delay of actor.isActive && actor.isWayDown ? fired : []) {
+    if (pairs.slotOf.has(delay)) continue;
+    report(
       incompatibilities.forgottenWork('delays', delay.name, delay.state.path?.join('.') ?? null),
     );
   }
-  const over = fired.flatMap((delay) => pairs.placeOf.get(delay) ?? []);
-  for (const place of idle) {
-    if (spent === null && mayStay(place)) over.push(place);
-    else tell(incompatibilities.notStarted('delays', place.name, pathString(place.node)));
+  const over = fired.flatMap((delay) => pairs.slotOf.get(delay) ?? []);
+  for (const slot of idle) {
+    if (spent === null && mayStay(slot)) over.push(slot);
+    else report(incompatibilities.notStarted('delays', slot.name, pathString(slot.node)));
   }
   return { afters, spent: over.map(({ type }) => type), starts };
 }
@@ -249,44 +249,47 @@ export interface ReconciledChild {
  *
  * @throws IncompatibilityError when a migration function fails
  */
-export function reconcileChildren(scene: Scene, stored: Readonly<Record<string, StoredChild>>) {
-  const read = Object.entries(stored).flatMap(([id, child]) => readChild(scene, id, child) ?? []);
-  const all = read.map((child) => tracedToRoot(scene, child, read));
-  const pairs = pairInvocations(scene, all);
-  for (const [child, place] of scene.isActive ? pairs.placeOf : []) {
-    if (isRunning(child)) reportAmbiguities(scene, child, place, pairs);
+export function reconcileChildren(
+  actor: MigratedActor,
+  stored: Readonly<Record<string, StoredChild>>,
+) {
+  const read = Object.entries(stored).flatMap(([id, child]) => readChild(actor, id, child) ?? []);
+  const all = read.map((child) => tracedToRoot(actor, child, read));
+  const pairs = pairInvocations(actor, all);
+  for (const [child, slot] of actor.isActive ? pairs.slotOf : []) {
+    if (isRunning(child)) reportAmbiguities(actor, child, slot, pairs);
   }
   const children = new Map<string, ReconciledChild>();
   for (const each of all) {
-    const fitted = reconcileChild(scene, each, pairs.placeOf.get(each));
-    if (fitted === null) continue;
-    if (children.has(fitted.id))
-      scene.tell(incompatibilities.unknownInvocation(each.src, each.id, null));
-    children.set(fitted.id, fitted);
+    const reconciled = reconcileChild(actor, each, pairs.slotOf.get(each));
+    if (reconciled === null) continue;
+    if (children.has(reconciled.id))
+      actor.report(incompatibilities.unknownInvocation(each.src, each.id, null));
+    children.set(reconciled.id, reconciled);
   }
-  const names = started('actors', scene.stages);
+  const names = started('actors', actor.stages);
   const starts: Invocation[] = [];
-  for (const place of scene.isActive ? pairs.free : []) {
-    const src = String(place.definition.src);
-    if (names.includes(src) && !children.has(idAt(place))) starts.push(place);
-    else scene.tell(incompatibilities.notStarted('actors', src, pathString(place.node)));
+  for (const slot of actor.isActive ? pairs.free : []) {
+    const src = String(slot.definition.src);
+    if (names.includes(src) && !children.has(idAt(slot))) starts.push(slot);
+    else actor.report(incompatibilities.notStarted('actors', src, pathString(slot.node)));
   }
   return { children: [...children.values()], starts };
 }
 
 type Child = NonNullable<ReturnType<typeof readChild>>;
 
-function readChild(scene: Scene, id: string, stored: StoredChild) {
-  const migrated = migratedChild(stored.src, stored.snapshot, scene.stages);
+function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
+  const migrated = migratedChild(stored.src, stored.snapshot, actor.stages);
   if (migrated === null) return null;
-  const traced = (place: ReturnType<typeof placeInId>) =>
-    place && { index: place.index, ...traceIn(scene, place.stateId) };
+  const traced = (slot: ReturnType<typeof placeInId>) =>
+    slot && { index: slot.index, ...traceIn(actor, slot.stateId) };
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
   // Records of storage format 1 do not say whether a child was invoked or spawned. For those, treat
   // a child as invoked if its id or `src` has the form that XState generates for an `invoke`. A
   // child with a custom id cannot be recognised that way, and counts as spawned.
-  const machineIds = [scene.machine?.id, '(machine)'];
+  const machineIds = [actor.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
     machineIds.some((each) => `${made?.stateId}.`.startsWith(`${each}.`) && made !== null);
@@ -299,7 +302,7 @@ function readChild(scene: Scene, id: string, stored: StoredChild) {
  * of those children from the machine's id, so after the rename they name no known state. Such a
  * child is assigned to the root state, if no other active state lacks a child of that actor.
  */
-function tracedToRoot({ nodes }: Scene, child: Child, all: readonly Child[]): Child {
+function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
   const { byId, src } = child;
   if (root === undefined || byId === null || byId.node !== undefined) return child;
@@ -320,69 +323,74 @@ const idAt = ({ definition }: Invocation) => String(definition.id);
 // state.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
-const hasId = ({ id, byId }: Child, place: Invocation) =>
-  byId?.node ? isAt(byId, place) : id === idAt(place);
+const hasId = ({ id, byId }: Child, slot: Invocation) =>
+  byId?.node ? isAt(byId, slot) : id === idAt(slot);
 
-function pairInvocations(scene: Scene, all: readonly Child[]): Pairs<Child, Invocation> {
-  const pairs = new Pairs<Child, Invocation>(scene.nodes.flatMap((n) => invocationsOf(scene, n)));
-  const hasActor = (child: Child, place: Invocation) => {
-    const src = String(place.definition.src);
+function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Child, Invocation> {
+  const pairs = new Pairs<Child, Invocation>(actor.nodes.flatMap((n) => invocationsOf(actor, n)));
+  const hasActor = (child: Child, slot: Invocation) => {
+    const src = String(slot.definition.src);
     if (child.inline === null) return child.src === src;
-    return placeInSrc(src) !== null && (hasId(child, place) || isAt(child.inline, place));
+    return placeInSrc(src) !== null && (hasId(child, slot) || isAt(child.inline, slot));
   };
-  const isSame = (child: Child, place: Invocation) =>
-    child.id === idAt(place) && hasActor(child, place);
-  pairs.pairSingle(all, (c, place) => isSame(c, place) && namesInvoke(place.node, place.index));
-  pairDuplicates(scene, all, pairs);
-  pairs.pairSingle(all, (child, place) => hasId(child, place) && hasActor(child, place));
-  for (const place of scene.hidden.flatMap((node) => invocationsOf(scene, node))) {
-    const isTaken = scene.nodes.some(({ invoke }) =>
-      invoke.some((i) => i.id === place.definition.id),
+  const isSame = (child: Child, slot: Invocation) =>
+    child.id === idAt(slot) && hasActor(child, slot);
+  pairs.pairSingle(all, (c, slot) => isSame(c, slot) && namesInvoke(slot.node, slot.index));
+  pairDuplicates(actor, all, pairs);
+  pairs.pairSingle(all, (child, slot) => hasId(child, slot) && hasActor(child, slot));
+  for (const slot of actor.hidden.flatMap((node) => invocationsOf(actor, node))) {
+    const isTaken = actor.nodes.some(({ invoke }) =>
+      invoke.some((i) => i.id === slot.definition.id),
     );
-    const child = all.find((each) => !isTaken && isSame(each, place));
-    if (child && !pairs.placeOf.has(child)) pairs.placeOf.set(child, place);
+    const child = all.find((each) => !isTaken && isSame(each, slot));
+    if (child && !pairs.slotOf.has(child)) pairs.slotOf.set(child, slot);
   }
   // The remaining invoked children did not match by id, so their `invoke` may have moved. Match
   // them by their actor, and let running children choose first.
   const movable = all
     .filter(({ isInvoked }) => isInvoked)
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
-  pairs.pairSingle(movable, (c, place) => hasActor(c, place) && c.byId?.node === place.node);
-  pairs.pairSingle(movable, (c, place) => hasActor(c, place) && !hasRival(scene, c, place));
+  pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && c.byId?.node === slot.node);
+  pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && !hasOtherCandidate(actor, c, slot));
   // Finally match by id alone, for an `invoke` that now names a different actor. A running child
   // then continues with its old logic, which must still be in `setup`. An ended child is matched
   // this way only if its old logic is no longer in `setup`, which suggests that the logic was
   // renamed.
-  const keepsPlace = (child: Child) =>
+  const keepsSlot = (child: Child) =>
     isRunning(child)
-      ? child.byId === null || scene.removedWork === 'continues'
-      : !logicOf(scene, child.src);
-  pairs.pairSingle(all.filter(keepsPlace), hasId);
+      ? child.byId === null || actor.removedWork === 'continues'
+      : !logicOf(actor, child.src);
+  pairs.pairSingle(all.filter(keepsSlot), hasId);
   return pairs;
 }
 
 /**
- * Whether the child could just as well belong to an `invoke` in another state than that of `place`.
+ * Whether the child could just as well belong to an `invoke` in another state than that of `slot`.
  * That happens when a new version splits a state into several that invoke the same actor. The child
- * is then not matched to `place`, so that its result cannot go to the wrong `invoke`.
+ * is then not matched to `slot`, so that its result cannot go to the wrong `invoke`.
  */
-function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): boolean {
-  const has = (around: StateNode | null | undefined, isRival: (id: string) => boolean) =>
+function hasOtherCandidate(
+  { machine, leaves }: MigratedActor,
+  child: Child,
+  slot: Invocation,
+): boolean {
+  const has = (around: StateNode | null | undefined, isCandidate: (id: string) => boolean) =>
     (around ? statesOf(around) : []).some(
       ([, node]) =>
-        node !== place.node && node.invoke.some(({ id, src }) => src === child.src && isRival(id)),
+        node !== slot.node &&
+        node.invoke.some(({ id, src }) => src === child.src && isCandidate(id)),
     );
   if (child.byId !== null) return has(child.byId.node, () => true);
   const isStored = ({ path }: StateNode) =>
     leaves.some((leaf) => path.every((key, at) => key === leaf.path[at]));
-  let split = place.node;
+  let split = slot.node;
   while (split.parent && !isStored(split)) split = split.parent;
-  if (split !== place.node && has(split, () => true)) return true;
+  if (split !== slot.node && has(split, () => true)) return true;
   return has(machine && coreOf(machine).root, (id) => String(id) === child.id);
 }
 
 /**
- * Checks that a running child was matched to the right `invoke`, which is `place`, and reports it
+ * Checks that a running child was matched to the right `invoke`, which is `slot`, and reports it
  * if there is doubt. Doubt arises when the machine invokes the same actor in several states,
  * because a new version may have moved that work from one state to another.
  *
@@ -392,18 +400,18 @@ function hasRival({ machine, leaves }: Scene, child: Child, place: Invocation): 
  * report nothing.
  */
 function reportAmbiguities(
-  scene: Scene,
+  actor: MigratedActor,
   child: Child,
-  place: Invocation,
+  slot: Invocation,
   pairs: Pairs<Child, Invocation>,
 ): void {
-  const { machine, context, reportsAmbiguities } = scene;
+  const { machine, context, reportsAmbiguities } = actor;
   const { id, src, snapshot } = child;
-  const { definition, node, index } = place;
+  const { definition, node, index } = slot;
   if (machine === null || definition.src !== src) return;
   const all = chartOf(machine).invokesOf(src);
   if (all.length < 2) return;
-  const hasStayed = hasId(child, place) || child.byId?.node === node;
+  const hasStayed = hasId(child, slot) || child.byId?.node === node;
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
@@ -411,37 +419,37 @@ function reportAmbiguities(
   // accept it if no input is stored, since the new version may simply have added an `input` to the
   // `invoke`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
-  const served = [...pairs.placeOf]
+  const served = [...pairs.slotOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
   // Do not count the other id-less invokes of the same state as candidates. `pairDuplicates`
   // already reports the ambiguity among those.
-  const isTwin = (other: (typeof all)[number]) =>
+  const isDuplicate = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
-  const rivals = all.filter((each) => !served.includes(each.definition) && !isTwin(each));
-  const likely = rivals.filter((each) => givesInput(each.definition, snapshot, state));
-  const hasWord = hasStayed || isLedTo(scene, node);
-  const fitsHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
-  const rival = likely[0] ?? rivals[0];
-  if (fitsHere || rival === undefined) return;
+  const candidates = all.filter((each) => !served.includes(each.definition) && !isDuplicate(each));
+  const likely = candidates.filter((each) => givesInput(each.definition, snapshot, state));
+  const hasWord = hasStayed || isLedTo(actor, node);
+  const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
+  const candidate = likely[0] ?? candidates[0];
+  if (matchesHere || candidate === undefined) return;
   // Halt only if the child certainly belongs to another `invoke`, and otherwise just warn. For a
   // child that is still at its old id or state, only constant inputs can prove that, because an
   // input function may return something else by now. If the child matches an `id` that the
   // application has set, never halt.
   const isSure = hasStayed
-    ? scene.removedWork === 'halts' &&
+    ? actor.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
       hasFixedInput(definition) &&
-      !(namesInvoke(node, index) && idAt(place) === id)
+      !(namesInvoke(node, index) && idAt(slot) === id)
     : isOwn === false && likely.length > 0;
   const incompatibility = isSure
     ? incompatibilities.movedInvocation
-    : incompatibilities.rivalInvocation;
-  scene.tell(incompatibility(src, id, pathString(node), pathString(rival.node)));
+    : incompatibilities.ambiguousInvocation;
+  actor.report(incompatibility(src, id, pathString(node), pathString(candidate.node)));
 }
 
 /** Whether the last migration maps one of this actor's stored states to the state `node`. */
-function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
+function isLedTo({ stages, leaves }: MigratedActor, node: StateNode): boolean {
   return Object.entries(stages.at(-1)?.names.states ?? {}).some(
     ([from, to]) =>
       to === pathString(node) &&
@@ -454,30 +462,30 @@ function isLedTo({ stages, leaves }: Scene, node: StateNode): boolean {
  * by their inputs and their order.
  */
 function pairDuplicates(
-  scene: Scene,
+  actor: MigratedActor,
   all: readonly Child[],
   pairs: Pairs<Child, Invocation>,
 ): void {
-  const open = all.filter((child) => !child.inline && !pairs.placeOf.has(child));
+  const open = all.filter((child) => !child.inline && !pairs.slotOf.has(child));
   for (const first of open) {
     const { src, id, byId } = first;
-    const twins = open.filter((each) => each.src === src && each.byId?.node === byId?.node);
-    if (byId?.node === undefined || twins[0] !== first) continue;
-    const places = [...pairs.free].filter((p) => p.node === byId.node && p.definition.src === src);
-    if (places.length === 0 || places.length + twins.length === 2) continue;
-    const unnamed = places.filter(({ node, index }) => !namesInvoke(node, index));
-    const matching = [unnamed, places].find(({ length }) => length === twins.length);
-    twins.sort((a, b) => (a.byId?.index ?? 0) - (b.byId?.index ?? 0));
-    if (matching) pairInOrder(twins, matching, pairs);
-    const matters = twins.some(isRunning) || started('actors', scene.stages).includes(src);
-    if (!scene.isActive || !matters || matching?.length === 1) continue;
+    const duplicates = open.filter((each) => each.src === src && each.byId?.node === byId?.node);
+    if (byId?.node === undefined || duplicates[0] !== first) continue;
+    const slots = [...pairs.free].filter((p) => p.node === byId.node && p.definition.src === src);
+    if (slots.length === 0 || slots.length + duplicates.length === 2) continue;
+    const unnamed = slots.filter(({ node, index }) => !namesInvoke(node, index));
+    const matching = [unnamed, slots].find(({ length }) => length === duplicates.length);
+    duplicates.sort((a, b) => (a.byId?.index ?? 0) - (b.byId?.index ?? 0));
+    if (matching) pairInOrder(duplicates, matching, pairs);
+    const matters = duplicates.some(isRunning) || started('actors', actor.stages).includes(src);
+    if (!actor.isActive || !matters || matching?.length === 1) continue;
     // If the numbers of children and invokes differ, halt only if the version has changed. Within
     // one version they may differ merely because the machine has used `stopChild`.
-    const isChanged = !matching && scene.removedWork === 'halts' && scene.stages.length > 0;
+    const isChanged = !matching && actor.removedWork === 'halts' && actor.stages.length > 0;
     const incompatibility = isChanged
-      ? incompatibilities.unknownTwin
-      : incompatibilities.twinsByOrder;
-    scene.tell(incompatibility(src, id, pathString(byId.node)));
+      ? incompatibilities.unmatchedDuplicate
+      : incompatibilities.duplicatesByOrder;
+    actor.report(incompatibility(src, id, pathString(byId.node)));
   }
 }
 
@@ -486,35 +494,41 @@ function pairDuplicates(
  * precedence over the order, which a new version may have changed.
  */
 function pairInOrder(
-  twins: readonly Child[],
-  places: readonly Invocation[],
+  duplicates: readonly Child[],
+  slots: readonly Invocation[],
   pairs: Pairs<Child, Invocation>,
 ): void {
-  const suits = (twin: Child, place: Invocation) => givesInput(place.definition, twin.snapshot);
-  for (const [at, twin] of twins.entries()) {
-    const place = places[at];
-    if (place && suits(twin, place)) pairs.pair(twin, place);
+  const suits = (duplicate: Child, slot: Invocation) =>
+    givesInput(slot.definition, duplicate.snapshot);
+  for (const [at, duplicate] of duplicates.entries()) {
+    const slot = slots[at];
+    if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
   }
   // Reassign a child only if the `invoke` at its position has a constant input that differs from
   // the child's. If that `invoke` has an input function, the child may well belong to it, even if
   // another `invoke` happens to have an equal input.
-  const moved = twins.filter((twin, at) => places[at] && suits(twin, places[at]) === false);
-  pairs.pairSingle(moved, (twin, place) => places.includes(place) && suits(twin, place) === true);
-  const free = places.filter((place) => pairs.free.has(place));
-  for (const [at, twin] of twins.filter((each) => !pairs.placeOf.has(each)).entries()) {
-    const place = free[at];
-    if (place) pairs.pair(twin, place);
+  const moved = duplicates.filter(
+    (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
+  );
+  pairs.pairSingle(
+    moved,
+    (duplicate, slot) => slots.includes(slot) && suits(duplicate, slot) === true,
+  );
+  const free = slots.filter((slot) => pairs.free.has(slot));
+  for (const [at, duplicate] of duplicates.filter((each) => !pairs.slotOf.has(each)).entries()) {
+    const slot = free[at];
+    if (slot) pairs.pair(duplicate, slot);
   }
 }
 
-function invocationsOf(scene: Scene, node: StateNode): readonly Invocation[] {
+function invocationsOf(actor: MigratedActor, node: StateNode): readonly Invocation[] {
   return node.invoke.map((definition, index) => {
     const src = invokedBy(node)[index];
-    return { definition, node, index, logic: typeof src === 'string' ? logicOf(scene, src) : src };
+    return { definition, node, index, logic: typeof src === 'string' ? logicOf(actor, src) : src };
   });
 }
 
-function logicOf({ machine }: Scene, src: string): AnyActorLogic | undefined {
+function logicOf({ machine }: MigratedActor, src: string): AnyActorLogic | undefined {
   const entry = machine && own(coreOf(machine).implementations.actors, src);
   return entry ? logicIn(entry) : undefined;
 }
@@ -526,27 +540,27 @@ const isRunning = ({ snapshot }: Child) => snapshot.status === 'active';
  * incompatible, or that has ended and is no longer needed.
  */
 function reconcileChild(
-  scene: Scene,
+  actor: MigratedActor,
   child: Child,
-  place: Invocation | undefined,
+  slot: Invocation | undefined,
 ): ReconciledChild | null {
   const { id, stored, snapshot, stages } = child;
-  const { definition } = place ?? {};
+  const { definition } = slot ?? {};
   const isInline = child.inline !== null && placeInSrc(String(definition?.src)) !== null;
   const src = isInline ? String(definition?.src) : child.src;
-  const logic = isInline ? place?.logic : logicOf(scene, src);
+  const logic = isInline ? slot?.logic : logicOf(actor, src);
   const state = (child.byId ?? child.inline)?.path?.join('.') ?? null;
-  const isUseless = child.isInvoked ? place === undefined : !scene.isActive && !logic;
+  const isUseless = child.isInvoked ? slot === undefined : !actor.isActive && !logic;
   if (isUseless && !isRunning(child)) {
-    if (scene.isActive && scene.isWayDown)
-      scene.tell(incompatibilities.forgottenWork('actors', src, state));
+    if (actor.isActive && actor.isWayDown)
+      actor.report(incompatibilities.forgottenWork('actors', src, state));
     return null;
   }
-  if (logic === undefined) scene.tell(incompatibilities.unknownLogic(src, id, state));
-  else if (child.isInvoked && place === undefined && scene.isActive) {
-    scene.tell(incompatibilities.unknownInvocation(src, id, state));
-  } else if (!isSameSort(snapshot, logic))
-    scene.tell(incompatibilities.otherSort(child.src, state));
+  if (logic === undefined) actor.report(incompatibilities.unknownLogic(src, id, state));
+  else if (child.isInvoked && slot === undefined && actor.isActive) {
+    actor.report(incompatibilities.unknownInvocation(src, id, state));
+  } else if (!isSameLogicType(snapshot, logic))
+    actor.report(incompatibilities.otherLogicType(child.src, state));
   else {
     const listening = definition && {
       systemId: definition.systemId,
@@ -555,8 +569,8 @@ function reconcileChild(
     // Drop the `systemId` of an ended child. XState would register it, although another actor may
     // be using that id by now.
     const ended = !isRunning(child) && { systemId: undefined };
-    const fitted = { ...stored, ...listening, ...ended, src, snapshot };
-    return { storedId: id, id: place ? idAt(place) : id, child: fitted, logic, stages };
+    const reconciled = { ...stored, ...listening, ...ended, src, snapshot };
+    return { storedId: id, id: slot ? idAt(slot) : id, child: reconciled, logic, stages };
   }
   return null;
 }
@@ -565,7 +579,7 @@ function reconcileChild(
  * Whether the stored snapshot is of the same type of logic. A machine has a state value, invoked
  * code has a `key`, and `fromTransition` logic has neither.
  */
-function isSameSort(snapshot: StoredActor, logic: AnyActorLogic): boolean {
+function isSameLogicType(snapshot: StoredActor, logic: AnyActorLogic): boolean {
   // Accept an actor that failed at its start. It has only an error, so its type is unknown.
   if (snapshot.status === 'error' && snapshot.value === undefined) return true;
   if (isMachine(logic)) return snapshot.value !== undefined;

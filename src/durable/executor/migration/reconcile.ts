@@ -20,7 +20,7 @@ import type {
   StoredEffect,
 } from '../../record/entity-record.ts';
 import type { ActionMatch } from '../logic/action-names.ts';
-import { ActorPlaceholder, withActors } from '../logic/places.ts';
+import { ActorPlaceholder, withActors } from '../logic/placeholders.ts';
 import type { PreparedMachine } from '../logic/prepare-machine.ts';
 import {
   actionByPosition,
@@ -49,9 +49,9 @@ import { type Chart, chartOf, pathString, unfinishedIn } from './reconcile-state
 import {
   type After,
   type Invocation,
+  type MigratedActor,
   reconcileChildren,
   reconcileDelays,
-  type Scene,
 } from './reconcile-work.ts';
 import { changedSchedule } from './schedules.ts';
 
@@ -76,7 +76,7 @@ export interface Reconciliation {
    * displayed but must not be run.
    */
   readonly record: EntityRecord;
-  readonly misfits: readonly Placed[];
+  readonly incompatibilities: readonly Placed[];
   readonly starts: readonly Start[];
 }
 
@@ -115,7 +115,7 @@ interface Spot {
   readonly stages: readonly Stage[];
 }
 
-interface FittedActor extends Spot {
+interface ReconciledActor extends Spot {
   /** Maps the stored event type of each `after` to the current one. */
   readonly afters: ReadonlyMap<string, After>;
   /**
@@ -141,11 +141,11 @@ class Reconciler {
    * The incompatibilities found so far. They are deduplicated by message, since thousands of
    * delayed events or children may have the same one.
    */
-  readonly #misfits = new Map<string, Placed>();
+  readonly #incompatibilities = new Map<string, Placed>();
   readonly #starts: Start[] = [];
   readonly #spent: SpentDelay[] = [];
   /** The reconciled actors by stored path. An actor that is missing here was dropped. */
-  readonly #actors = new Map<string, FittedActor>();
+  readonly #actors = new Map<string, ReconciledActor>();
   /**
    * True if a migration has dropped an actor or changed its id. References to actors inside stored
    * values must then be updated.
@@ -168,24 +168,28 @@ class Reconciler {
 
   run(): Reconciliation {
     const record = this.#attempt([], () => this.#reconcile()) ?? this.#record;
-    return { record, misfits: [...this.#misfits.values()], starts: this.#starts };
+    return {
+      record,
+      incompatibilities: [...this.#incompatibilities.values()],
+      starts: this.#starts,
+    };
   }
 
   #reconcile(): EntityRecord {
     const { machine, migrations, version } = this.#kind;
     const stages = stagesOf(migrations, this.#version, version);
     const spot = { stored: [], path: [], inside: [], stages };
-    const root = this.#fitActor(this.#record.root, machine.source, spot);
-    const delays = this.#record.delays.flatMap((delay) => this.#fitDelay(delay));
-    const effects = this.#record.effects.flatMap((effect) => this.#fitEffect(effect, stages));
+    const root = this.#reconcileActor(this.#record.root, machine.source, spot);
+    const delays = this.#record.delays.flatMap((delay) => this.#reconcileDelay(delay));
+    const effects = this.#record.effects.flatMap((effect) => this.#reconcileEffect(effect, stages));
     const chart = this.#actors.get(keyOf([]))?.chart;
     for (const { event } of this.#record.deferred?.waiting ?? []) {
-      if (chart?.takes(event.type) === false) this.#tell([], untakenDeferredEvent(event.type));
+      if (chart?.takes(event.type) === false) this.#report([], untakenDeferredEvent(event.type));
     }
     const parts = { root, delays, effects };
-    const moved = (place: ActorPlaceholder) => {
-      const { path, id, state } = place;
-      if (path === null) return place;
+    const moved = (placeholder: ActorPlaceholder) => {
+      const { path, id, state } = placeholder;
+      if (path === null) return placeholder;
       const present = this.#pathOf(path);
       return new ActorPlaceholder(present, present?.at(-1) ?? id, state, keyOf(path));
     };
@@ -193,10 +197,13 @@ class Reconciler {
     return { ...this.#record, ...linked, spent: this.#spent };
   }
 
-  #tell(inside: readonly string[], misfit: Incompatibility): void {
-    const words = JSON.stringify([inside, misfit.state, misfit.ofOne]);
-    if (this.#misfits.has(words)) return;
-    this.#misfits.set(words, placed(misfit, inside, entryFor(this.#version, this.#kind)));
+  #report(inside: readonly string[], incompatibility: Incompatibility): void {
+    const words = JSON.stringify([inside, incompatibility.state, incompatibility.ofOne]);
+    if (this.#incompatibilities.has(words)) return;
+    this.#incompatibilities.set(
+      words,
+      placed(incompatibility, inside, entryFor(this.#version, this.#kind)),
+    );
   }
 
   #attempt<T>(inside: readonly string[], work: () => T): T | undefined {
@@ -204,12 +211,12 @@ class Reconciler {
       return work();
     } catch (error) {
       if (!(error instanceof IncompatibilityError)) throw error;
-      for (const misfit of error.misfits) this.#tell(inside, misfit);
+      for (const incompatibility of error.incompatibilities) this.#report(inside, incompatibility);
       return undefined;
     }
   }
 
-  #fitActor(stored: StoredActor, logic: AnyActorLogic, spot: Spot): StoredActor {
+  #reconcileActor(stored: StoredActor, logic: AnyActorLogic, spot: Spot): StoredActor {
     const { stages, inside } = spot;
     const isRoot = spot.stored.length === 0;
     const machine = isMachine(logic) && (isRoot || stored.value !== undefined) ? logic : null;
@@ -219,7 +226,7 @@ class Reconciler {
     const states = chart && this.#attempt(inside, () => chart.resolve(leaves));
     if (states === undefined) return { ...migrated, value };
 
-    const tell = (misfit: Incompatibility) => this.#tell(inside, misfit);
+    const report = (incompatibility: Incompatibility) => this.#report(inside, incompatibility);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
     // XState may have running work in states that the stored state value does not list, and
@@ -229,7 +236,7 @@ class Reconciler {
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
-    const scene = {
+    const actor = {
       machine,
       nodes,
       leaves,
@@ -240,27 +247,31 @@ class Reconciler {
       removedWork: policies.removedWork,
       isWayDown,
       reportsAmbiguities: this.#reportsAmbiguities,
-      tell,
+      report,
     };
-    const children = this.#fitWork(stored, scene, spot);
+    const children = this.#reconcileWork(stored, actor, spot);
     if (!chart || !states) return migrated;
     const final = isActive && unfinishedIn(nodes);
-    if (final) tell(notFinished(pathString(final)));
+    if (final) report(notFinished(pathString(final)));
     // Report problems with history states only for a running machine. A finished one never enters
     // them again.
-    const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? tell : noop);
+    const historyValue = chart.history(stored.historyValue ?? {}, stages, isActive ? report : noop);
     return { ...migrated, value: states.value, historyValue, children };
   }
 
   /** Reconciles the actor's delays and children, and returns the children. */
-  #fitWork(stored: StoredActor, scene: Scene, spot: Spot): Record<string, StoredChild> {
+  #reconcileWork(
+    stored: StoredActor,
+    actor: MigratedActor,
+    spot: Spot,
+  ): Record<string, StoredChild> {
     const key = keyOf(spot.stored);
     const aftersIn = (delays: readonly (StoredDelay | SpentDelay)[]) =>
       delays.flatMap(({ id, from }) => (isAfter(id) && keyOf(from) === key ? id : []));
     const { delays: waiting, spent } = this.#record;
-    const delays = reconcileDelays(scene, aftersIn(waiting), spent && aftersIn(spent));
-    const { children, starts } = reconcileChildren(scene, stored.children ?? {});
-    const { machine, nodes, isActive } = scene;
+    const delays = reconcileDelays(actor, aftersIn(waiting), spent && aftersIn(spent));
+    const { children, starts } = reconcileChildren(actor, stored.children ?? {});
+    const { machine, nodes, isActive } = actor;
     // Check for unhandled delayed events only if the chart shows which events are handled. A
     // wrapped `transition` function may handle any event, and so may an `always` transition.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
@@ -280,7 +291,9 @@ class Reconciler {
         inside,
         stages,
       };
-      const snapshot = this.#attempt(inside, () => this.#fitActor(child.snapshot, logic, inner));
+      const snapshot = this.#attempt(inside, () =>
+        this.#reconcileActor(child.snapshot, logic, inner),
+      );
       return [id, { ...child, snapshot: snapshot ?? child.snapshot }];
     });
     return Object.fromEntries(entries);
@@ -294,7 +307,7 @@ class Reconciler {
    * Returns a delayed event under its current names. The event is dropped if a migration has
    * dropped its sender or its receiver.
    */
-  #fitDelay(delay: StoredDelay): StoredDelay | readonly [] {
+  #reconcileDelay(delay: StoredDelay): StoredDelay | readonly [] {
     const sender = this.#actors.get(keyOf(delay.from));
     const to = 'ref' in delay.to ? delay.to : this.#pathOf(delay.to);
     if (sender === undefined || to === null) return [];
@@ -302,7 +315,7 @@ class Reconciler {
     if (!isAfter(delay.id)) {
       const receiver = 'ref' in delay.to ? undefined : this.#actors.get(keyOf(delay.to));
       const { type } = delay.event;
-      if (receiver?.chart?.takes(type) === false) this.#tell(receiver.inside, untakenEvent(type));
+      if (receiver?.chart?.takes(type) === false) this.#report(receiver.inside, untakenEvent(type));
       return moved;
     }
     const after = sender.afters.get(delay.id);
@@ -315,7 +328,7 @@ class Reconciler {
    * Otherwise it reports a deadline that no longer matches the delay's `cron` pattern, and returns
    * false.
    */
-  #reschedule({ path, inside, stages }: FittedActor, after: After, due: number): boolean {
+  #reschedule({ path, inside, stages }: ReconciledActor, after: After, due: number): boolean {
     // Take the latest of this node's time and the times in the record, because this node's clock
     // may be behind that of the node that wrote the record.
     const now = Math.max(this.#now ?? 0, this.#record.at, this.#record.firedAt ?? 0);
@@ -326,11 +339,11 @@ class Reconciler {
       return true;
     }
     const changed = this.#now === null ? null : changedSchedule(after, due, now);
-    if (changed) this.#tell(inside, changed);
+    if (changed) this.#report(inside, changed);
     return false;
   }
 
-  #fitEffect(effect: StoredEffect, stages: readonly Stage[]): StoredEffect | readonly [] {
+  #reconcileEffect(effect: StoredEffect, stages: readonly Stage[]): StoredEffect | readonly [] {
     if (effect.kind === 'send') return effect;
     const actor = effect.at && this.#actors.get(keyOf(effect.at));
     if (effect.kind !== 'action') return actor ? { ...effect, at: actor.path } : [];
@@ -361,10 +374,10 @@ class Reconciler {
       machine.actions.match(stored, signature);
     const shown = (moved ?? stored).replace(/^[^:]*:/, '');
     if (typeof found === 'object') {
-      if (found.isByPosition && this.#reportsAmbiguities) this.#tell([], actionByPosition(shown));
+      if (found.isByPosition && this.#reportsAmbiguities) this.#report([], actionByPosition(shown));
       return found;
     }
-    if (moved !== null) this.#tell([], (found ? ambiguousAction : unknownAction)(stored, shown));
+    if (moved !== null) this.#report([], (found ? ambiguousAction : unknownAction)(stored, shown));
     return null;
   }
 }

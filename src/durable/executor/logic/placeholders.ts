@@ -79,8 +79,12 @@ export function endedPlaceholder([id, state, number]: readonly unknown[]):
 const ended = new WeakMap<object, EndedState>();
 
 /** Creates a stub for an actor that has ended. It has the last snapshot and drops all events. */
-export function endedActor(place: ActorPlaceholder, root: AnyActorRef, warn: Warn): AnyActorRef {
-  const { id, givenId, state } = place;
+export function endedActor(
+  placeholder: ActorPlaceholder,
+  root: AnyActorRef,
+  warn: Warn,
+): AnyActorRef {
+  const { id, givenId, state } = placeholder;
   const actor: AnyActorRef = createEmptyActor();
   rename({ self: actor }, givenId);
   actor.start();
@@ -127,7 +131,7 @@ export function keptStateOf(actor: object): EndedState | undefined {
   return ended.get(actor);
 }
 
-type ActorAt = (place: ActorPlaceholder) => unknown;
+type ActorAt = (placeholder: ActorPlaceholder) => unknown;
 
 /**
  * Replaces each `ActorPlaceholder` in the value with its actor. A value without placeholders is

@@ -19,6 +19,11 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
 /**
+ * The poll interval while another consumer holds the feed's lock. Such a poll only slows that
+ * consumer down, unless it has stopped.
+ */
+const STANDBY_POLL_MS = 2_000;
+/**
  * The longest delay between two scans for transitions to retry. It applies as long as any failed
  * transition is waiting.
  */
@@ -109,7 +114,7 @@ export class Consumer {
         taken += await delivery.run();
         // Another consumer holds the feed's lock. Stop this scan, since that consumer will find the
         // same transitions.
-        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: POLL_MS };
+        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: STANDBY_POLL_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {
       this.#storeFailed(cause, isParked);

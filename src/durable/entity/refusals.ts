@@ -77,9 +77,9 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // Remember refusals only for calls. A persistent `callId` marks a message from a node of an
-    // earlier release (storage format 1). Such a node resends a refused message on purpose, so the
-    // message must get a new decision.
+    // Remember a refusal only under an id that was generated for one call. A `callId` for which
+    // `isPersistent` is true comes from a node of the release with storage format 1. Such a node
+    // resends a refused message on purpose, so each try needs a new decision.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

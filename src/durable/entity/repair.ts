@@ -1,7 +1,7 @@
 /**
  * Lets an operator change the context of a halted or unreadable entity. A repair runs as a `retry`
- * command, for which the machine is restored from a changed copy of the record. The entity's next
- * ordinary write then stores the change atomically.
+ * command, which restores the machine. The only difference is that it restores from a changed copy
+ * of the record. The entity's next ordinary write then stores the change atomically.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -82,7 +82,10 @@ export interface RepairPlan {
    * that need the operator's decision (those with a `doubt`) are omitted last.
    */
   readonly moreEvents: number;
-  /** The names in `inputs` and `newKeys` that match no unfinished invocation. */
+  /**
+   * The names in the request's `inputs` and `newKeys` that match no unfinished work, such as typos.
+   * A name in `newKeys` is also listed if its work has no idempotency key.
+   */
   readonly unknownNames: readonly string[];
 }
 
@@ -101,10 +104,11 @@ export function stampOf(
 }
 
 /**
- * Answers a repair request that must not be applied yet. An operator first sends a request without
- * a `stamp`, and gets a plan that includes the record's hash as its `stamp`. The second request
- * carries that stamp. If the record has changed in between, the answer is `changed`. If it has not,
- * this returns null, and the repair may start.
+ * Decides whether a repair may start. Returns null if it may, and otherwise the operator's answer.
+ *
+ * A repair takes two requests. The first has no `stamp`, and is answered with a plan whose `stamp`
+ * is a hash of the record. The second request carries that stamp. It may start if the record is
+ * still the same, and otherwise gets the answer `changed`.
  */
 export function answerTo(
   repair: Repair,
@@ -167,8 +171,8 @@ export function repaired(
 }
 
 /**
- * Extracts the context of a record and the values of its unfinished work, by applying an empty
- * repair.
+ * Returns the context of a record and the values of its unfinished work. To list that work, it
+ * calls the functions that apply a repair, with a repair that changes nothing.
  */
 function valuesOf(record: EntityRecord, { name }: EntityKind) {
   const { context } = record.root;
@@ -260,7 +264,7 @@ function compared(
   return { differences, ...(migration && { migration }), invocations, moreEvents: unlisted.size };
 }
 
-/** The names of the types in a value that JSON cannot represent. */
+/** Lists the types that JSON cannot represent, such as `Date` or `BigInt`, anywhere in a value. */
 function typesIn(value: unknown): readonly string[] {
   if (isPlain(value) || Array.isArray(value)) return Object.values(value).flatMap(typesIn);
   if (value === null || !['object', 'bigint'].includes(typeof value)) return [];

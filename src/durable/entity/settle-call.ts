@@ -29,8 +29,9 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // The first try of this ask met a finished entity, which answers with its output. Only the
-      // reason `finished` was stored, and not the output. So apply the ask again to get the output.
+      // This is a retry of an ask that reached a finished entity, and so was answered with the
+      // entity's output. Its receipt has only the refusal reason `finished`, and not that output.
+      // So apply the ask again to get the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -75,8 +76,8 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // This ask has created the entity, which finished at once. Store its reply, so that a retry does
-  // not create another entity.
+  // The request is already tracked, so this ask has created the entity, which finished before it
+  // could take the event. Store the reply, so that a retry does not create the entity again.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -84,9 +85,9 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // A persistent id without an event hash marks a message from a node of an earlier release
-  // (storage format 1). That node resends the message until it has recorded the outcome. Store the
-  // refusal, so that each repeat gets the same one.
+  // Only messages between entities from the release with storage format 1 have a persistent id (see
+  // `request-id.ts`) but no event hash. Their sender resends them until it has recorded the
+  // outcome. Store the refusal, so that each repeat gets the same one.
   if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -104,8 +105,9 @@ function repeatedVerdict(
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
   // An empty `answer` means that a `forget` has erased the stored reply. A caller that has retried
-  // automatically would take it for the reply `undefined`, so fail the call. If the erased reply
-  // was a refusal, its reason survives in `print`, which otherwise holds the event's hash.
+  // automatically would mistake it for the reply `undefined`, so fail the call. If the erased reply
+  // was a refusal, fail with its reason. `StoredEntity` has copied that reason into `print`, which
+  // a `forget` keeps.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);

@@ -29,9 +29,9 @@ export function settleRow(
   const { row, back } = received;
   if (decision.type === 'refused') {
     if (back) execution?.asks.drop(idOf(back));
-    // An id without an event hash marks a message from a node of an earlier release (storage format
-    // 1). That node resends the message until it has recorded the outcome. Store the refusal, so
-    // that each repeat is recognised as a duplicate.
+    // Only messages that were created by the release with storage format 1 have an id but no event
+    // hash. Their sender resends them until it has recorded the outcome. Store the refusal as a
+    // receipt, so that each repeat is recognised as a duplicate.
     if (id !== null && hash === null) {
       parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
     }
@@ -68,8 +68,9 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
-  // A finished entity may answer with its output, but not when the sender is an `askEntity`
-  // invocation. That invocation would take the output for the reply to its event.
+  // The policy `answers_with_output` lets a finished entity answer with its output instead of a
+  // refusal. An `askEntity` invocation always gets the refusal, because it would mistake the output
+  // for a reply to its event, which never ran.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&
@@ -81,9 +82,9 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
 }
 
 /**
- * An event may carry the `replyTo` of other `askEntity` calls, in fields with other names. Returns
- * the return addresses of those calls. They must be told when the event is refused, or they could
- * wait forever.
+ * Besides its own `replyTo`, an event may carry those of other `askEntity` calls in inner fields,
+ * such as `event.order.replyTo`. Returns the return addresses of those calls. They must get a reply
+ * when the event is refused, or they could wait forever.
  */
 function nestedInvocationsOf(
   { host }: Settlement,

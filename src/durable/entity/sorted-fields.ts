@@ -1,14 +1,16 @@
 /**
- * Defines how a kind's option `sort` is stored. Each sort is stored like an index, with its numbers
- * encoded as strings that have the same order. An earlier release does not know such a field, and
- * removes it when it writes the entity. A sorted `list` then fails as `outdated`, so it never
- * silently misses that entity.
+ * Defines how a kind's option `sort` is stored. Each sort is stored as a field, like an index, with
+ * its numbers encoded as strings that have the same order.
+ *
+ * A release without sorts removes such a field when it writes the entity. A sorted `list` notices
+ * that the field is missing, and fails as `outdated` instead of silently omitting the entity.
  */
 
 export interface Sort {
   /**
-   * The name under which the sort's values are stored. It includes the option `within`, so that
-   * existing records count as outdated when that option changes.
+   * The field name under which the sort's values are stored, such as `total/customer` for the sort
+   * `total` within the index `customer`. If the option `within` changes, so does this name.
+   * Existing records then lack the field, and count as outdated.
    */
   readonly field: string;
   readonly by: (state: { readonly context: unknown }) => unknown;
@@ -24,8 +26,9 @@ export type SortOptions = Readonly<
 >;
 
 /**
- * The empty string marks a field that the entity has, but that gets no row in the table
- * `chartmesh_field`. A sort whose `by` returns null is an example.
+ * The value of a field that is listed in the entity's own column `fields`, but gets no row in the
+ * table `chartmesh_field`, which lists search. For example, a sort has this value if its `by`
+ * returns null.
  */
 export const NO_ROW = '';
 
@@ -46,8 +49,9 @@ export function sortsOf(options: SortOptions = {}): ReadonlyMap<string, Sort> {
 }
 
 /**
- * A sort with `within` prefixes each stored value with the entity's value in that index, as JSON.
- * Returns that prefix. It ends in a space, so that the prefix for `1` does not match `12`.
+ * The prefix of the stored values of a sort with the option `within`. With `within: 'customer'`,
+ * each value starts with the entity's customer as JSON, so that one customer's entities are
+ * adjacent. The prefix ends in a space, so that the prefix for `1` does not match `12`.
  */
 export function prefixOf(withinValue: string | null): string {
   return withinValue === null ? '' : `${withinValue} `;

@@ -173,7 +173,10 @@ export class StoredEntity {
     return (this.row?.columns.halted ?? null) !== null;
   }
 
-  /** The stored attempt count of crash-loop isolation; 0 without a row. */
+  /**
+   * How many processes have started the entity's unfinished work without making progress, as stored
+   * for crash-loop detection (see `RecordColumns.attempts`). It is 0 without a row.
+   */
   get attempts(): number {
     return this.row?.columns.attempts ?? 0;
   }
@@ -243,16 +246,16 @@ export class StoredEntity {
     const before = this.envelope;
     const state = textOf(snapshot);
     // Keep `since`, the time at which the state was entered, if the machine has stayed in its
-    // state. After a change of version the state's name may differ only because a migration has
-    // renamed it.
+    // state. If the version has changed, do not compare the names of the states, because a
+    // migration may have renamed the state.
     const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not schedule the deletion of a finished entity while it has deferred events. Each of those
-    // returns through the inbox to become a dead letter. If the entity were deleted first, that
-    // inbox row would create it again.
+    // Do not schedule the deletion of a finished entity while it has deferred events. The entity
+    // refuses each of them by sending it to its own inbox, where it becomes a dead letter. If the
+    // entity were deleted first, that inbox row would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
@@ -286,8 +289,9 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
     } as const;
-    // Make `record` point into the envelope's bytes. `body` shares a larger buffer with other
-    // records, and keeping it would keep that whole buffer in memory.
+    // The envelope stays in memory, and `bytes` contains a copy of `body`, so let `record` point to
+    // that copy. `body` itself is a slice of a larger buffer that other records share, and a
+    // reference to it would keep that whole buffer in memory.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -302,8 +306,9 @@ export class StoredEntity {
   }
 
   /**
-   * Computes the values of the kind's indexes and sorts. A failing function is reported only if its
-   * value was not already null in `old`, so a lasting failure is reported once.
+   * Computes the values of the kind's indexes and sorts. If one of their functions fails, its value
+   * is null. The failure is reported only if the previous value, in `old`, was not null, so a
+   * lasting failure is reported once.
    */
   #fieldsFrom(context: unknown, old: RecordColumns['fields']): RecordColumns['fields'] {
     const { kind, key } = this.#assignment;
@@ -399,8 +404,9 @@ export class StoredEntity {
       this.#storedAnswer(receipt),
     );
     const sent = parts.messages.map(({ kind, key, once: id, body }) => {
-      // Shorten a message's deduplication id only if it is too long to store. A receiver that runs
-      // an earlier release (storage format 1) recognises duplicates only by the full id.
+      // `storedId` shortens a deduplication id by removing its sender. Do that only if the full id
+      // is too long to store, because a receiver that runs the release with storage format 1
+      // recognises a duplicate only by its full id.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -433,9 +439,9 @@ export class StoredEntity {
   }
 
   /**
-   * Finds out whether a write that got no reply was stored. That write may still be in flight, so
-   * this method rewrites the old record under a new tag. The compare-and-swap of the late write
-   * then fails.
+   * Returns whether the write with this `tag`, which got no reply, was stored. If a read does not
+   * find it, the write may still be in flight. So this method then rewrites the old record under a
+   * new tag, which makes the compare-and-swap of the late write fail.
    */
   async #resolveInDoubt(tag: Tag): Promise<boolean> {
     const fence = this.#nextTag();
@@ -527,8 +533,9 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Copy the reason into `print`, which normally holds the event's hash. A `forget` erases the
-      // reply in `answer`, but keeps `print`.
+      // Copy the refusal's reason into `print`, which normally holds the event's hash. A `forget`
+      // erases `answer` but keeps `print`, so a later retry can still be refused for the same
+      // reason.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -548,7 +555,8 @@ type WriteParts = Pick<
 
 /**
  * Whether the store has lost commits: its record is older than the one that this node knows, or its
- * row is missing. A deleted entity would still have a tombstone row.
+ * row is missing. A deletion cannot explain a missing row, because it leaves an empty row (a
+ * tombstone).
  */
 function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {
   if (found === null) return true;
@@ -556,8 +564,9 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
 }
 
 /**
- * The form in which a request id is stored. The id of a message of storage format 1 starts with its
- * sender. That prefix is removed, because the whole id may be too long for a database index.
+ * The form in which a request id is stored. Most ids are stored as they are. The id of a message of
+ * storage format 1 starts with its sender, up to the last `/`. That part is removed, because the
+ * whole id may be too long for a database index.
  */
 function storedId(id: string): string {
   return typeOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;

@@ -73,15 +73,16 @@ export class Asks {
   #answered: Answered[] = [];
   #answeredBytes = 0;
   /**
-   * The pending requests whose `replyTo` only the effects of the last record hold. If those effects
-   * do not reply, nothing else can, so `effectsRan` then ends these requests.
+   * The pending requests whose `replyTo` is no longer in the machine's state, but only in the
+   * effects of the last record, such as the event of a pending action. If those effects do not
+   * reply, nothing else can, so `effectsRan` then ends these requests.
    */
   #ending: Ask[] = [];
 
   /**
-   * Receipts expire `pausedMs` later than stored. That is the time between the entity's last write
-   * and this node acquiring its shard. A caller's node may have been stalled for that whole time,
-   * and will retry afterwards. `nothing` is the encoded reply `undefined`.
+   * `pausedMs` is the time between the entity's last write and this node acquiring its shard. Each
+   * stored expiry time is postponed by that much, because a caller's node may have been stalled all
+   * that time, and needs its receipt when it retries. `nothing` is the encoded reply `undefined`.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -150,10 +151,13 @@ export class Asks {
   }
 
   /**
-   * Returns the requests to store in the next record. It first completes those that the machine can
-   * no longer answer. A request gets `undefined` if nothing holds its `replyTo`, and the machine's
-   * `output` if the machine holds it but has finished. A request that was passed on to another
-   * actor is dropped if its expiry time is at or before `delegatedUntil`.
+   * Returns the requests to store in the next record. It first replies to those that the machine
+   * can no longer answer:
+   *
+   * - If nothing holds a request's `replyTo`, the reply is `undefined`.
+   * - If the machine holds it but has finished, the reply is the machine's `output`.
+   *
+   * It also drops the pending requests that have expired (see `isAwaited`).
    */
   store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
     const closed: Receipt[] = [];
@@ -188,9 +192,10 @@ export class Asks {
   }
 
   /**
-   * Called after the effects of the last record have run. Some requests had their only `replyTo` in
-   * those effects. If they are still unanswered, this replies `undefined` to them, and returns
-   * them. Their events are already stored, so their callers need not wait for another write.
+   * Called after the effects of the last record have run. A request whose `replyTo` only those
+   * effects held can get no reply after that. So this replies `undefined` to each such request that
+   * is still unanswered, and returns these requests. Their events are already stored, so their
+   * callers need not wait for another write.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -205,9 +210,10 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep a pending request. An ordinary call is kept until it expires. A request with an
- * idempotency key, or from another entity, is kept however late the machine replies. Such a request
- * expires only after it has been passed on to another actor.
+ * Whether to keep a pending request. An ordinary call is kept until its expiry time, `until`. A
+ * request that has an idempotency key, or that comes from another entity, is kept however late the
+ * machine replies. The exception is one whose `replyTo` was passed on (`isLent`): it is dropped
+ * once `delegatedUntil`, which lags behind `now` by `delegationMs`, reaches `until`.
  */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;

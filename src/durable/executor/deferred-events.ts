@@ -55,8 +55,9 @@ interface Execution {
 
 export class DeferredEvents {
   /**
-   * True if a deferred event has made this execution invalid, for example because the machine threw
-   * on it. The next execution refuses that event.
+   * True if running a deferred event has made this execution invalid, for example because the
+   * machine threw on it. The execution that replaces this one refuses that event without running
+   * it.
    */
   hasFailed = false;
   readonly #execution: Execution;
@@ -99,7 +100,8 @@ export class DeferredEvents {
   }
 
   /**
-   * Defers an event, or refuses it if too many are waiting. `event` is the output of the schema.
+   * Defers an event, or refuses it if too many are waiting. `event` is what the kind's schema
+   * returned when it validated the event, and `arrival` has the event in its original form.
    */
   add(event: EventObject, arrival: Arrival): Refusal | null {
     const { clock, form } = this.#host;
@@ -108,16 +110,18 @@ export class DeferredEvents {
     const cause = overflowOf(waiting);
     if (cause) return { reason: 'too_many_deferred', cause };
     this.#waiting = waiting;
-    // A `send` is complete once its event is stored, so reply to it now. Do not keep that reply for
-    // duplicates, because that would mark the idempotency key as used before the event has run.
+    // The caller of `send` waits only until its event is stored, which happens with the next write,
+    // so reply now. Store no receipt (the reply kept for duplicates) yet: a receipt would mark the
+    // idempotency key as used, although the event has not run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
   }
 
   /**
-   * If a deferred event has this idempotency key, returns the reply that a duplicate of it gets.
-   * The store has no such reply yet, because it is written only when the event runs.
+   * If a deferred event has the idempotency key `once`, returns the receipt (the stored reply) to
+   * give to a duplicate of that event. The store has no receipt yet, because a receipt is written
+   * only when the event runs.
    */
   receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
     const waiting = this.#waiting.find((each) => each.once === once);
@@ -127,8 +131,9 @@ export class DeferredEvents {
   }
 
   /**
-   * Called when a refused deferred event comes back through the inbox. Removes and returns the
-   * refusal that was kept under its id; null if there is none.
+   * A deferred event that is refused goes through the entity's own inbox to become a dead letter.
+   * This is called when that inbox row arrives. It removes and returns the refusal that the record
+   * kept under the event's id; null if there is none.
    */
   takeRefusal(id: string): Refusal | null {
     const refused = this.#refused.find((each) => each.id === id);

@@ -389,8 +389,9 @@ export class EntityActors implements EffectHost {
     tree.root.start();
     this.isRestoring = false;
     // Starting the actors has queued one start effect per running invocation, in the order of the
-    // actor tree. The record lists its effects in the order in which they were caused, so `repeat`
-    // puts them into that order.
+    // actor tree. But the effects must run in the order in which they were caused, which is their
+    // order in the record. `repeat` queues the record's effects, including those starts, in that
+    // order.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

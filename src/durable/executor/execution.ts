@@ -190,9 +190,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (reconciliation?.incompatibilities.some(halts))
       throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
     const stored = reconciliation?.record ?? null;
-    // Receipts (stored replies) expire later by the time for which the entity may have had no
-    // owner. Count only the time before this node got the shard. Otherwise the receipts of an
-    // entity that is often unloaded would never expire.
+    // `pausedMs` is how long the entity may have had no owner: from its last write until this node
+    // got the shard. `Asks` extends the life of its receipts (stored replies) by that much.
+    // Counting until now would extend them at every load, so the receipts of an entity that is
+    // often unloaded would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.nested = new NestedRequests(stored?.nested);
@@ -212,9 +213,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (request: StoredRequest) => {
-      // Key the objects by the id and by whether there is a return address. A request that was
-      // forwarded after it got its reply has the same id but no return address, and needs an object
-      // of its own.
+      // The id alone is not enough as a key. If a request is forwarded after it got its reply, the
+      // forwarded copy has no return address. That copy must not share an object with a copy that
+      // has the same id and an address.
       const name = `${request.back === null} ${request.id}`;
       const found = known.get(name) ?? this.replyTo(request);
       known.set(name, found);
@@ -224,8 +225,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Starts the delays and invocations that a migration adds, and warns about those that it drops.
-   * Both force a write of the migrated record, so that the next load does not repeat them.
+   * Starts the delays and invocations that a migration adds, and warns about those that it drops. A
+   * start or a drop forces a write of the migrated record, so that the next load does not repeat
+   * the start or the warning.
    */
   #follow({ starts, incompatibilities }: Reconciliation): void {
     try {
@@ -332,8 +334,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the work that an earlier process left unfinished is still in progress. That includes
-   * code that this work has started in turn.
+   * Whether the work that an earlier process left unfinished is still in progress. Follow-up work
+   * counts too, such as a promise that the machine invokes after a restored promise has failed.
    */
   get hasRecoveredWork(): boolean {
     // Actions that have run count as unfinished until a record says that they are done, since a
@@ -367,9 +369,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Treats the code that starts after the next write as if an earlier process had left it
-   * unfinished. If that code crashes this process, crash-loop isolation then counts the crash
-   * against this entity.
+   * Treats the invoked code that starts after the next write as if an earlier process had left it
+   * unfinished. Crash-loop isolation watches only such recovered work, so it can then blame this
+   * entity if that code crashes the process.
    */
   treatStartsAsRecovered(): void {
     this.#recovered = this.#starting;
@@ -417,10 +419,12 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs an event. Returns null on success, and otherwise the refusal. If the machine throws, the
-   * execution normally becomes invalid and is restored from the record, which also undoes mutations
-   * of the context. Set `mustGoOn` if such a restore would repeat or lose work. The execution then
-   * stays valid, provided that the machine threw before the event had any effect.
+   * Runs an event. Returns null on success, and otherwise the refusal.
+   *
+   * If the machine throws, this execution normally becomes invalid. The entity then restores a new
+   * one from the record, which also undoes mutations of the context. Set `mustGoOn` if such a
+   * restore would repeat or lose work. An error then leaves the execution valid, provided that the
+   * event had no effect before it.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -567,7 +571,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     return ended;
   }
 
-  /** Ignores delays and events from running code from now on. Called before the final record. */
+  /**
+   * Ignores delays and events from running code from now on. Called before this execution ends, as
+   * when its shard moves or the entity is deleted.
+   */
   stopInput(): void {
     this.#actors.delays.stop();
     this.#actors.isInputStopped = true;
@@ -641,8 +648,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Converts a request for forwarding to another entity. The result has the return address of the
-   * first entity that handled the request, so that the receiver replies there directly.
+   * Converts a request for forwarding to another entity, and gives it the return address to which
+   * that entity replies directly. A request from an entity keeps its address. A call from an
+   * application has none, so it gets this entity's address.
    */
   #pass(request: StoredRequest): StoredRequest {
     this.nested.settle(request.id);
@@ -660,7 +668,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return back ?? { kind, key, life: this.generation, id };
   }
 
-  // ---- ReplyHost: called by a `replyTo` ---------------------------------------------------------
+  // ---- AnswerHost: called by a `replyTo` --------------------------------------------------------
 
   answer(request: StoredRequest, value: unknown, isDelegated: boolean): void {
     const { id, back } = request;
@@ -670,9 +678,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const reply = this.#replyOf(value);
     if (isDelegated) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
-    // This entity does not track the request, either because its `replyTo` arrived nested inside a
-    // message or because it was already forwarded. Register it now, so that the next write sends
-    // the reply.
+    // The request is not in `asks`. Either its `replyTo` arrived in an inner field of a message,
+    // such as `event.order.replyTo`, or this entity has already forwarded the request. Register it
+    // now, so that the next write sends the reply.
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
@@ -712,9 +720,9 @@ function isQueued(actor: AnyActorRef): boolean {
 }
 
 /**
- * The id under which other entities know a forwarded request. It must contain neither `=` nor `#`,
- * because `request-id.ts` takes an id with those for one whose reply must be kept. URI-encoding
- * escapes both characters.
+ * The id under which other entities know a forwarded request. The original id is URI-encoded to
+ * escape `=` and `#`. In `request-id.ts`, those characters mark a request whose reply must be
+ * stored long after the call, which is not needed here.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

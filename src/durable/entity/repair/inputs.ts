@@ -12,10 +12,15 @@ import type { StoredActor, StoredChild } from '../../record/entity-record.ts';
 import type { Repair } from './request.ts';
 
 /**
- * Why a repair cannot work out a new value by itself, so that the operator must decide. `event`:
- * the input function reads the event. `differs`: the old context does not reproduce the stored
- * input. `unknown`: no single `invoke` created the child. `sent`: the child is an `askEntity` whose
- * request has been sent. `waiting.ts` uses the other values, for actions, events and the output.
+ * Why a repair cannot work out a new value by itself, so that the operator must decide.
+ *
+ * - `event`: the child's input function reads the event, which is not stored.
+ * - `differs`: running the input function does not confirm the stored value.
+ * - `unknown`: the child was spawned, or several `invoke`s could have created it.
+ * - `sent`: the child is an `askEntity` whose request has been sent.
+ * - `computed`: an action's params, an event or the output may come from the old context.
+ * - `copy`: a pending action's own copy of the context conflicts with the repair.
+ * - `type`: the operator's change would alter the type of an event.
  */
 export type Doubt = 'event' | 'differs' | 'unknown' | 'sent' | 'computed' | 'copy' | 'type';
 
@@ -57,8 +62,8 @@ export interface Work {
 
 /**
  * The operator's decisions about unfinished work. Each item that `newKeys` names gets a new
- * idempotency key, which is its old key plus `number`. `number` is an unused value of the record's
- * counter.
+ * idempotency key, `<old key>-<number>`. `number` is the next value of the record's counter, so no
+ * earlier repair has used it.
  */
 export interface Decisions extends Pick<Repair, 'inputs' | 'newKeys'> {
   readonly number: number;
@@ -97,8 +102,9 @@ export function withContext(
     const name = prefix + (uses.get(src) === 1 ? src : id);
     const given = names.find((each) => Object.hasOwn(inputs, each));
     const key = keyOf(snapshot, names, decisions);
-    // An `askEntity` whose request was already sent cannot change its input under its old
-    // idempotency key, because it would get the reply to the old input.
+    // An `askEntity` that has sent its request keeps its input, unless the repair gives it a new
+    // idempotency key. The request's id comes from that key, so under the old key the invocation
+    // would get the reply that was computed for the old input.
     const { asked, ...unasked } = snapshot;
     const isSent = asked !== undefined && !key?.isNew;
     const to =
@@ -179,9 +185,10 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // Check that recomputing can be trusted. A promise or step has its input stored, and the old
-    // context must reproduce that input. A child machine has no stored input, so it is certainly
-    // unaffected only if the old and the new context give the same input.
+    // Decide whether the result is certain. A promise or a step has its input stored, so the result
+    // is certain if the old context reproduces that input. A child machine stores only its context,
+    // which is left as it is. That is certainly right only if the old and the new context give the
+    // same input.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {

@@ -1,5 +1,3 @@
-/** The input of a repair. */
-
 /** An operator's changes to a halted or unreadable entity, which `repair.ts` applies. */
 export interface Repair {
   /** Changes to the context. Objects are merged, and any other value replaces the current one. */

@@ -19,8 +19,8 @@ import { type Decisions, type Doubt, decided, followed, keyOf, type Work } from 
 type Naming = Pick<Work, 'name' | 'names'>;
 
 /**
- * Applies a repair to the record's waiting actions, events and output. The second argument is the
- * result of `withContext` for this record.
+ * Applies a repair to the record's pending actions, undelivered events and output. The second
+ * argument is the root actor with the repair already applied, as `withContext` returns it.
  */
 export function withWaiting(
   before: EntityRecord,
@@ -62,8 +62,8 @@ export function withWaiting(
   const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
     const { type, ...fields } = event;
     const from = Object.keys(fields).length > 0 ? fields : undefined;
-    // The event's fields may have been computed from the old context, and so may its receiver. If
-    // it has either, the operator must decide about it.
+    // The event's fields and its receiver may have been computed from the old context. So if the
+    // context changes, the operator must decide about each event that has fields or a receiver.
     const doubt = doubtOf(from ?? receiver);
     const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
     const changed = isPlain(each.to) ? { type, ...each.to } : null;

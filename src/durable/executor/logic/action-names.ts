@@ -1,8 +1,10 @@
 /**
  * Names the actions of a machine, so that another process can find the function of a stored effect.
- * A name starts with the path from the root machine to the action's machine. For an action from
- * `setup`, the action's own name follows. For an inline action, the rest is its state, its index in
- * that state and a hash of its source code (see `inline-actions.ts`).
+ *
+ * A name starts with the machine path: the kind's name, followed by the child machines that lead to
+ * the action's machine, such as `orders/worker`. An action from `setup` adds its own name, as in
+ * `orders/worker:notify`. An inline action adds its state's id, its index in that state and a hash
+ * of its source code (see `inline-actions.ts`).
  */
 import { types } from 'node:util';
 import type {
@@ -44,7 +46,10 @@ interface Call {
   readonly key?: string | undefined;
 }
 
-/** The result of finding a stored action in the current machine: its current name and signature. */
+/**
+ * The action of the current machine that corresponds to a stored action. It has the name and the
+ * signature (see `ActionSignature`) that this build gives the action.
+ */
 export interface ActionMatch {
   readonly name: string;
   readonly signature: ActionSignature | undefined;
@@ -75,7 +80,7 @@ export class ActionNames {
     this.#rootName = name;
   }
 
-  /** Registers the actions of a machine. `name` is the machine's path from the root machine. */
+  /** Registers the actions of a machine. `name` is its machine path, such as `orders/worker`. */
   add(machine: AnyStateMachine, name: string): void {
     for (const [end, action] of actionsIn(machine)) {
       this.#names.set(action.exec, { name: name + end, action });
@@ -114,8 +119,9 @@ export class ActionNames {
   }
 
   /**
-   * Finds a stored action. Returns undefined if it is gone, and `ambiguous` if the closest match
-   * may be a different action.
+   * Finds the action of the current machine that corresponds to a pending action in a record.
+   * Returns undefined if there is none, and `ambiguous` if the closest match may be a different
+   * action.
    */
   match(name: string, stored: ActionSignature | undefined): ActionMatch | 'ambiguous' | undefined {
     return this.#find(name, (machine, way) => {
@@ -125,9 +131,10 @@ export class ActionNames {
   }
 
   /**
-   * Follows the machine path at the start of an action's `name` down from the root machine, and
-   * calls `find` with the machine that it leads to. Resolving the path on demand also works for a
-   * machine that is used in several places, or that spawns itself.
+   * Calls `find` with the machine that an action's `name` belongs to. For `orders/worker:notify`,
+   * that is the child machine `worker`, and `way` is its machine path, `orders/worker`. The path is
+   * followed from the root on each call. Unlike a table of all paths, that also works for a machine
+   * that is used in several places, or that spawns itself.
    */
   #find<T>(
     name: string,
@@ -249,7 +256,10 @@ type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAc
 
 const actions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Action>>();
 
-/** The actions of a machine, keyed by the part of the name after the machine's path. */
+/**
+ * The actions of a machine, keyed by their names without the machine path. For example, the key of
+ * `orders/worker:notify` is `:notify`.
+ */
 function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
   const known = actions.get(machine);
   if (known) return known;
@@ -266,8 +276,8 @@ function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
 }
 
 /**
- * Finds a stored action in one machine. `storedName` is the part of its name after the machine's
- * path.
+ * Finds a stored action in one machine. `storedName` is its name without the machine path, such as
+ * `:notify` for `orders/worker:notify`.
  */
 function matchIn(
   machine: AnyStateMachine,

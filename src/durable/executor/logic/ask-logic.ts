@@ -19,9 +19,9 @@ import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
 
 /**
- * The type of the event that delivers the reply to an `askEntity`. A timeout is a delayed event of
- * this same type, which carries a refusal. So it is stored like any delay, and still fires after a
- * rollback to a release without the option `timeoutMs`.
+ * The type of the event that delivers the reply to an `askEntity`. A timeout has no type of its
+ * own: it is a delayed event of this type, whose reply is a refusal. So a release without the
+ * option `timeoutMs` sees an ordinary stored delay, and the timeout still fires after a rollback.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
@@ -59,9 +59,9 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // A restored invocation has not sent its request yet if the previous version of the machine
-      // had a promise in its place, or if a migration has added it. Send the request once the
-      // restore is over.
+      // Normally a restored invocation has already sent its request. It has not if a migration has
+      // added it, or if the previous version of the machine had a promise in its place. Then send
+      // the request once the restore is over.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -98,8 +98,8 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
 }
 
 /**
- * The id of the invocation's request. It is built from the counter at the end of the idempotency
- * key, which is unique within the entity's lifetime.
+ * The id of the invocation's request, such as `?7` for an idempotency key that ends in `#7`. That
+ * number is unique within the entity's lifetime.
  */
 function requestIdOf({ key }: CodeState): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);

@@ -97,8 +97,8 @@ export interface EffectHost {
    */
   readonly abortCause: AbortCause;
   /**
-   * True once the execution is about to write its last record. Events from running code are then
-   * dropped.
+   * True once the execution is about to end, for example because its shard is moving. Events from
+   * running code are then dropped.
    */
   readonly isInputStopped: boolean;
   /**

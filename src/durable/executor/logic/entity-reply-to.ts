@@ -4,8 +4,8 @@ import type { StoredRequest } from '../../record/entity-record.ts';
 /** Receives the replies that are sent to an entity's `replyTo` objects. */
 export interface AnswerHost {
   /**
-   * Receives a reply. `isLent` is true if the `replyTo` had been passed to an actor outside the
-   * entity, so that the reply may come from that actor.
+   * Receives a reply. `isDelegated` is true if the `replyTo` had been passed to an actor outside
+   * the entity, so that the reply may come from that actor.
    */
   answer(request: StoredRequest, value: unknown, isDelegated: boolean): void;
   /**
@@ -32,7 +32,10 @@ export class EntityReplyTo extends ReplyTo {
     this.#host = host;
   }
 
-  /** Called when the reference is handed to an actor that is not an entity. */
+  /**
+   * Called when this `replyTo` is passed to an actor that is not an entity, so that this actor can
+   * reply. Returns false if the request can no longer get a reply.
+   */
   override lend(onClosed: () => void): boolean {
     if (this.isDone || !this.#host.delegate(this)) return false;
     this.#isDelegated = true;

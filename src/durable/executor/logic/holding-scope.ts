@@ -41,9 +41,8 @@ export class HoldingScope {
   readonly #name: string;
   readonly #names: ActionNames;
   /**
-   * The machine, which is used to check which events the actor handles. It is null if the chart
-   * cannot answer that: when the logic is not a machine, or the application has wrapped its
-   * `transition`.
+   * The machine, whose chart says which events the actor handles. It is null if there is no
+   * reliable chart: the logic is not a machine, or the application has wrapped its `transition`.
    */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;

@@ -95,8 +95,9 @@ export class HostedSystem {
   }
 
   /**
-   * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that are
-   * sent meanwhile count as internal, so they do not reset the count that detects endless loops.
+   * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that this
+   * code sends count as internal. Only an external event resets `#steps`, the count of transitions
+   * by which an endless loop is detected.
    */
   follow<T>(run: () => T): T {
     this.#depth += 1;
@@ -177,9 +178,9 @@ export function hostOf(scope: Pick<AnyActorScope, 'system'>): EffectHost {
 }
 
 /**
- * Gives a child that was spawned without an id one that is unique for the entity's lifetime.
- * XState's own generated ids start over in each process, so a new child could replace a restored
- * one.
+ * If a child was spawned without an id, gives it an id such as `actor-7`, which is unique for the
+ * entity's lifetime. XState's own generated ids start over in each process, so a new child could
+ * replace a restored one.
  */
 export function nameActor(scope: AnyActorScope): void {
   if (isUnnamed(scope)) rename(scope, hostOf(scope).nextActorId());

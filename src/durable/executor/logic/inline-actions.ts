@@ -21,8 +21,8 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
 const REPLY_HASH = '5lk8k7';
 
 /**
- * Translates the stored name of a `reply` action from release 66eb89d5, which used another hash.
- * Other names are returned unchanged.
+ * Release 66eb89d5 ended the stored names of `reply()` actions in another hash. This replaces that
+ * hash with `REPLY_HASH`. Other names are returned unchanged.
  */
 export function withCurrentReplyHash(name: string): string {
   return name.replace(/:1lqko2p$/, `:${REPLY_HASH}`);
@@ -30,7 +30,10 @@ export function withCurrentReplyHash(name: string): string {
 
 export class InlineAction {
   readonly exec: Exec;
-  /** The action's stored name, without the path of its machine: `:<state id>:<index>:<hash>`. */
+  /**
+   * The end of the action's stored name: `:<state id>:<index>:<hash>`. `ActionNames` puts the
+   * machine path, such as `orders/worker`, in front of it.
+   */
   readonly name: string;
   readonly hash: string;
   readonly #trigger: string;
@@ -48,8 +51,8 @@ export class InlineAction {
   }
 
   /**
-   * The action's signature. It is computed on first use, so that defining a kind scans no source
-   * code.
+   * The hashes by which another build of the machine recognises this action. They are computed on
+   * first use, so that defining a kind scans no source code.
    */
   get signature(): ActionSignature {
     if (this.#signature) return this.#signature;
@@ -66,8 +69,9 @@ export class InlineAction {
   }
 
   /**
-   * Whether the code has a property name or a string. Minifiers keep those, so they can identify
-   * the action in a minified build.
+   * Whether the action's source code contains a property name or a string. Minifiers keep those, so
+   * they can identify the action in a minified build. Without any, the hash `literals` covers only
+   * the trigger.
    */
   get hasLiterals(): boolean {
     return this.#hashes.literals !== hashOf(this.#trigger);
@@ -85,8 +89,8 @@ export class InlineAction {
 }
 
 /**
- * The actions of a state, each with what triggers it. An action's index in this list is part of its
- * stored name.
+ * The actions of a state, each with its trigger, such as `entry` or `on pay if isValid`. An inline
+ * action's index in this list is part of its stored name.
  */
 export function actionsOf(state: StateNode): readonly (readonly [unknown, string])[] {
   const transitions = [...state.transitions.values(), state.always ?? [], state.initial ?? []];
@@ -104,7 +108,10 @@ export function actionsOf(state: StateNode): readonly (readonly [unknown, string
   ];
 }
 
-/** The inline actions of a state. XState's own, such as `assign`, are never stored. */
+/**
+ * The inline actions of a state. XState's built-in actions, such as `assign`, are left out, because
+ * they are never stored as pending actions.
+ */
 export function inlineActionsOf(state: StateNode): readonly InlineAction[] {
   const all: InlineAction[] = [];
   actionsOf(state).forEach(([action, trigger], index) => {
@@ -138,10 +145,10 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // The source code is the same, but also require the same event and guard, which `literals`
-    // includes. A factory function may have made different actions with identical source. `reply()`
-    // actions are exempt, because they all have one hash, and their `literals` may differ for other
-    // reasons.
+    // The name matches, so the source code is the same. But a factory function can make different
+    // actions with identical source, so also compare the hash `literals`, which covers the action's
+    // event and guard. `reply()` actions skip this check. Their name ignores the code of the reply,
+    // while `literals` covers it, so a mere edit of that code would fail the check.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }

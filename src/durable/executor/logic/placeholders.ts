@@ -63,7 +63,10 @@ export class ActorPlaceholder {
   }
 }
 
-/** Decodes an ended actor from `[id]` or `[id, state, number]`. Undefined for other input. */
+/**
+ * Decodes a reference to an ended actor, which is stored as `[id]` or `[id, state, number]`.
+ * References to the same actor have the same `number`. Returns undefined for other input.
+ */
 export function endedPlaceholder([id, state, number]: readonly unknown[]):
   | ActorPlaceholder
   | undefined {

@@ -80,8 +80,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Asks the shard's gate and the step's permits to let the attempt start. Returns true if it may
-   * start at once. Otherwise the step gets the event `admitted` later.
+   * Asks whether the attempt may start. The shard's `AttemptGate` must admit it, and a limited step
+   * also needs a permit. Returns true if the attempt may start at once. Otherwise the step gets the
+   * event `admitted` later.
    */
   request(): boolean {
     const { gate, permitSource, clock } = this.#host;
@@ -102,7 +103,10 @@ export class StepAttempt implements TicketHolder {
     return permits.enter(this.#ticket);
   }
 
-  /** Identifies the step within its entity. */
+  /**
+   * Identifies the step within its entity: the actor ids from the root down to the step, as JSON,
+   * such as `["payment","charge"]`.
+   */
   get path(): string {
     return JSON.stringify(this.#host.pathOf(this.#scope.self));
   }
@@ -143,8 +147,9 @@ export class StepAttempt implements TicketHolder {
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Close the attempt if the effect above has not started it. This must be a `stop` effect,
-    // because effects of that kind also run when the write fails and the execution is discarded.
+    // Close the attempt if the effect above has not started it. This cleanup must be a `stop`
+    // effect: if the write fails, the execution is discarded, and only its `stop` effects still
+    // run.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -236,9 +241,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Stops counting the attempt as running in its gate and its entity. If the attempt never started,
-   * this also releases its permit. Otherwise the permit is held until the promise of the step's
-   * function settles.
+   * Removes the attempt from the running attempts that the shard's `AttemptGate` and the entity
+   * count. If the attempt never started, this also releases its permit. Otherwise the permit is
+   * held until the promise of the step's function settles.
    */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);

@@ -1,6 +1,9 @@
 /**
- * A `step` in an entity. Its snapshot is that of a promise, with `step` as a further field. So a
- * stored promise continues as a step, under its key, and migrations treat both alike.
+ * A `step` in an entity. Its snapshot is that of a promise, with `step` as a further field. So if a
+ * new version of the machine turns a promise into a step, the stored promise continues as that step
+ * with the same idempotency key. Migrations treat both alike.
+ *
+ * A step is `queued` until its attempt may start, and `paused` during the backoff before a retry.
  *
  *             not admitted yet
  *   start ─────────────────────▶ queued ⇄ running ──▶ done, error
@@ -39,8 +42,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues an attempt of the step. One that was interrupted keeps its `queuedAt`, and so its place
-   * in the queue.
+   * Queues an attempt of the step. After an interrupted attempt the step still has its `queuedAt`,
+   * so the new attempt takes the old place in the queue.
    */
   const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
     const now = Math.floor(hostOf(scope).clock.wallNow());
@@ -125,8 +128,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues the step again for the next owner of the shard. An aborted attempt does not count
-   * against `retries`, and an attempt that never started is not counted at all.
+   * Queues the step again for the next owner of the shard. An attempt that was running keeps its
+   * number, but does not count against `retries`. If it had not started, the next attempt reuses
+   * its number.
    */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);

@@ -27,8 +27,9 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Undoes `unmarked`: given a view that `unmarked` made, returns the original snapshot, whose fields
- * can be read without a warning. Any other snapshot is returned as it is.
+ * Given a view that `unmarked` made, returns the snapshot behind it. There, each partly stored
+ * field is still wrapped in its `Marked` object, and reading it causes no warning. Any other
+ * snapshot is returned as it is.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;

@@ -45,8 +45,8 @@ const VERSION_PAUSE = 4;
  */
 const VERSION_WAIT_MS = 500;
 /**
- * How long to skip the count of entities with an old machine version, after it has read several
- * pages and found none. Only a rollback of the application could create such entities.
+ * If a count of the entities with an old machine version reads several pages and finds none, it is
+ * not repeated for this long. Only a rollback of the application could create such entities again.
  */
 const NONE_OLD_MS = 3_600_000;
 
@@ -68,8 +68,9 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // Put no upper limit on how long this count is cached, because it scans the whole kind. A stale
-    // value is harmless: the alert on old versions fires only after a day.
+    // Put no upper limit on how long the count of entities with an old machine version is cached,
+    // because it scans the whole kind. A stale value is harmless: the Prometheus alert on this
+    // count, `ChartmeshOldVersions`, fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });

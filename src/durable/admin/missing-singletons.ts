@@ -30,7 +30,7 @@ export class MissingSingletons {
     this.#keys = new CachedResult(clock, async () => (clock.now() < dueAt ? [] : this.#find()));
   }
 
-  /** Returns `trouble` with the `keepAwake` entities that have no record counted as halted. */
+  /** Counts each `keepAwake` entity that has no record as halted, and adds it to `trouble`. */
   async addTo(trouble: StoredTrouble): Promise<StoredTrouble> {
     const keys = await this.#keys.get();
     const [first] = keys;

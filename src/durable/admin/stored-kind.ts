@@ -317,8 +317,9 @@ export class StoredKind implements StoredInstances {
     if (this.#machine === null) return [text];
     const ids = this.#machine.positionAt(value).states.map(({ id }) => id);
     const [root] = this.#machine.chart.states;
-    // The current machine may not have this state, if an earlier version stored the entity. Only
-    // the root is then found, so build an id from the stored state's name.
+    // An earlier version of the machine may have stored a state that the current machine lacks.
+    // `positionAt` then finds only the root, so make up an id from the stored name: `order.paid`
+    // for the state `paid` of the machine `order`.
     return text !== '' && ids[0] === root?.id ? [`${root?.id}.${text}`] : ids;
   }
 }

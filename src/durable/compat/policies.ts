@@ -18,8 +18,9 @@ export interface Policies {
   readonly finishedEntity: 'refuses_asks' | 'answers_with_output';
   /**
    * What happens to an event's `replyTo` when the machine stores the whole event in a context, an
-   * input or another event. If it is `retained`, the ask stays open. See
-   * `executor/logic/whole-events.ts`.
+   * input or another event. See `executor/logic/whole-events.ts`.
+   * - `dropped`: the stored copy loses its `replyTo`, so it does not keep the ask open.
+   * - `retained`: the copy keeps its `replyTo`, and the ask stays open.
    */
   readonly keptReplyTo: 'dropped' | 'retained';
   /**
@@ -45,8 +46,8 @@ export const KIND_POLICIES: Policies = {
 };
 
 /**
- * The policies of the deprecated form without `defineKind`. They preserve the behaviour of release
- * 66eb89d5, on which existing programs rely.
+ * The policies of the deprecated form without `defineKind`. They preserve the behaviour of an
+ * earlier release of chartmesh (commit 66eb89d5), on which existing programs rely.
  */
 export const LEGACY_POLICIES: Policies = {
   firstEvent: 'always_creates',

@@ -130,8 +130,9 @@ export class Alarms {
   }
 
   /**
-   * Wakes due entities and sets timers for the others. Returns the delay in ms until the read must
-   * continue, or Infinity if it is complete.
+   * Reads the entities of these shards that are due within `HORIZON_MS`. It wakes those that are
+   * already due, and sets timers for the others. Returns Infinity if it has read them all. If it
+   * stops early at `MAX_TIMERS`, it returns the delay in ms until the next poll.
    */
   async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
     const before = this.#clock.wallNow() + HORIZON_MS;

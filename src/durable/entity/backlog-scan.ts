@@ -36,8 +36,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   /** The shards that wait for a scan. */
   readonly #unread = new Map<number, ShardName>();
   /**
-   * The shards that have been scanned since this node acquired them. Entities whose records are
-   * marked as unreadable are woken only by the first scan of their shard.
+   * The shards that have been scanned since this node acquired them. Only the first scan of a shard
+   * wakes the entities that are marked as unreadable, to try whether this node's version of the
+   * machine can read them.
    */
   readonly #scanned = new Set<number>();
   #isScanning = false;
@@ -48,9 +49,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Reads due entities like `StoreSession.due`, but leaves out the entities that only wait for
-   * permits. If it meets such an entity, it starts a scan in the background. The scan wakes the
-   * waiting entities that this node has lost track of.
+   * Reads due entities like `StoreSession.due`, but leaves out those whose steps only wait for
+   * permits. If there are any, it starts a scan in the background, which wakes those that are
+   * missing from this node's queues for permits.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;
@@ -105,8 +106,8 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Reads one page of queued entities, and retries until the store responds. The store's health
-   * monitor reports lasting failures.
+   * Reads one page of the entities whose steps wait for permits, and retries until the store
+   * responds. The store's health monitor reports lasting failures.
    */
   async #page(shards: readonly ShardName[], after?: DueEntity): Promise<readonly DueEntity[]> {
     const { store, clock } = this.#host;

@@ -14,9 +14,12 @@ import type { Parts } from './stored-entity.ts';
 export class BatchParts implements Parts {
   readonly receipts: Receipt[] = [];
   readonly messages: Outgoing[] = [];
-  /** The inbox rows that the batch has read. The write fails if one of them no longer exists. */
+  /**
+   * All inbox rows that the batch has processed, whether they ran or were refused. The write fails
+   * if one of them no longer exists.
+   */
   readonly consumed: InboxRowId[] = [];
-  /** The ids of the inbox rows that the write deletes. */
+  /** The ids of the processed inbox rows that the write deletes without leaving a dead letter. */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];

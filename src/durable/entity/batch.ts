@@ -29,8 +29,8 @@ export class Batch implements Settlement {
   readonly kind: Settlement['kind'];
   readonly host: EntityHost;
   /**
-   * The trace span of each inbox message, and whether the message was refused. The spans end when
-   * the write has succeeded.
+   * True if the batch must store its refused calls even when the record is unchanged. Refusals
+   * normally wait in memory for the entity's next write, but too many have piled up there.
    */
   readonly #traces: (readonly [Work, boolean])[] = [];
   /**
@@ -66,8 +66,8 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the next entry. If that makes the machine throw and leaves the execution invalid, the
-   * caller must discard the whole batch.
+   * Runs the next entry. If the machine throws on it, `execution.invalidation` may be set
+   * afterwards. The code that fills the batch must check that, and then discard the whole batch.
    */
   add(entry: Entry): void {
     const { request } = entry;
@@ -155,8 +155,10 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Reports the batch's dead letters. `delivered` is `no` if the write has succeeded, and `maybe`
-   * if its outcome is unknown. In that case the messages may still be in the inbox, and run again.
+   * Reports the batch's dead letters. `delivered` goes into each error, and says whether the
+   * refused message can have an effect. It is `no` once the write has stored the refusals. It is
+   * `maybe` if the write's outcome is unknown, since the messages may then still be in the inbox
+   * and run again.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
@@ -176,8 +178,9 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Tells each caller that still waits for a reply where the machine keeps its `replyTo`. If the
-   * call times out, its error includes this explanation.
+   * Tells each caller that still waits why it has no reply yet: its event is deferred, or the
+   * machine has kept its `replyTo`, for example at `context.asker`. If the call times out, its
+   * error includes this explanation.
    */
   #notify(waiting: readonly Entry[]): void {
     let paths: ReadonlyMap<string, string> | undefined;

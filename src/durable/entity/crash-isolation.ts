@@ -7,7 +7,11 @@
 import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
 
-/** How many suspects may run together, indexed by the number of attempts that each has had. */
+/**
+ * How many suspects may run together. The index is the number of attempts (runs of its unfinished
+ * work) that a suspect has already had. After two attempts it runs in a group of up to 1,024, after
+ * three in a group of up to 32, and from then on alone.
+ */
 const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
 /**
@@ -17,8 +21,8 @@ const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 
 export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
 /**
- * An entity stops being a suspect if the process survives this long after the entity's work has
- * started. Only then do the suspects that are queued behind it start.
+ * An entity stops being a suspect if the process survives this long after the entity's unfinished
+ * work has started again. Its slot then goes to the suspects that wait to run.
  */
 const SURVIVAL_MS = 3_000;
 
@@ -27,14 +31,17 @@ interface Slot {
   readonly admitted: Deferred<void>;
 }
 
-/** A weighted semaphore that limits how many suspects of a node run at once. */
+/**
+ * A weighted semaphore that limits how many suspects (entities whose work may have crashed a
+ * process) run at once on a node.
+ */
 export class CrashIsolation {
   /** The suspects that wait to run, in arrival order. */
   readonly #waiting = new Set<Slot>();
   /**
-   * The share of the semaphore's capacity that is in use, from 0 to 1. Each suspect takes 1 divided
-   * by its entry in `GROUP_SIZES`. Those sizes are powers of two, so the sum has no rounding
-   * errors.
+   * The share of the semaphore's capacity that is in use, from 0 to 1. A suspect that may run in a
+   * group of 32, for example, takes 1/32. The `GROUP_SIZES` are powers of two, so the sum has no
+   * rounding errors.
    */
   #taken = 0;
 
@@ -65,7 +72,7 @@ export class CrashIsolation {
   }
 }
 
-/** The part of an `Execution` on which an entity's attempt count depends. */
+/** The facts about an entity's running machine (`Execution`) that `Suspect` needs. */
 interface Activity {
   readonly hasRecoveredWork: boolean;
   readonly postponedCode: readonly string[];
@@ -73,20 +80,27 @@ interface Activity {
 }
 
 /**
- * A wildcard in `Suspect.#awaited` that matches the name of any invoked code. A reloaded entity
- * uses it, because the store says only that some code was postponed, and not which.
+ * A wildcard in `Suspect.#awaited` that matches the name of any invocation. A reloaded entity uses
+ * it, because the store says only that some invocation was postponed, and not which.
  */
 const ANY_CODE = '';
 
 /**
- * Counts one entity's attempts at work that another process left unfinished. Such work can be
- * postponed: a timeout may stop it, or a step's concurrency limit may keep it waiting. Counting
- * then pauses until the work starts again, and the count is stored as a negative number meanwhile.
+ * The state of crash-loop isolation for one entity. An attempt is one run of the work that a dead
+ * process left unfinished. The number of attempts is stored before each, so that it survives a
+ * crash.
+ *
+ * The work can be postponed: a timeout may stop it, or it may wait for a permit. No attempt is
+ * under way then, and the number is stored negated: -2 means two crashes, and that the next attempt
+ * begins when the work starts.
  */
 export class Suspect {
   /** True until the entity has checked whether an earlier process left work unfinished. */
   isUntried = true;
-  /** The number of attempts, including the current one; 0 while no attempt is running. */
+  /**
+   * How often the entity has run its unfinished work, including the current run. It is 0 while no
+   * such run (an attempt) is under way.
+   */
   attempts = 0;
   /** The number of attempts during which the process died; 0 if the entity is not a suspect. */
   deaths = 0;
@@ -94,19 +108,20 @@ export class Suspect {
   readonly #clock: Clock;
   readonly #passed: () => void;
   /**
-   * The names of the invoked code that a timeout or a concurrency limit has postponed. When any of
-   * that code starts, the counting of attempts resumes.
+   * The names of the unfinished invocations that are postponed: a timeout has stopped them, or they
+   * wait for a permit. Any of them may still crash the process, so starting one counts as a new
+   * attempt.
    */
   #awaited: readonly string[] = [];
   /**
-   * True if the current attempt consists of starting code that had been postponed. Once that code
-   * has ended, it is proven harmless, and is not added to `#awaited` again.
+   * True if the current attempt began because a postponed invocation started. If the process
+   * survives that invocation, it is harmless, and is not added to `#awaited` again.
    */
   #isRetry = false;
   #slot: Slot | null = null;
   #timer: Timer = null;
 
-  /** `passed` is called when the process has survived an attempt for `SURVIVAL_MS`. */
+  /** `passed` is called when the process is still alive `SURVIVAL_MS` after an attempt began. */
   constructor(isolation: CrashIsolation, clock: Clock, passed: () => void) {
     this.#isolation = isolation;
     this.#clock = clock;
@@ -122,8 +137,8 @@ export class Suspect {
   }
 
   /**
-   * Sets the count of attempts to the one that was read from the store. A negative count means that
-   * the work was postponed, and that counting resumes when it starts.
+   * Takes over the number of attempts that was read from the store. A negative number means that
+   * the unfinished work was postponed, so the next attempt begins when any invocation starts.
    */
   found(count: number): void {
     this.deaths = Math.abs(count);
@@ -132,9 +147,10 @@ export class Suspect {
   }
 
   /**
-   * Begins an attempt. It waits for a slot in `CrashIsolation`, and then calls `count` to store the
-   * new number of attempts. The caller must check first that `deaths` is below `MAX_ATTEMPTS`.
-   * `onFirstWaiter` is called if this entity is the first that has to wait.
+   * Begins an attempt at the unfinished work. It waits for a slot in `CrashIsolation`, and then
+   * calls `count`, which must store the new number of attempts. `onFirstWaiter` is called if this
+   * entity has to wait and no other does. Call this method only while `deaths` is below
+   * `MAX_ATTEMPTS`.
    */
   async begin(
     count: (attempts: number) => Promise<void>,
@@ -154,8 +170,8 @@ export class Suspect {
     }
     this.isUntried = false;
     this.attempts = before + 1;
-    // Count at least one death. The work is unfinished because a process died, even though no
-    // attempt was being counted at that time.
+    // `deaths` must be above 0 to mark the entity as a suspect. Before the first attempt it is
+    // still 0, so count the crash that left the work unfinished.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
@@ -164,8 +180,8 @@ export class Suspect {
   }
 
   /**
-   * Whether any of the code that is `starting` had been postponed, by a timeout or a concurrency
-   * limit. Starting such code counts as a new attempt.
+   * Whether one of the invocations named in `starting` is unfinished work that had been postponed
+   * (see `#awaited`). If so, the entity must begin a new attempt before that invocation starts.
    */
   retries(activity: Activity, starting: readonly string[]): boolean {
     this.#await(activity);
@@ -183,9 +199,9 @@ export class Suspect {
   }
 
   /**
-   * Lowers the count of attempts after inbox messages have run without a crash, since those
-   * messages cannot have caused the earlier crashes. If the entity already runs alone, the count
-   * stays high enough to keep it alone, because a later message may be the one that kills the
+   * Called when inbox messages have run without a crash. They cannot have caused the earlier
+   * crashes, so the number of attempts goes back to 1. An entity that already runs without other
+   * suspects gets a number that keeps it so, because a later message may be the one that kills the
    * process.
    */
   progressed(): void {
@@ -194,8 +210,9 @@ export class Suspect {
   }
 
   /**
-   * The count of attempts to store in the next write. `hasRows` is true if more inbox rows are
-   * queued for later writes.
+   * The number of attempts to store in the next write. It is positive while the current attempt
+   * goes on, negative while the work is postponed, and 0 once the entity is no longer a suspect.
+   * `hasRows` is true if more inbox rows are queued for later writes.
    */
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;
@@ -205,8 +222,9 @@ export class Suspect {
   }
 
   /**
-   * Called after a write has stored `count` as the number of attempts. A count of zero or less ends
-   * the current attempt.
+   * Called after a write has stored the number that `count()` returned. Zero means that the entity
+   * is no longer a suspect, and a negative number that its work is postponed. Both end the current
+   * attempt.
    */
   stored(count: number): void {
     if (count > 0) return;

@@ -56,8 +56,9 @@ export class Dispatcher {
   /** The entries whose events the machine has taken. */
   readonly taken: Entry[] = [];
   /**
-   * True if the running machine has work that restoring it from the stored record would repeat or
-   * lose. `Execution.take` then tries to keep the machine when an event throws.
+   * True if discarding the machine and restoring it from its record would lose or repeat work, such
+   * as unstored changes or running invocations. An event that throws normally causes such a
+   * restore. With this flag, `Execution.take` avoids it where possible.
    */
   readonly mustGoOn: boolean;
   /** The entity's running machine. Null while the entity does not exist. */
@@ -257,9 +258,10 @@ export class Dispatcher {
   }
 
   /**
-   * Handles an entity's first event when the machine had no transition for it, or had already
-   * finished. Under the policy `always_creates`, that event has created the entity anyway. Returns
-   * the refusal if the sender evidently meant the event to be handled, and null otherwise.
+   * Under the policy `always_creates`, a first event creates the entity even if the machine does
+   * not use it: the machine has no transition for it, or has finished as it started. This method
+   * decides what the sender of such an event gets. It returns `refusal` if the sender evidently
+   * meant the event to be handled, and null if the event was only meant to create the entity.
    */
   #unusedFirstEvent(
     execution: Execution,

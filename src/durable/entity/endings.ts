@@ -1,8 +1,7 @@
 /**
- * Keeps the final stored rows of just finished entities in memory, for kinds with a very short
- * `forgetAfterMs`. A caller of `result()` could otherwise miss the output. The entity may be
- * deleted between two polls of that caller, or while the request is being redirected to a new
- * owner.
+ * For kinds with a very short `forgetAfterMs`, keeps the last row of each finished entity in memory
+ * for a while. A caller of `result()` could otherwise miss the output, because the entity may be
+ * deleted between two of its polls, or while its request is redirected to a new owner.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';

@@ -416,8 +416,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // Stop tracking the shard's unloaded entities whose steps wait for permits. They may have lost
-    // their places in the queues, and the poll for due entities will find and queue them again.
+    // Stop tracking the shard's unloaded entities whose steps wait for permits. Those steps may
+    // have been taken out of the queues for permits while the shard was not served. The poll for
+    // due entities finds the entities in the store, and wakes them so that they queue again.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);
@@ -471,8 +472,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Saves the kind's `keepHistoryMs` in the store, so that old history entries still expire after
-   * the application has turned the history off.
+   * Saves the kind's `keepHistoryMs` in the store, whose cleanup uses it to delete old history
+   * entries. The saved value remains if the application later turns the history off, so the
+   * existing entries still expire.
    */
   async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
     if (keepHistoryMs === null) return;

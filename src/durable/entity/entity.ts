@@ -42,8 +42,9 @@ import { MovedError, NO_PARTS, OutdatedError, StoredEntity } from './stored-enti
  */
 const RECORD_EFFECTS_MS = 50;
 /**
- * If a write takes longer than this, another node may have taken over and run the write's effects.
- * The entity then confirms its ownership with the store before it runs the effects.
+ * If a write takes longer than this, another node may have taken the entity over meanwhile, and run
+ * the effects that the new record lists. So after such a slow write, this node asks the store
+ * whether it still owns the entity before it runs those effects.
  */
 const CONFIRM_AFTER_MS = 1_500;
 /** How long after an entity's removal duplicates of its last requests may still arrive. */
@@ -75,8 +76,8 @@ export interface EntityOwner {
    */
   gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void;
   /**
-   * Removes and returns the ticket (the place in the queue for permits) that the step at this path
-   * kept while the entity was unloaded.
+   * Removes and returns the ticket (the place in the queue for permits) that a step kept while the
+   * entity was unloaded. `path` identifies the step among the entity's actors.
    */
   claim(assignment: EntityAssignment, path: string): Ticket | undefined;
   changed(assignment: EntityAssignment, record: StoredEntity): void;
@@ -245,8 +246,9 @@ export class Entity {
   }
 
   /**
-   * Aborts the entity's running code, because this node has lost the store and another node may run
-   * that code by now. The code starts again when the store is back.
+   * Aborts the entity's running invocations, such as steps. It is called when this node cannot
+   * reach the store, because another node may have taken over and be running them too. They start
+   * again when the store is back.
    */
   suspend(): void {
     if (!this.#execution?.hasRunningCode) return;
@@ -332,9 +334,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
-    // `OutdatedError` has two causes: the stored record has changed, or an inbox row that the write
-    // consumes is gone. In the second case the next read finds the same record, and so would keep
-    // the stale rows in the queue. Drop them here, and read the inbox again.
+    // `OutdatedError` means that the stored record has changed, or that an inbox row of this write
+    // is gone. The next read drops the queued rows only if it finds a changed record, so a row that
+    // is gone would stay queued. Drop the rows here, and read the inbox again.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -365,9 +367,10 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
-    // Note when this read begins. Once the inbox has been read, delays with a deadline up to that
-    // time may fire. Timers follow the monotonic clock, so a timer can fire before the wall clock
-    // reaches its deadline. In that case, treat the read as beginning at that deadline.
+    // A delay may fire only after an inbox read that began at or after its deadline, so that
+    // messages which arrived in time run first. `at` is when this read begins. Timers follow the
+    // monotonic clock, so one may have fired before the wall clock reached its deadline. Use that
+    // deadline as `at` then, or the delay would need yet another read.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -471,8 +474,9 @@ export class Entity {
   }
 
   /**
-   * Gives up on work that keeps killing its process. If the record has work that is due, the entity
-   * halts. Otherwise the first inbox message must be the cause, and is refused.
+   * Gives up on work that keeps killing its process. That work is either in the record, as a due
+   * delay or an unfinished invocation, or it is the first inbox message. If the record has such
+   * work, the entity halts. Otherwise the message is refused, and the entity continues.
    */
   #quarantine(cause: PoisonError): Result<'isolating'> {
     const first = this.#queue.at(0);
@@ -486,8 +490,9 @@ export class Entity {
   }
 
   /**
-   * The count of crash-loop attempts to store in the next write. It returns to 0 once the process
-   * has survived the work that an earlier process left unfinished.
+   * The number to store in the column `attempts` with the next write. It counts how often the
+   * entity has tried to run work that a dead process left unfinished (see `crash-isolation.ts`). It
+   * returns to 0 once this process has survived that work.
    */
   #attempts(): number {
     if (this.#crashes.deaths === 0 || this.#leaving) return 0;
@@ -506,9 +511,9 @@ export class Entity {
   #run(): Result<'running'> {
     if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
     const first = this.#queue.at(0);
-    // `restore`, `start` and `runDelays` only prepare the machine, so `#perform` returns null for
-    // them and the loop picks another action. No action is picked twice, so the loop runs at most
-    // three times.
+    // Some actions only prepare the machine. `#perform` returns null for them, and the loop picks
+    // another action. There are at most three rounds: `restore` or `start`, then `runDelays`, then
+    // an action that has a result.
     for (let hasRunDelays = false; ; ) {
       const action = nextAction(this.#factsOf(first, hasRunDelays));
       const result = this.#perform(action, first);
@@ -547,8 +552,9 @@ export class Entity {
   }
 
   /**
-   * Carries out the action, and returns the result of the state `running`. Returns null if the
-   * action has only prepared the machine, so that another must be chosen.
+   * Carries out the action. Returns the result, such as `computed`, that selects the transition out
+   * of the state `running` in `lifecycle.ts`. Returns null if the action has only prepared the
+   * machine, so that another action must be chosen.
    */
   #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
     const execution = this.#execution;
@@ -597,17 +603,18 @@ export class Entity {
     }
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
-    // If the row is due, or is marked as halted, force a write even if the machine has nothing to
-    // do. Only writing a new record clears the due time or the mark.
+    // If the row is due, or is marked as halted or unreadable, force a write even if the machine
+    // has nothing to do. Only writing a new record clears the due time or the mark. The exception
+    // is a `due` value that says that steps wait for permits: it stays valid while they still do.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
     return null;
   }
 
   /**
-   * Fires the delays that are due. Returns `recovered` if they restart code that an earlier process
-   * left unfinished. That code may crash this process too, so the attempt must be counted in the
-   * store before it starts.
+   * Fires the delays that are due. Returns `recovered` if that is about to restart an invocation
+   * that a dead process left unfinished. The invocation may crash this process too, so crash-loop
+   * isolation must first count the attempt in the store.
    */
   #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
     const queue = this.#queue;
@@ -641,15 +648,17 @@ export class Entity {
   }
 
   /**
-   * Prepares to restart the running code, as a `retry` with `restarts` has requested. A write must
-   * first record that the pending actions have run, or the restarted machine would repeat them.
-   * Those actions may cause further changes without end, so such changes are stored only as long as
-   * the caller of `retry` is still waiting.
+   * Handles a `retry` with `restarts`. The running invocations are restarted by discarding the
+   * machine and restoring it from its record. Before that, a write must record which actions have
+   * run, or the restored machine would repeat them.
+   *
+   * Each write can run further actions that change the machine again, possibly without end. So such
+   * changes are stored only while the caller of `retry` is still waiting.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.hasUnrecordedEffects;
-    // Nothing is left to store, so discard the machine. The record lists the code as running, so
-    // the restored machine will write a record and then start that code again.
+    // If nothing is left to store, discard the machine. The record lists the invocations as
+    // running, so the restored machine starts them again after its first write.
     if (!mustStore) return this.#discardBatch();
     execution.markDirty();
     return this.#compute(0);
@@ -687,8 +696,9 @@ export class Entity {
       else batch.add(entry);
       this.#execution?.deferred.release();
       const invalidation = this.#execution?.invalidation;
-      // A reply to an `askEntity` cannot be refused like an event. If the machine throws on it, the
-      // entity halts.
+      // The machine has thrown. If it threw on the reply to an `askEntity`, the entity halts,
+      // because a reply cannot be refused. Otherwise the batch is computed again, and the event
+      // that threw is refused.
       if (invalidation)
         return dispatcher.hasFailedAnswer
           ? this.#failOwnWork(invalidation.cause)
@@ -834,10 +844,12 @@ export class Entity {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // The write succeeded, but the entity has since moved to another node. That node never sees
-      // the refused messages, so report their dead letters here.
+      // A changed tag means that the write was stored, and that the entity moved to another node
+      // before it could finish. That node never sees the refused messages, so report their dead
+      // letters here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
-      // The write may have succeeded, and no node will find out, so report its dead letters now.
+      // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
+      // and no node would ever report them, so report them now.
       else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
       const isRefused =
         error instanceof UnstorableTextError ||
@@ -884,9 +896,9 @@ export class Entity {
     const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      // Stop the machine's input, but do not discard it yet. Discarding aborts its steps with the
-      // reason `cancelled`, which promises that they never run again. That is certain only once the
-      // removal is stored.
+      // Stop feeding the machine, but discard it only after the removal is stored. That discard
+      // aborts the machine's steps with the reason `cancelled`, which tells them that they will
+      // never run again. If the removal fails, they do run again.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.assignment, record, this.#host, isRequested);
@@ -925,8 +937,9 @@ export class Entity {
     const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
-    // Never change the status from `halted` to `unreadable`, even if a new machine cannot read the
-    // record.
+    // Never change the status from `halted` to `unreadable`. An unreadable entity continues by
+    // itself once some version of the machine can read it, but a halted one must wait for a
+    // `retry`.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
       // The last argument clears the row's due time, but only for `halted`. An unreadable record
       // stays due, because the next version of the application may be able to read it.
@@ -1032,8 +1045,9 @@ export class Entity {
 
 /**
  * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
- * `resetsAttempts`. This must happen before the command's first write, because a step's next
- * attempt may start and fail right after that write.
+ * `resetsAttempts`. The reset must precede the command's first write, because a step's next attempt
+ * may start right after that write. If that attempt failed under the old count, the step might have
+ * no retries left.
  */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;

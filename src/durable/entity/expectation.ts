@@ -26,8 +26,9 @@ export interface Expected {
 }
 
 /**
- * A precondition for an event. The value `false` never matches. It is for a caller that must not
- * run the event, but may fetch the reply that is already stored under its idempotency key.
+ * A precondition for an event. The value `false` never matches, so the event cannot run. The web
+ * handler sends `false` when its access rules refuse a request. That request may be the retry of
+ * one that has already run, and then still gets the reply stored under its idempotency key.
  */
 export type Expectation = Expected | false;
 

@@ -7,15 +7,16 @@ import { DURABLE } from '../../limits.ts';
 
 interface Idle {
   /**
-   * Unloads the entity, unless it has work again. Such an entity returns to the cache when it next
-   * becomes idle.
+   * Unloads the entity. An entity that has work again stays loaded, and returns to the cache when
+   * it next becomes idle.
    */
   trySleep(): boolean;
 }
 
 /**
- * The default size of the cache in bytes. Simulated nodes omit `heapLimitBytes`, so that a
- * simulation behaves the same on every computer.
+ * The default size of the cache in bytes: a share of the heap limit, up to a fixed maximum.
+ * Simulated nodes omit `heapLimitBytes` and always get that maximum, so that a simulation behaves
+ * the same on every computer.
  */
 export function defaultBudget(heapLimitBytes = Number.POSITIVE_INFINITY): number {
   return Math.min(DURABLE.idleCacheBytes, Math.floor(heapLimitBytes * DURABLE.idleCacheShare));

@@ -19,8 +19,9 @@ import type { Waking } from './waking.ts';
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
 /**
- * Polls may take at most this fraction of the time, so slow polls are spaced further apart. They
- * can be slow while a database backup holds an old snapshot.
+ * Polls may take at most this fraction of the time, so slow polls are spaced further apart. Polls
+ * can be slow during a backup: while it holds an old snapshot, the database keeps the deleted inbox
+ * rows, and each poll has to skip them.
  */
 const POLLING_SHARE = 1 / 5;
 /**
@@ -58,8 +59,9 @@ export class InboxPoll {
   #cooldownUntil = 0;
   #sweepsAt = 0;
   /**
-   * True after this node has acquired shards. The next poll then also wakes the entities that are
-   * marked as unreadable. This node may run a version of the machine that can read their records.
+   * True from when this node acquires shards until the next poll. That poll also wakes the entities
+   * that are marked as unreadable, because this node may run a version of the machine that can read
+   * their records.
    */
   #isFresh = false;
   /**
@@ -84,8 +86,8 @@ export class InboxPoll {
   }
 
   /**
-   * Called when this node has acquired a shard. It polls soon, and that poll includes the parked
-   * messages of halted entities.
+   * Called when this node has acquired a shard. Schedules a poll that also reads the parked
+   * messages, which ordinary polls skip because their entities are halted or unreadable.
    */
   gained(): void {
     this.#isFresh = true;

@@ -111,8 +111,8 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
       execution.asks.begin({ id, print: hash, until, back: null });
-      // Add no `replyTo` for a `send`, which expects no reply. Also keep a `replyTo` that the event
-      // already has: an actor has then forwarded a request, and the reply must go to its original
+      // Add no `replyTo` in two cases. A `send` expects no reply. An event that already has a
+      // `replyTo` is a request that an actor has forwarded, and its reply must go to the original
       // caller.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
       const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
@@ -223,8 +223,9 @@ export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): strin
 }
 
 /**
- * The id by which a duplicate of the request is recognised, or null. An inbox row that was inserted
- * with plain SQL has a raw idempotency key, so `onceId` converts that key to a request id.
+ * The id by which a duplicate of the request is recognised, or null. In an inbox row that chartmesh
+ * wrote, the column `once` holds that id. In a row inserted with plain SQL it holds the idempotency
+ * key itself, which must be converted: the key `pay-7` has the id `=pay-7`.
  */
 export function requestIdOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;

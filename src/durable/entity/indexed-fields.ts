@@ -58,7 +58,7 @@ function sortFault(value: unknown): string | null {
   return `${preview(value)}, which is no finite number or null`;
 }
 
-/** The names of the fields that the kind stores. */
+/** The names under which the values of the kind's indexes and sorts are stored. */
 export function fieldNames({ index, sorts }: Pick<EntityKind, 'index' | 'sorts'>): string[] {
   return [...index.keys(), ...[...sorts.values()].map(({ field }) => field)];
 }
@@ -138,9 +138,10 @@ export function forgetNotes(store: StoreSession): void {
 }
 
 /**
- * A node stores a kind's schema signature (its version and index names) with its first write under
- * each lease. Returns the ids of the leases under which it has done so. The caller adds to this
- * set.
+ * Returns the ids of the leases under which this node has stored the kind's schema signature: its
+ * version and index names. Queries use the stored signatures to tell whether they could miss
+ * records. A node stores its signature with its first write under each lease, and the caller then
+ * adds that lease to this set.
  */
 export function leasesWithSignature(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);

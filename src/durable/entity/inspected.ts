@@ -1,7 +1,7 @@
 /**
- * Gives an XState inspector copies of an entity's events and actors, with secrets redacted, because
- * inspectors send what they get to another process. The copies also keep an inspector from sending
- * to the real actors, which may run only through the entity's queue.
+ * Gives an XState inspector copies of an entity's events and actors. Secrets are redacted in them,
+ * because inspectors send what they get to another process. With copies, an inspector also cannot
+ * send events to the real actors, which would bypass the entity's queue.
  */
 import type { ActorRefLike, AnyActorRef, AnyEventObject, InspectionEvent } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -107,7 +107,7 @@ class Redactor {
   }
 
   #event(event: AnyEventObject): unknown {
-    // A machine may send a reply that is not an event object.
+    // Despite its type, `event` may be any value, because a machine may send any value as a reply.
     if (!isPlain(event)) return this.#value(event);
     const copy = { ...fieldsOf(this.#value(event)), type: event.type };
     if (typeof event.type !== 'string' || !event.type.startsWith('xstate.')) return copy;

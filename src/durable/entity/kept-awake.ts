@@ -1,6 +1,7 @@
 /**
  * Marks an entity, in the column `fields`, if its key has ever been in `keepAwake`. Removing a key
- * from that option does not stop the entity. The mark lets nodes and `check` report such entities.
+ * from that option does not stop its entity, whose delays keep firing. The mark lets nodes and
+ * `check` warn about an entity that was left running in this way.
  */
 import type { Envelope } from '../record/envelope.ts';
 import type { Fields } from '../store/search.ts';
@@ -8,8 +9,9 @@ import type { EntityKind } from './kind.ts';
 import { NO_ROW } from './sorted-fields.ts';
 
 /**
- * The name of the entry in `fields` that marks such an entity. No index can have this name. If an
- * earlier release of chartmesh writes the entity, it drops the mark.
+ * The entry in the column `fields` that marks an entity whose key is or was in `keepAwake`. No
+ * index can have this name. An earlier release of chartmesh drops the mark when it writes the
+ * entity.
  */
 const MARK = '*keepAwake';
 
@@ -30,8 +32,8 @@ export function withKeptAwake(
 }
 
 /**
- * Whether the key was removed from `keepAwake` although the entity still has delays or running
- * work.
+ * Whether the entity still has delays or running work, although its key has been removed from the
+ * option `keepAwake`.
  */
 export function isLeftRunning(
   kind: Kind,

@@ -46,8 +46,9 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Count the transitions if the entity has a history or a feed, or has ever had one. If the
-  // history is turned off and later on again, its sequence numbers then show the gap.
+  // Number the transitions if the entity has a history or a feed. Once it has numbered any
+  // (`lastStep`), continue even without either. If the history is turned off and later on again, a
+  // gap in the numbers then shows that transitions are missing.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,
@@ -91,8 +92,9 @@ export function launch(
   const execution = new Execution(kind.machine, executionHost, last);
   const fields = row?.columns.fields;
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
-  // Force a write, which stores the mark that this key is in `keepAwake`. The entity's next regular
-  // write may be a month away, as with a monthly schedule.
+  // The row of a `keepAwake` entity carries a mark, which lets nodes warn if its key is later
+  // removed from that option. If the mark is missing, force a write to add it. The entity's next
+  // regular write may be a month away, as with a monthly schedule.
   if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.markDirty();
   if (repair) noteRepair(execution, repair);
   return execution;

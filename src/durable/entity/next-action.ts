@@ -35,7 +35,7 @@ export interface RunFacts {
 export interface MachineFacts {
   /** The machine has thrown, or has produced a value that cannot be stored. */
   readonly isInvalid: boolean;
-  /** The machine takes no more input, because `retry` is about to restart it. */
+  /** The machine takes no more events, because a `retry` is about to restart its invocations. */
   readonly isRestarting: boolean;
   /** The machine's state has changed, or effects have run, since the last write. */
   readonly hasUnstoredWork: boolean;
@@ -66,8 +66,8 @@ export interface EntryFacts {
    */
   readonly isSuspect: boolean;
   /**
-   * True if this entry has already waited for one write of the machine's pending changes. An entry
-   * that must run alone does that first.
+   * True if the action `flush` has already run once for this entry. It writes the machine's
+   * unstored changes ahead of an entry that must not share a write with them.
    */
   readonly hasWaited: boolean;
 }
@@ -97,9 +97,9 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // A halted entity gets here only while it runs a `retry`. If no `retry` is under way any more,
-  // its caller has given up. Drop the machine, which may include that caller's repair and must not
-  // continue.
+  // Only a `retry` lets a halted entity run. If the entity is still halted and no `retry` is under
+  // way, the caller of that `retry` has given up. So drop the machine: it may contain that caller's
+  // repair, which must not take effect.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -122,8 +122,9 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // The entry has waited once already, but that write may have failed. Wait again if a `retry`
-  // would otherwise finish before any work has started. Also wait if a `forget` would drop stored
-  // actions that have not run.
+  // The entry has already waited for one write, but that write may have failed. Two commands then
+  // wait again. A `retry` waits until a write has succeeded, because the work that it resumes
+  // starts only then. A `forget` waits while stored actions have yet to run, because deleting the
+  // entity would drop them.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

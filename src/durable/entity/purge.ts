@@ -9,7 +9,10 @@ import type { InboxRow } from '../store/entity-store.ts';
 import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
 export interface Purge {
-  /** The replies and receipts that must be stored by the write that deletes the entity. */
+  /**
+   * What the write that deletes the entity must store: refusals for the entities that still wait
+   * for its reply, and the receipts by which retries of its requests are recognised.
+   */
   readonly removal: Parts;
   /**
    * The stored reply to the `forget` call. A purge may take several writes, and only the last

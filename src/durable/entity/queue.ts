@@ -19,7 +19,11 @@ import type { Repair } from './repair/request.ts';
 export interface EventRequest {
   readonly type: 'event';
   readonly event: EventObject;
-  /** The request id, which stays the same on retries. */
+  /**
+   * The id under which a refusal of this call is remembered. It normally equals `id`. But all calls
+   * with the same idempotency key share one `id`, so each gets a `callId` of its own. Otherwise one
+   * refusal would also refuse every later call with that key.
+   */
   readonly id: string;
   /**
    * The id under which a refusal of this call is remembered. It equals `id`, unless the call has an
@@ -42,9 +46,9 @@ export interface EventRequest {
   /** Who caused the event, as recorded in the entity's history. */
   readonly by?: string | undefined;
   /**
-   * The state that the entity must have for the event to run. Only requests from the web API set
-   * this field, so it also marks a request as one of those. Their events get the field `by`. If the
-   * entity has finished, they are refused, and never get its output as the reply.
+   * The state that the entity must have for the event to run. Only web requests set this field, so
+   * it also identifies them. They differ from other requests in two more ways: `by` is added to the
+   * event, and a finished entity always refuses them, and never replies with its output.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
@@ -131,8 +135,9 @@ export class Entry {
    */
   isSuspect = false;
   /**
-   * True if this entry has already waited for one write of the machine's pending changes. An entry
-   * that must run alone does that first.
+   * True if the machine's unstored changes have already been sent to the store once for this
+   * entry's sake. That is done before a `forget`, a `retry` or an entry with `isSuspect`, since
+   * those must not share a write with other changes.
    */
   hasWaited = false;
   /** For a `retry` command: true once the entity has started to carry it out. */
@@ -177,8 +182,8 @@ export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
   /**
-   * The queued entries. The first is a placeholder for the inbox, which a newly loaded entity reads
-   * before anything else.
+   * The queued entries. A new queue starts with a placeholder for the inbox, so that a newly loaded
+   * entity reads its inbox before anything else.
    */
   #entries: Entry[] = [new Entry(INBOX, null, 0)];
   /** The requests whose events are stored and that wait for the machine's reply, by request id. */
@@ -256,9 +261,9 @@ export class Queue {
   }
 
   /**
-   * Called before each read of the store. Returns true if the next entry is the inbox placeholder,
-   * so that the read must include the inbox. From then on, `expectRows` queues a new placeholder,
-   * because this read may miss rows that arrive later.
+   * Called before each read of the store. Returns true if the next entry is the placeholder for the
+   * inbox, which means that the read must include the inbox. The read may miss rows that arrive
+   * after it starts, so this also allows `expectRows` to queue another placeholder.
    */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
@@ -275,8 +280,8 @@ export class Queue {
   }
 
   /**
-   * Removes the queued inbox rows from the queue; they stay in the store. With `isFirst`, a new
-   * read of the inbox is put at the head of the queue.
+   * Removes the inbox rows from this queue; they stay in the store. If `isFirst` is true, the
+   * entity reads its inbox again before it runs any other entry.
    */
   dropRows(isFirst: boolean): void {
     this.#entries = this.#entries.filter((entry) => !isInboxEntry(entry));
@@ -297,7 +302,10 @@ export class Queue {
     return this.hasRows ? NEVER_READ.at : this.#inboxRead.at;
   }
 
-  /** Delays with a deadline up to the returned wall-clock time must fire before the entry runs. */
+  /**
+   * Returns the cutoff, as a wall-clock time, for the delays that must fire before `entry` runs:
+   * those whose deadline is not later. For an inbox row, the cutoff is the time when it was stored.
+   */
   delaysPrecede(entry: Entry | undefined): number {
     if (entry?.request.type === 'row') return entry.request.row.at;
     // A call that was queued before the last inbox read does not wait for delays that became due

@@ -30,8 +30,9 @@ export interface KindOptions<
   TIndex,
   TVersion extends number,
   TSort extends string = never,
-  // The index names, as a type parameter of their own. TypeScript checks a sort's `within` before
-  // it has inferred `TIndex`, but it already knows these names.
+  // The names in the option `index`. They repeat `keyof TIndex` as a separate type parameter,
+  // because TypeScript checks the `within` of a sort before it has inferred `TIndex`. It can infer
+  // the names alone early enough.
   TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
@@ -101,8 +102,8 @@ export interface AnyKind {
 }
 
 /**
- * Makes an options type reject a kind. Without this, a kind would be accepted as options, because
- * it has the properties `name` and `machine`.
+ * Added to the options type of `entities`, so that TypeScript does not mistake the result of
+ * `defineKind` for an options object. Both have the properties `name` and `machine`.
  */
 export interface NoKind {
   readonly [TYPES]?: never;
@@ -111,7 +112,7 @@ export interface NoKind {
 /** The events that the entities of a kind take from outside. */
 export type EventOf<TKind extends AnyKind> = TKind[typeof TYPES]['event'];
 
-/** The values of a kind's `index`. */
+/** Maps each name in a kind's option `index` to the type of the value that it computes. */
 export type IndexOf<TKind extends AnyKind> = TKind[typeof TYPES]['index'];
 
 /** The names in a kind's `sort`. */
@@ -138,8 +139,9 @@ export interface Kind<
 }
 
 /**
- * The machine's own event types, narrowed to those that the schema accepts. The schema's types
- * cannot be used directly, because they lack the types of replies.
+ * The machine's events (`TAll`), narrowed to those whose `type` the schema accepts (`TChecked`).
+ * The schema's own event types cannot be used instead, because only the machine's event types say
+ * which reply an event gets.
  */
 type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
   ? [TType & TChecked[keyof TChecked & 'type']] extends [never]

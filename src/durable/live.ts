@@ -136,8 +136,8 @@ export class LiveKind implements Definition {
 
   /**
    * Sends an event, and resolves to the reply and to `seen`: the state after the event, or a later
-   * one. If the entity has reached a final state, the event is refused. (An ordinary `ask` may get
-   * the entity's output as its reply in that case.) Rejects with EntityError.
+   * one. An entity that has reached a final state always refuses the event, whereas the public
+   * `ask` may resolve to the entity's output instead. Rejects with EntityError.
    */
   async ask(
     key: string,

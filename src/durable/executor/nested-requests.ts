@@ -1,8 +1,11 @@
 /**
- * Tracks nested requests. Such a request comes from an `askEntity`, and its `replyTo` reached this
- * entity in some other field of a message, such as `event.order.replyTo`. It gets no automatic
- * reply, since other entities may hold the same `replyTo`. The entity warns when it drops one,
- * because the caller may have no timeout and wait forever.
+ * Tracks nested requests. A request from `askEntity` normally arrives with its reply address in
+ * `event.replyTo`. It is nested if another entity has passed that address on in a different field,
+ * such as `event.order.replyTo`.
+ *
+ * A nested request gets no automatic reply, since other entities may hold the same `replyTo`. If
+ * this entity discards the `replyTo` without answering, it warns, because the caller may have no
+ * timeout and wait forever.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
@@ -11,7 +14,7 @@ import { type Held, HOLDER } from './asks.ts';
 import { isOfInvocation } from './logic/ask-logic.ts';
 
 export class NestedRequests {
-  /** True if this execution has dropped a nested request without replying to it. */
+  /** True if the entity has dropped a nested request without a reply since it was loaded. */
   hasDropped = false;
   /** The calling entities as `kind/key`, by request id. */
   #callers: Map<string, string> | null;
@@ -39,7 +42,7 @@ export class NestedRequests {
     this.#answered.add(request);
   }
 
-  /** Whether this execution has replied to that `askEntity` request. */
+  /** Whether the entity has replied to this `askEntity` request since it was loaded. */
   isAnswered(request: StoredRequest): boolean {
     return this.#answered?.has(request) === true;
   }

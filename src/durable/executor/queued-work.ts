@@ -21,9 +21,9 @@ export interface QueuedSteps {
 }
 
 /**
- * Computes the column `due` for an entity with unfinished work: running code or, with
- * `hasOtherWork`, pending actions. `due-times.ts` explains the values. Returns null if there is no
- * such work.
+ * Computes the column `due`, which tells a new owner when to load the entity, for an entity with
+ * unfinished work. Such work is an active promise, callback, observable or step, or a pending
+ * action (`hasOtherWork`). Returns null if there is none. `due-times.ts` explains the values.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);
@@ -40,8 +40,9 @@ export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null
 }
 
 /**
- * Whether the entity may be unloaded although it has running code. All of that code must be steps
- * that wait for permits. There must also be few of them, so that restoring the entity is cheap.
+ * Whether the entity may be unloaded although it has active promises, callbacks, observables or
+ * steps. All of them must be steps that only wait for a permit. There must also be few of them, so
+ * that restoring the entity is cheap.
  */
 export function maySleepQueued(tree: ActorTree): boolean {
   const code = tree.running(isInvokedCode);
@@ -50,8 +51,8 @@ export function maySleepQueued(tree: ActorTree): boolean {
 }
 
 /**
- * Takes the tickets (places in the queues for permits) from the queued steps, so that they outlive
- * the execution.
+ * Takes the tickets (places in the queues for permits) from the queued steps, so that the steps
+ * keep their places while the entity is unloaded.
  */
 export function takeTickets(tree: ActorTree): QueuedSteps['tickets'] {
   const tickets = tree.running(isInvokedCode).flatMap((actor) => {
@@ -70,8 +71,8 @@ function queuedSince(actor: AnyActorRef): number | undefined {
 }
 
 /**
- * Whether the record's only unfinished work is steps that wait for a permit. It is false if the
- * record has a delay that was due before the wall-clock time `until`.
+ * Whether the record's only unfinished work is steps that wait for a permit. A delay counts as
+ * unfinished work only if it is due before the wall-clock time `until`.
  */
 export function hasOnlyQueuedSteps(record: EntityRecord, until: number): boolean {
   const { effects, messages, delays, root } = record;

@@ -55,8 +55,9 @@ const NO_RESOLVER: ReferenceResolver = { locate: () => null, replyTo: ({ id }) =
 export interface Unwritten
   extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'nested' | 'messages'> {
   /**
-   * Returns the requests to store. It is called after the other fields are encoded, and `held`
-   * lists the requests whose `replyTo` was found in them.
+   * Returns the requests to store. It is a function, because the result depends on which `replyTo`
+   * objects the machine still holds. That is known only once the other fields have been encoded,
+   * and is passed as `held`.
    */
   asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'nested'>;
 }
@@ -94,8 +95,8 @@ interface OldRecord extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'spent'
 }
 
 /**
- * The codec for records. All entities of a node share one instance, since each instance allocates
- * its own buffers.
+ * The codec for records. An instance allocates buffers, so all entities of a node share one
+ * instance to save memory.
  */
 export class RecordForm {
   /** The reply `undefined`, encoded once for all entities. */
@@ -136,10 +137,11 @@ export class RecordForm {
   }
 
   /**
-   * Encodes a record. The result is a slice of a shared buffer, so do not keep it longer than it
-   * takes to copy it into the envelope. `storedBytes` is the size of the previous record. An
-   * earlier release may have stored a record above today's size limit, and the limit is then raised
-   * to that size.
+   * Encodes a record. The result is a slice of a shared buffer, so copy it at once into the
+   * envelope (the record plus its metadata, as the store keeps it).
+   *
+   * `storedBytes` is the size of the entity's previous record. An earlier release may have stored a
+   * record above today's size limit, and the limit is then raised to that size.
    *
    * @throws NotStorableError if no record can hold the state
    */
@@ -233,8 +235,9 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Drop the completed requests that have an idempotency key, which are those with an event
-      // hash in `print`. Format 1 has also written their replies to the table of stored replies.
+      // Drop each request that has both an idempotency key and a reply. (`print`, the hash of the
+      // event, is set only for a request with a key.) Format 1 has also written those replies to
+      // the table of stored replies, so a retry still finds them.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };

@@ -23,7 +23,11 @@ import type { Start } from './migration/reconcile.ts';
 
 const VALUES = ['context', 'input', 'output', 'error'] as const;
 
-/** Puts the stored values into the snapshots, and checks that XState has restored each actor. */
+/**
+ * Copies the stored context, input, output and error into the snapshots of the actor and its
+ * descendants, with stored actor references turned into live actors. It also checks that XState has
+ * restored each actor.
+ */
 export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorTree): void {
   const snapshot = actor.getSnapshot();
   if (snapshot.status !== stored.status) {
@@ -34,10 +38,10 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
-    // The actor has ended, and its output or error was stored without its unstorable parts. Give
-    // the application a view of the snapshot that warns when it reads that value. XState persists
-    // the original snapshot and not this view, so later records keep the mark that the value is
-    // incomplete.
+    // The actor has ended, and its output or error is marked as incomplete, because parts of it
+    // could not be stored. Make `getSnapshot` return a view that warns when the application reads
+    // that value. XState persists the original snapshot and not the view, so later records keep the
+    // mark.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -46,8 +50,9 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // A numeric id was stored as a string key. Make it a number again, unless a changed machine has
-    // given the child another id.
+    // The keys of `children` are strings, so a child whose id is a number also has that number
+    // stored as `child.id`. Restore the number, unless the child has another key by now, because a
+    // new version of the machine has changed its id.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -103,8 +108,8 @@ interface Repeating {
   readonly actions: ActionNames;
   readonly tree: ActorTree;
   /**
-   * The effects that restoring the actors has queued: one start for each invocation that was
-   * running.
+   * The effects that were queued, but not run, when XState restored the actors. There is one
+   * `start` effect for each invocation that was running.
    */
   readonly held: readonly Effect[];
 }
@@ -120,7 +125,8 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // In a record of storage format 1, an empty path means that the invocation has ended.
+  // An empty path normally means the root actor, but these effects belong to an invoked child.
+  // Records of storage format 1 use an empty path to say that the child has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {

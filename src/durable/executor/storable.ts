@@ -20,8 +20,8 @@ import { type EndedState, keptStateOf } from './logic/placeholders.ts';
 import { marked, withMarks } from './logic/trimmed.ts';
 
 /**
- * Maximum number of values in a trimmed copy. An object such as a connection or a subscription can
- * lead to very many.
+ * The most values that are copied when a value is stored without its unstorable parts. An object
+ * such as a connection or a subscription can refer to a huge number of other objects.
  */
 const MAX_VALUES = 10_000;
 /** For `MAX_VALUES`, this many characters of a string or bytes of a buffer count as one value. */
@@ -33,8 +33,8 @@ export interface Storage {
   /** Why the value cannot be written; null if it can. */
   faultOf(value: unknown): string | null;
   /**
-   * Whether the object is an actor reference that a record can store, so that it need not be
-   * trimmed.
+   * Whether the object is an actor reference that a record can store. Such an object is kept when
+   * the unstorable parts of a value are removed.
    */
   isKnown(value: object): boolean;
 }
@@ -67,8 +67,8 @@ export function trimmedEffect(effect: StoredEffect, storage: Storage): StoredEff
 const PLAIN_CODEC = new RecordCodec({ toParts: () => null, fromParts: () => undefined });
 const ENDED_LIMITS = { maxValues: MAX_VALUES, maxBytes: MAX_VALUES * BYTES_PER_VALUE };
 /**
- * The storage rules for ended actors. They allow no references, so that the stored state of an
- * ended actor forms no cycle and holds no `replyTo`.
+ * The storage rules for the snapshot of an ended actor. They allow only plain data and no actor
+ * references, so that such a snapshot can neither form a cycle of actors nor hold a `replyTo`.
  */
 const PLAIN_DATA: Storage = {
   faultOf: (value) => PLAIN_CODEC.faultOf(value, ENDED_LIMITS),
@@ -90,8 +90,9 @@ export function endedStateOf(actor: AnyActorRef): EndedState {
   const fields = Object.entries({ value, tags, context, output, error, sources })
     .filter(([, field]) => field !== undefined)
     .map(([key, field]) => [key, kept(field, PLAIN_DATA)]);
-  // If the status is `active`, store `stopped`. XState leaves the children of a failed actor
-  // running, so they can still be active here. But a restore would never restart them.
+  // Store the status `active` as `stopped`. XState does not stop the children of an actor that has
+  // failed, so such a child can still be `active` here. It would never run again after a restore,
+  // though.
   const state = { status: status === 'active' ? 'stopped' : status, ...Object.fromEntries(fields) };
   endedStates.set(snapshot, state);
   return state;

@@ -1,7 +1,7 @@
 /**
  * Consumes one feed on one node. The consumer scans all entities that have waiting transitions, and
- * delivers a few transitions of each. It keeps only one page of ids in memory, so a backlog costs
- * no memory and a crash loses nothing.
+ * delivers a few transitions of each. It reads the entities one page at a time, so a backlog costs
+ * no memory. A transition stays in the store until it is handled, so a crash loses nothing.
  *
  * Failed transitions are retried by a second, separate scan. So a retry that hangs does not block
  * the delivery of new transitions. A scan that keeps finding nothing sleeps until it is woken.
@@ -19,8 +19,8 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
 /**
- * The poll interval while another consumer holds the feed's lock. Such a poll only slows that
- * consumer down, unless it has stopped.
+ * The delay between scans while another consumer holds the feed's lock. It is long, because a scan
+ * only slows that consumer down. Scans must still continue, in case that consumer stops.
  */
 const STANDBY_POLL_MS = 2_000;
 /**
@@ -82,8 +82,9 @@ export class Consumer {
   }
 
   /**
-   * Wakes a sleeping scan, because the poll that all feeds share has seen transitions for this
-   * feed. `isParked` means that they are failed transitions, so the scan for retries is woken.
+   * Called when the poll that all feeds share has found waiting transitions for this feed. It wakes
+   * the scan for retries if those transitions have failed before (`isParked`), and otherwise the
+   * regular scan.
    */
   wake(isParked: boolean): void {
     (isParked ? this.#retries : this.#fresh).wake();
@@ -172,9 +173,9 @@ export class Consumer {
   }
 
   /**
-   * Reports a failed transition. Reports are rate-limited, because one cause, such as a missing
-   * table, can make the handler fail for every entity. The feed's lag statistics still count all
-   * failures.
+   * Reports that the handler has failed for a transition. Reports are rate-limited, because one
+   * cause, such as a missing table, can make the handler fail for every entity. Failures that go
+   * unreported still show in the statistics of the feed's backlog.
    */
   #report(key: string, error: FeedError): void {
     const now = this.#host.clock.now();

@@ -37,7 +37,10 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   report(key: string, error: FeedError): void;
 }
 
-/** The transitions that a transaction has taken, each with its failure, or null on success. */
+/**
+ * The transitions that a transaction has taken from the inbox, by deleting their rows. Each maps to
+ * the failure of its handler, or to null if there was none.
+ */
 type Taken = Map<WaitingStep, Failure | null>;
 
 export class Delivery {
@@ -78,8 +81,9 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // Drop the remaining transitions; the next scan reads them again. The store may have lost
-      // earlier commits, which would bring back transitions that must be delivered before these.
+      // Drop the remaining transitions; the next scan reads them again. The error may come from a
+      // failover that has lost earlier commits. The transitions of those commits would then be back
+      // in the inbox, and would have to be delivered before the remaining ones.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -97,8 +101,9 @@ export class Delivery {
       // transaction, so it gets a transaction of its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
       const body = await transaction.take(step);
-      // Remove the transition from the list only after `take` has succeeded. If `take` threw, the
-      // entity's next transition would otherwise be delivered out of order.
+      // Remove the transition from the list only now, after `take` has returned. If it were removed
+      // earlier and `take` threw, the delivery could continue with the entity's next transition,
+      // which would then overtake this one.
       this.#remaining.shift();
       const failure = body && (await this.#handle(step, body, transaction));
       if (transaction.hasConflict) return this.#giveWay(step, transaction, taken);
@@ -113,9 +118,10 @@ export class Delivery {
   }
 
   /**
-   * Takes the feed's lock if this consumer currently needs it, and returns false if another
-   * consumer holds it. The retry of a failed transition takes no lock, so that it cannot block
-   * other consumers if it hangs. It has a transaction to itself anyway.
+   * Takes the feed's lock if this consumer has recently had a conflict over row locks
+   * (`isExclusive`), so that such consumers run one at a time. Returns false if another consumer
+   * holds the lock. The retry of a failed transition takes no lock, so that it cannot block other
+   * consumers if it hangs. It has a transaction to itself anyway.
    */
   async #lockFeedIfExclusive(transaction: FeedTransaction): Promise<boolean> {
     if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
@@ -125,9 +131,9 @@ export class Delivery {
   }
 
   /**
-   * Rolls back a transition whose handler timed out on a row lock, even if the handler caught the
-   * error. This does not count as a failure of the handler, because the lock timeout was
-   * deliberately short, to avoid deadlocks.
+   * Rolls back a transition whose handler timed out while waiting for a row lock, even if the
+   * handler caught the error. The transition is retried at once, and no failure is counted. The
+   * handler is not at fault, because the lock timeout is deliberately short, to avoid deadlocks.
    */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
@@ -156,8 +162,8 @@ export class Delivery {
 
   /**
    * Handles a transaction that failed as a whole. Any of its transitions may be the cause, so each
-   * is marked for a retry in a transaction of its own. If the commit did succeed and only its reply
-   * was lost, `take` no longer finds the transitions, so none is retried.
+   * is marked to be retried alone, in a separate transaction. If the commit did succeed and only
+   * its reply was lost, the transitions are gone from the inbox, so none is retried.
    */
   async #isolate(taken: Taken, cause: unknown): Promise<void> {
     const { store, queue, limitMs, clock, parked } = this.#host;

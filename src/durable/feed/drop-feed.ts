@@ -16,9 +16,9 @@ import { keyFault } from '../store/storable.ts';
 interface DropRequest {
   readonly feed: string;
   /**
-   * The cursor for removing the feed's name from the entities' rows: the last key that is done, or
-   * '' at the start. Null means that all rows are done, so the next requests delete the feed's
-   * transitions.
+   * The progress of the first phase, which removes the feed's name from the entities' rows. It is
+   * the key of the last entity that is done, or '' at the start. Null selects the second phase,
+   * which deletes the feed's waiting transitions.
    */
   readonly after: string | null;
 }
@@ -45,9 +45,9 @@ export async function dropFeed(
 }
 
 /**
- * Does one small part of deleting a feed, on a node that serves the kind. It removes the feed's
- * name from one page of entities or, once `after` is null, deletes one batch of the feed's waiting
- * transitions. `dropFeed` requests these parts until nothing is left.
+ * Handles one `DropRequest` from `dropFeed`, on a node that serves the kind. While the request has
+ * a cursor in `after`, this removes the feed's name from the next page of entities. Once `after` is
+ * null, it deletes one batch of the feed's waiting transitions.
  *
  * @throws InvalidEntityOptionError, StoreError
  */

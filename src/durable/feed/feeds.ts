@@ -194,8 +194,8 @@ export class StoreFeeds {
   }
 
   /**
-   * Notifies the feed consumers that this node has inserted these inbox rows, or may have. The rows
-   * may be new transitions for them.
+   * Called when this node has inserted these inbox rows, or may have. A row for a feed has the
+   * feed's queue name as its `kind`, and makes the consumer of that feed scan soon.
    */
   posted(rows: readonly { readonly kind: string }[]): void {
     if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.notify();

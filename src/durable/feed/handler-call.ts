@@ -46,15 +46,15 @@ export class HandlerCall {
   }
 
   /**
-   * Calls the handler, and resolves to its failure, or to null on success. It never rejects. No
-   * statement of the handler runs after it has resolved.
+   * Calls the handler, and resolves to its failure, or to null on success. The returned promise
+   * never rejects. Once it has resolved, any further SQL statement of the handler is refused.
    */
   async run(handle: (tx: HandlerTransaction) => unknown): Promise<Failure | null> {
     const { clock, limitMs } = this.#host;
     let timer: unknown;
     const late = new Promise<Failure>((resolve) => {
-      // If this process was paused, the store's reply may be waiting in the socket. So let I/O run
-      // before timing out.
+      // If this process was paused, the timer may fire although the reply that the handler awaits
+      // has already arrived in a socket. So let the event loop handle I/O once before timing out.
       const giveUp = () => clock.afterPoll(() => resolve({ reason: 'timeout' }));
       timer = clock.setTimeout(giveUp, limitMs);
     });

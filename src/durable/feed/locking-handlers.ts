@@ -11,7 +11,8 @@ const running = new Set<Locking>();
 
 /**
  * Runs `work` as a handler that holds the store's lock, so that `checkMayWait` throws inside it.
- * `work` must settle. Code that is still running afterwards is not affected.
+ * The lock counts as held until the promise of `work` settles, so that promise must not hang. After
+ * that, `checkMayWait` no longer throws, even in code that `work` has left running.
  */
 export async function whileLocking<Result>(
   queue: string,

@@ -56,8 +56,8 @@ export class ScanLoop {
   }
 
   /**
-   * Starts a scan soon if the loop is asleep. Unlike `soon`, it does not bring forward a scan that
-   * is already scheduled.
+   * Starts a scan soon if the loop is asleep, which means that its last scan has returned an
+   * infinite `delayMs`. Unlike `soon`, it does not bring forward a scan that is already scheduled.
    */
   wake(): void {
     this.#isWoken = true;
@@ -71,8 +71,9 @@ export class ScanLoop {
   }
 
   /**
-   * Schedules the next scan, at least 1 ms ahead. Otherwise a handler that keeps posting to its own
-   * entity would stop a virtual clock from advancing.
+   * Schedules the next scan, at least 1 ms ahead. A handler that posts to its own entity can cause
+   * an endless series of scans. With no delay between them, the virtual clock of a simulation would
+   * never advance.
    */
   #schedule(ms: number): void {
     if (this.#isStopped) return;

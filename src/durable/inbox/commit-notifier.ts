@@ -11,8 +11,9 @@ import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 
 /**
- * The delays between the "poll your inbox" notifications that follow the latest post. A second
- * after the last one, the receiver's owner polls its inbox by itself.
+ * The delays between the "poll your inbox" notifications, which start over with each post. No more
+ * are needed, because the receiver's owner polls its inbox by itself a second after the last
+ * notification.
  */
 const DELAYS_MS = [10, 40, 160, 640];
 

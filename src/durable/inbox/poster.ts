@@ -85,13 +85,13 @@ export class Poster {
   /** The store sessions that were opened only for posting. */
   readonly #sessions = new Map<EntityStore, Promise<StoreSession>>();
   /**
-   * The kinds that have shards in the node's store, which shows that their entities are stored
-   * there.
+   * The kinds that have rows in the shard table of the node's store. Such rows are taken as a sign
+   * that the kind's entities are in that store.
    */
   readonly #found = new Set<string>();
   /**
-   * By kind: the id of the store to which this node has posted without knowing whether the kind is
-   * served from it. `announced` checks these guesses later.
+   * The id of the store to which this node has posted, for each kind whose store it had to guess.
+   * Once a node announces which store the kind really uses, `announced` compares the two.
    */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
@@ -105,8 +105,9 @@ export class Poster {
   }
 
   /**
-   * Posts an event. For the type `create`, the event holds the `input` of a new entity. If `tx` is
-   * a SQLite database, the call is synchronous: it inserts the row before it returns, or throws.
+   * Posts an event to an entity. If `type` is `create`, the post creates the entity, and `event`
+   * holds its `input`. If `options.tx` is a SQLite database, the call is synchronous: it inserts
+   * the row before it returns, or throws.
    */
   post(
     type: 'event' | 'create',
@@ -206,9 +207,9 @@ export class Poster {
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));
     try {
       if (type === 'event') checkEvent(event);
-      // Check now that the event can also be encoded as a network message. The receiver needs that
-      // encoding to compare two events with the same idempotency key, or the inputs of two `create`
-      // calls.
+      // Check now that the event can also be encoded as a network message. The receiving entity
+      // hashes that encoding, to tell whether a repeated idempotency key comes with the same event,
+      // or a repeated `create` with the same input.
       this.#form.outside.writeAsMessage(event);
       const bytes = this.#form.writeEvent(event as EventObject, (request) => request);
       const trace = ports.counters.probe?.trace() ?? null;
@@ -241,15 +242,16 @@ export class Poster {
 
   /**
    * The store to which this node can write posts for the kind directly. Null if this node has no
-   * store. It is also null if the nodes that serve the kind use another store, or might do so.
+   * store, or if a node that serves the kind has announced a different store or an unknown one.
    */
   #homeOf(kind: string): Home | null {
     const { mesh, storeOf } = this.#host;
     const home = storeOf(kind);
     if (home === null || !this.#isGuess(home.isSure)) return home;
     const id = this.#addressOf(home)?.id;
-    // Check from which store the kind was last served. Finding shards of the kind in a store proves
-    // nothing, because a store keeps those rows after the kind has moved to another store.
+    // Compare this store with the stores that other nodes have announced for the kind. Looking for
+    // the kind's shards in this store would not be enough, because their rows remain after the kind
+    // has moved to another store.
     if (home.isSure || !mesh.routes.isServed(kind)) {
       return id && mesh.routes.isElsewhere(kind, id) ? null : home;
     }
@@ -277,9 +279,10 @@ export class Poster {
   async #insert(call: Call, tx: Transaction, scope: PostScope): Promise<void> {
     const { kind, key } = call;
     const own = this.#ownAddress(kind);
-    // If this node does not know the store's address, it must first ask another node. During that
-    // wait, a pooled client may move on to another caller's transaction. So set a marker in the
-    // current transaction, which the insert checks.
+    // If this node does not know where the store's tables are, it must first ask another node.
+    // Meanwhile the application may end its transaction, and the pool may hand the connection to
+    // another caller. So set a transaction-local marker now. The insert fails without that marker,
+    // instead of running in the other caller's transaction.
     const isMarked = own === null && isOfPostgres(tx);
     if (isMarked) await markTransaction(scope.tx);
     const address =
@@ -315,10 +318,10 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
-    // If this node has the kind's store, it writes the post directly. In two cases it sends a
-    // `post` request instead. A node that serves the kind sends the request to itself, which reuses
-    // its open store session. A guest (a client) sends it to another node, because the guest's
-    // database role may be read-only.
+    // There are two ways to store the post: write it directly, or send a `post` request to a node
+    // that serves the kind. A node that has the kind's store normally writes directly. But a node
+    // that serves the kind itself sends itself the request, to reuse its open store session. A
+    // guest also prefers the request, because its database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#nodeRun.isGuest);
     const home = asks ? null : this.#homeOf(kind);
@@ -338,8 +341,8 @@ export class Poster {
   }
 
   /**
-   * Writes the post directly to the store. Returns false, without writing, if the kind does not
-   * appear to be stored there.
+   * Writes the post directly to the given store. Returns false, without writing, if the kind's
+   * entities do not appear to be in that store.
    */
   async #storeIn({ store: home, isSure }: Home, call: Call, args: PostArguments): Promise<boolean> {
     const { kind, key, delivered } = call;
@@ -347,8 +350,8 @@ export class Poster {
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
     // A guest learns its store's id only when the session opens, so check again whether the kind is
-    // served from another store. Do not switch stores after an attempt whose reply was lost, since
-    // that attempt may have inserted the post here.
+    // served from another store. Skip the check if an earlier attempt may have inserted the post
+    // here (`delivered` is not 'no'), because posting to another store could then duplicate it.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -374,9 +377,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    // Choose the environment name that `open` checks against the store's. A guest (a client)
-    // without the option `environment` skips the check. A guest with the option must not post to a
-    // store of another environment.
+    // `open` refuses a store that belongs to another environment, such as staging, than the one
+    // given here. Null means that this node has no `environment`, so the store must have none
+    // either. Undefined skips the check, which only a guest without that option may do.
     const environment = this.#nodeRun.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);

@@ -1,7 +1,9 @@
 /**
- * Delivers stored messages to their receivers. If the receiver is in the same store, the relay only
- * notifies the receiver's node. Messages for another store are forwarded in numbered batches, which
- * any node may retry.
+ * Delivers stored messages to their receivers. The kinds of a cluster may use different stores, and
+ * a message is first written to the inbox of its sender's store. If the receiver uses that store
+ * too, the relay only notifies the receiver's node. Otherwise it forwards the message to the
+ * receiver's store in a batch. Batches are numbered, so any node may send one again without
+ * duplicating its messages.
  */
 import { LRUCache } from 'lru-cache';
 import { MessagesWaitError } from '../../errors/durable.ts';
@@ -24,7 +26,10 @@ const REPORT_AFTER_MS = 10_000;
 /** Timeout for the reply to one chunk of a batch. */
 const REPLY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
-/** Maximum number of partly received batches to keep. Nearly all batches have a single chunk. */
+/**
+ * The most batches that this node keeps while it waits for their remaining chunks. A few suffice,
+ * because nearly all batches fit into one chunk.
+ */
 const MAX_UNFINISHED = 16;
 
 const NO_SEQUENCE = { channel: 0, series: 0, index: 0 };
@@ -35,17 +40,24 @@ export interface RelayHost {
   readonly clock: Clock;
   readonly random: Random;
   readonly mesh: EntityMesh;
-  /** Maximum size of one chunk of a batch. */
+  /**
+   * The most bytes in one request to another node. A larger batch of forwarded messages is split
+   * into chunks of this size.
+   */
   readonly maxBytes: number;
   ownership(): Pick<Ownership, 'ownerOf' | 'formatOf'>;
   troubled(kind: string, error: unknown): void;
 }
 
-/** The forwarding state for a kind that no node serves from this store. */
+/**
+ * Tracks the forwarding of one kind's messages. They are in this store's inbox, but no node serves
+ * their kind from this store, so they have to move to the store that the kind does use.
+ */
 interface Lane {
   /**
-   * When forwarding last made progress, in `clock.now()` time. It is set to Infinity once the delay
-   * has been reported, so that it is not reported again.
+   * When this lane was created or last forwarded a batch, in `clock.now()` time. Messages that wait
+   * too long after that are reported. The time is then set to Infinity, so that they are not
+   * reported again.
    */
   waitsSince: number;
   isForwarding: boolean;
@@ -56,12 +68,15 @@ interface Lane {
 export class Relay {
   readonly #host: RelayHost;
   readonly #lanes = new Map<string, Lane>();
-  /** The chunks received so far, by sending node, source and kind. */
+  /**
+   * The chunks of each incomplete batch. The key has the sending node, the id of the database that
+   * created the batch (`source`), and the kind.
+   */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
   /**
-   * When this node first found a stranded batch, by kind. A batch is stranded if it was on its way
-   * to another store, but its kind is now served from this store again. The time is set to Infinity
-   * once the batch has been reported.
+   * When this node first found an abandoned batch, by kind. A batch is abandoned if its kind has
+   * moved back to this store while the batch was on its way to another store. The time is set to
+   * Infinity once the batch has been reported.
    */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
@@ -107,9 +122,10 @@ export class Relay {
   }
 
   /**
-   * Called with all kinds that have a batch on its way to another store. Reports those that are now
-   * served from this store again. Such a batch is not delivered in this store, for two reasons. It
-   * may already have arrived in the other store, and later messages have overtaken it here.
+   * Called with all kinds that have a batch on its way to another store. Reports the kinds that
+   * have meanwhile moved back to this store, because their batch is now stuck. Delivering the batch
+   * here would be wrong: the other store may have received it already, and newer messages in this
+   * store would have overtaken it.
    */
   batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -186,8 +202,8 @@ export class Relay {
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
     // Ask for the id of the other node's store, by sending an empty request. Never forward messages
-    // if that id equals this store's. That usually means that the other node has just started to
-    // serve the kind from this store, and this node has not noticed yet.
+    // to a store with the same id as this one. Equal ids usually mean that the other node has just
+    // started to serve the kind from this very store, and this node has not noticed yet.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

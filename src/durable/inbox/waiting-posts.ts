@@ -1,12 +1,12 @@
 /**
- * Keeps posts that were queued in one transaction from running in the next transaction on the same
- * connection. That could happen when a `Promise.all` rejects, and the application rolls back and
- * releases its client.
+ * Keeps the posts that were queued in one transaction from running in the next transaction on the
+ * same connection. For example, the application awaits several posts with `Promise.all`. At the
+ * first rejection it rolls back and releases its client, while other posts are still queued.
  *
- * Queued posts send their statements back to back, so one of the posts finds that the transaction
- * has ended, and fails. Every post that was called before the failed statement then fails with the
- * same error. Posts of the next transaction are not affected, because they are called later, after
- * a `begin`.
+ * Queued posts send their statements back to back. So one of them runs between the rollback and the
+ * next `begin`, finds no open transaction, and fails. Every post that was called before that
+ * statement was sent then fails with the same error. The posts of the next transaction are not
+ * affected, because they are called later, after its `begin`.
  */
 import type { Transaction } from '../store/transaction.ts';
 
@@ -14,9 +14,9 @@ export interface PostScope {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
   /**
-   * A post must call this after it has awaited anything other than a SQL statement. If the post
-   * fails afterwards, the posts that were queued behind it during that wait fail with the same
-   * error.
+   * A post must call this after it has awaited anything other than a SQL statement, such as the
+   * reply of another node. If the post then fails, all posts of `tx` that were called up to this
+   * moment fail with the same error.
    */
   waited(): void;
 }
@@ -26,8 +26,8 @@ export class WaitingPosts {
   #called = 0;
 
   /**
-   * Registers a post in `tx`, and returns a function that runs its `work`. Call that function when
-   * the earlier posts of `tx` have settled.
+   * Registers a post in the transaction `tx`, and returns a function that runs the post's `work`.
+   * The caller must wait for the earlier posts of `tx` to settle before it calls that function.
    */
   add(tx: Transaction, work: (scope: PostScope) => Promise<void>): () => Promise<void> {
     this.#called += 1;

@@ -1,10 +1,11 @@
 /**
  * Decides whether an attempt of a step may start in one shard, so that the shard can move to
- * another node without aborting any attempt.
+ * another node without aborting any attempt. The gate has three states:
  *
  * - `open`: every attempt starts.
- * - `draining`: the shard is about to move. An attempt starts only if it cannot delay the move by
- *   more than twice the longest `timeoutMs`. The other attempts start on the next owner.
+ * - `draining`: the shard moves as soon as its running attempts have ended. Some new attempts may
+ *   still start (see `admits`), but they delay the move by at most twice the longest `timeoutMs`.
+ *   The other attempts start on the next owner.
  * - `closed`: the shard is moving, or the node is stopping. No attempt starts.
  */
 import type { Clock } from '../../ports.ts';
@@ -42,10 +43,10 @@ export class AttemptGate {
   }
 
   /**
-   * Whether an attempt with this timeout may start now. While the shard is `draining`, its move has
-   * to wait for the running attempts anyway. So a new attempt is admitted if one that began before
-   * the drain is still running. It is also admitted if it will time out sooner than some running
-   * attempt.
+   * Whether an attempt with this timeout may start now. While the gate is `draining`, the shard's
+   * move has to wait for the running attempts anyway, so a new attempt may start in two cases:
+   * - Some attempt that began before the draining is still running.
+   * - The new attempt will time out sooner than some running attempt, so it adds no wait.
    */
   admits(timeoutMs: number): boolean {
     if (this.#state !== 'draining') return this.#state === 'open';

@@ -61,7 +61,10 @@ export interface Timers<TTimer> {
 }
 
 export interface AttemptOwner {
-  /** At most one of `succeeded` and `failed` is called, and neither after an abort. */
+  /**
+   * Called with the attempt's result. Each attempt calls either this or `failed`, at most once. An
+   * attempt that was aborted calls neither.
+   */
   succeeded(output: unknown): void;
   failed(error: unknown): void;
   /**

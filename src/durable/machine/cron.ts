@@ -45,8 +45,9 @@ export function cron(
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
-    // Return the time from the wall clock to the next match. An entity adds the delay to its wall
-    // clock to get the deadline, and that clock may be behind `date`.
+    // An entity computes the deadline as its wall clock plus the returned delay. So subtract the
+    // wall clock here, and not `date`. The two differ if the clock is behind the deadline of a
+    // delay that has already fired, because `now` does not go back before that deadline.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
   const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };

@@ -12,8 +12,8 @@ import { coreOf, ignoresEverywhere, type StateNode, statesOf } from '../../xstat
 import { activeStatesOf } from '../../xstate/snapshots.ts';
 
 /**
- * Marks a machine that `withDeferred` has wrapped. It is a registered symbol, because a machine may
- * import a second copy of this package.
+ * Marks a machine that `withDeferred` has wrapped. It uses `Symbol.for`, because the user's machine
+ * may import a second copy of this package, and both copies must recognise the mark.
  */
 const IS_WRAPPER = Symbol.for('chartmesh.withDeferred');
 
@@ -71,9 +71,9 @@ function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): 
 
 /**
  * Makes plain XState obey `meta: { defer: [...] }`, for unit tests and browsers. The waiting events
- * are in the field `deferred` of the snapshot, and are persisted with it. An event that an entity
- * would refuse is dropped, like any event without a transition. Pass the original machine to
- * `defineKind`, and not this wrapper.
+ * are in the field `deferred` of the snapshot, and are persisted with it. Where an entity would
+ * refuse an event, for example because too many events are waiting, this wrapper silently drops it.
+ * Pass the original machine to `defineKind`, and not this wrapper.
  *
  * @throws UnstorableMachineError if a `meta.defer` is invalid
  */

@@ -10,8 +10,9 @@ export interface PermitSource {
    */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
   /**
-   * Removes and returns the ticket (the place in the queue for permits) that the step at this path
-   * kept while its entity was unloaded.
+   * A step keeps its ticket (its place in the queue for permits) while its entity is unloaded. This
+   * removes and returns that ticket for the restored step. `path` identifies the step within its
+   * entity.
    */
   claim?(path: string): Ticket | undefined;
   /**

@@ -78,8 +78,9 @@ export abstract class Permits {
 
   /**
    * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits.
-   * Subclasses must call this whenever the queue has changed. The timer runs while tickets wait,
-   * because an attempt that ignores its abort signal could block them forever.
+   * Subclasses must call this whenever the queue has changed. The timer runs only while the queue
+   * is not empty. That is when it matters that an attempt ignores its abort signal and keeps its
+   * permit, because the queued attempts could then wait forever.
    */
   protected watchHolders(): void {
     const timers = this.#timers;

@@ -52,8 +52,9 @@ export interface StepOptions<TInput = unknown> {
 }
 
 /**
- * The property under which `step` attaches its rules to the logic. It is a registered symbol,
- * because a machine may import a second copy of this package.
+ * The property under which `step` attaches its function and options to the logic. It uses
+ * `Symbol.for`, because the user's machine may import a second copy of this package, and both
+ * copies must find the property.
  */
 const RULES = Symbol.for('chartmesh.step');
 
@@ -90,8 +91,8 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 
 /**
  * The semaphores of steps that run in plain XState. The outer key is the step's `limit()`, or else
- * the step. For a limit with a `rate`, the inner key is the XState clock, so that tests with their
- * own clocks do not affect each other.
+ * the step itself. The inner key normally repeats the outer one. For a limit with a `rate` it is
+ * the XState clock instead, so that tests with separate clocks do not use up each other's rate.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 
@@ -212,7 +213,10 @@ function checkQueueing({ concurrency, limit, group }: StepOptions): void {
   }
 }
 
-/** If only one of `minDelayMs` and `maxDelayMs` is given, the other's default adapts to it. */
+/**
+ * Fills in the default options. If only one of `minDelayMs` and `maxDelayMs` is given, the default
+ * of the other is adjusted so that the minimum does not exceed the maximum.
+ */
 function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   const {
     key,

@@ -1,6 +1,7 @@
 /**
- * The queue of attempts that wait for a permit on one node. Groups take turns, and within a group
- * the oldest attempt goes first.
+ * The queue of step attempts that wait for a permit on one node. Each attempt belongs to a group,
+ * such as a tenant, which the step's option `group` computes. The groups take turns, and within a
+ * group the attempt that has waited longest gets the next permit.
  */
 
 export interface Queued {

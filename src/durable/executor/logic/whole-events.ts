@@ -1,9 +1,11 @@
 /**
- * Decides which `replyTo` fields a machine keeps on purpose. A machine may keep a whole event, as
- * `input: ({ event }) => event` does, without meaning to reply later. To detect that, each event
- * gets a symbol as a marker, which object spread copies too. Marked objects in contexts and inputs
- * lose their `replyTo`. So a request stays pending only if the machine has copied its `replyTo`
- * explicitly.
+ * Decides which `replyTo` fields a machine keeps on purpose. A request stays pending as long as the
+ * machine holds its `replyTo`. But a machine may keep a whole event, as
+ * `input: ({ event }) => event` does, without meaning to reply later.
+ *
+ * To detect that, each received event is marked with a symbol, which object spread copies too.
+ * Marked objects in contexts and inputs lose their `replyTo`. So a request stays pending only if
+ * the machine has copied its `replyTo` explicitly, as in `{ asker: event.replyTo }`.
  */
 import type { EventObject } from 'xstate';
 import { fieldsOf, isPlain } from '../../../fields.ts';
@@ -12,8 +14,9 @@ import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
- * The key of the marker. The marker's value is the event's original `replyTo`. If a copy of the
- * event has a different `replyTo`, the machine has set it on purpose, and it is kept.
+ * The symbol that marks a received event, and so also each copy made by object spread. Its value is
+ * the event's original `replyTo`. If a copy has a different `replyTo`, the machine has set that one
+ * on purpose, so it is not removed.
  */
 const WHOLE = Symbol('event');
 

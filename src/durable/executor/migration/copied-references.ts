@@ -8,10 +8,13 @@ import { fieldsOf } from '../../../fields.ts';
 import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**
- * Call this before a migration function runs on `old`, since that function may mutate it. The
- * returned function checks whether the migration's result has a plain copy of one of the references
- * in `old`. An object with an entity's `kind` and `key` may be ordinary data, so it counts as a
- * copy only if the reference itself has disappeared.
+ * Returns a function that checks whether a migration's result has a plain copy of one of the
+ * references in `old`. Call `watchReferences` before the migration runs, since the migration may
+ * mutate `old`.
+ *
+ * A copy of an entity reference is just an object with the entity's `kind` and `key`, which could
+ * also be ordinary data. So it counts as a copy only if the result has the real reference fewer
+ * times than `old` had.
  */
 export function watchReferences(old: unknown): (result: unknown) => boolean {
   const before = objectsIn(old);

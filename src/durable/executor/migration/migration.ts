@@ -4,11 +4,7 @@ import { InvalidEntityOptionError } from '../../../errors/durable.ts';
 import { unknownName } from '../../../errors/unknown-name.ts';
 import { preview } from '../../../errors.ts';
 
-/**
- * The union of a machine's state paths, such as `'charging'
- *
- * 'charging.calling'`.
- */
+/** The union of a machine's state paths, such as `'charging' | 'charging.calling'`. */
 export type StatePath<TMachine> = TMachine extends AnyStateMachine
   ? PathsBelow<StateSchemaFrom<TMachine>>
   : never;
@@ -92,8 +88,9 @@ export interface Migration<TMachine = AnyStateMachine> {
 }
 
 /**
- * A `Migration` whose target is an older version of the machine, which is no longer in the code.
- * TypeScript cannot check the names in it. Only the command `check` can.
+ * A `Migration` without type checks, for the earlier links of a chain. If the machine is at version
+ * 3, the migration from 1 to 2 names the states and actors of version 2. That machine is no longer
+ * in the code, so TypeScript cannot check the names. Only the command `check` can.
  */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;
@@ -129,8 +126,9 @@ export type MigrationFunction = (old: OldState) => MigratedState;
 
 /**
  * The migrations of a kind, keyed by the version that they start from. Each moves a record one
- * version closer to the current one. So an entry for an older version upgrades. An entry for a
- * newer version downgrades, which is needed after a deployment was rolled back.
+ * version closer to the current one. If the machine is at version 3, the entry 2 upgrades a record
+ * from 2 to 3. The entry 4 downgrades a record from 4 to 3, which is needed after a deployment was
+ * rolled back.
  */
 export type Migrations = Readonly<Record<number, UntypedMigration | MigrationFunction>>;
 

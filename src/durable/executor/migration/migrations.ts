@@ -123,8 +123,9 @@ export function migratedContext(context: unknown, stages: readonly Stage[]): unk
 }
 
 /**
- * Applies the migrations to a stored child. Returns its new name, its snapshot, and the migrations
- * that `children` declares for it. Returns null if a migration drops the child.
+ * Applies the parent's migrations to a stored child actor. Returns the child's new name in `setup`,
+ * its snapshot with the migrated input, and the migrations for the child itself, which the parent's
+ * migrations list under `children`. Returns null if a migration drops the child.
  *
  * @throws IncompatibilityError
  */

@@ -15,8 +15,9 @@ export function hasFixedInput({ input }: Definition): boolean {
 }
 
 /**
- * Whether this `invoke` would give the running actor the input that it has stored. Returns null if
- * that cannot be determined. If the `input` is a function, it is called only if `state` is given.
+ * Whether the `input` of this `invoke` equals the stored input of the running actor. Returns null
+ * if that cannot be determined. An input function needs the parent's context, which is passed as
+ * `state`. Without `state`, the function is not called, and the result is null.
  */
 export function givesInput(
   { input }: Definition,
@@ -24,12 +25,13 @@ export function givesInput(
   state?: Pick<StoredActor, 'context'>,
 ): boolean | null {
   // Only a promise, callback, observable or step has its input stored, and only while it runs.
-  // Those are the actors with a `key`.
+  // These actors can be recognised by the idempotency `key` in their snapshot.
   if (actor.status !== 'active' || actor.key === undefined) return null;
   if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
   if (state === undefined) return null;
-  // Make `event` and `self` throw when read. The event that entered the state is not stored, so the
-  // result of a function that reads it would prove nothing.
+  // Call the input function with the stored context, and make its arguments `event` and `self`
+  // throw when read. The event that entered the state is not stored, so a function that needs it
+  // cannot reproduce the input, and the result is null.
   const unknown = { get: unknowable };
   const args = Object.defineProperties({ ...state }, { event: unknown, self: unknown });
   try {

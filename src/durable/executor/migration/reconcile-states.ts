@@ -45,7 +45,10 @@ export class Chart {
     index: number;
     definition: StateNode['invoke'][number];
   }[];
-  /** The states that contain a transition to their own history state. `#mayOverlap` needs them. */
+  /**
+   * Each state that has a history state as a child, and a transition to that history state from
+   * within itself. Such a transition can trigger the XState quirk that `#mayOverlap` describes.
+   */
   readonly #loops: readonly StateNode[];
 
   constructor(root: StateNode) {
@@ -77,18 +80,18 @@ export class Chart {
   }
 
   /**
-   * Whether XState may make two child states of this state active at once, although it is not
-   * parallel. That happens when one event triggers two transitions: one to a history state from
-   * inside the history state's parent, and another in a parallel region.
+   * Whether a quirk of XState may make two children of this state active at once, although the
+   * state is not parallel. The quirk occurs when one event triggers two transitions. One leads to a
+   * history state from inside that history state's parent, and the other is in a parallel region.
    */
   #mayOverlap(node: StateNode): boolean {
     return this.#loops.some((loop) => isWithin(loop, node) || isWithin(node, loop));
   }
 
   /**
-   * The states that may be active although the stored state value does not list them. They may have
-   * running delays and invocations. This happens when XState enters two children of a non-parallel
-   * state at once (see `#mayOverlap`).
+   * The states that may be active although the stored state value does not list them. Through a
+   * quirk, XState can enter two children of a non-parallel state at once (see `#mayOverlap`), and
+   * list only one of them. The unlisted child may still have running delays and invocations.
    */
   hiddenBeside(present: readonly StateNode[]): readonly StateNode[] {
     if (this.#loops.length === 0) return [];
@@ -100,11 +103,13 @@ export class Chart {
   }
 
   /**
-   * Returns a function that maps the stored state ids of one machine to its current states. XState
-   * generates an id from the machine's id and the state's path, joined by dots. The machine's id
-   * may have changed since, and may itself have contained dots, so it is unknown where the path
-   * begins. If the usual split finds no state, longer and longer prefixes are tried as the
-   * machine's id, until all `ids` lead to states that `suit` accepts.
+   * Returns a function that maps the stored state ids of one machine to its current states.
+   *
+   * XState generates a state's id from the machine's id and the state's path, as in `shop.paying`.
+   * The machine's id may have changed since, and may have contained dots. So `shop.v1.paying` could
+   * mean the state `v1.paying` of `shop`, or the state `paying` of `shop.v1`. The machine's current
+   * id, or else the first segment, is tried first. If that finds no state, longer and longer
+   * prefixes are tried, until all `ids` lead to states that `suit` accepts.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -178,18 +183,19 @@ export class Chart {
     let node = this.#root;
     for (const [depth, key] of path.entries()) {
       const child: StateNode | undefined = own(node.states, key);
-      // If this state is missing, the error suggests migrating `old`: the stored path, cut off at
-      // this depth. Migrating that outer state also moves the states inside it.
+      // `old` is the path that this state had before the last migration, for the fix that an error
+      // suggests. If `a.b.c` is active and `a.b` is missing, the error suggests migrating `a.b`,
+      // which also moves the states inside it.
       const old = before.slice(0, Math.max(1, before.length - (path.length - 1 - depth))).join('.');
       if (child === undefined || isHistory(child)) {
         return unknownState(path.slice(0, depth + 1).join('.'), old, false);
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // Two active children of a non-parallel state are normally an error. Allow them if XState
-      // itself may have entered both (see `#mayOverlap`) and no migration has moved them. That
-      // cannot be the case if the first child is atomic, because XState's state value then lists
-      // only that child.
+      // A non-parallel state normally has only one active child, so a second one is an error. Allow
+      // it if it may result from a quirk of XState (see `#mayOverlap`), and not from a migration.
+      // The quirk cannot explain it if the first child is atomic, because XState would then have
+      // listed only that child in the state value.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
         return twoStates(pathString(other), pathString(child), old);
@@ -242,9 +248,9 @@ export class Chart {
   }
 
   /**
-   * Finds the history state that a stored one was probably renamed to. That is the history state in
-   * `free` with the same parent, if there is exactly one. `free` has those that no stored one has
-   * matched.
+   * Guesses the new name of a stored history state that the machine no longer has. `free` lists the
+   * machine's history states that match no stored one. If exactly one of them has the same parent
+   * as the stored history state, it is returned.
    */
   #successorOf({ path }: Traced, remembered: readonly Traced[], free: readonly StateNode[]) {
     const successors = free.filter(({ parent }) =>
@@ -257,8 +263,9 @@ export class Chart {
 
   /**
    * Detects that the parent of a stored history state was probably renamed, and returns the
-   * incompatibility for that. The sign is that the old parent is gone, while a history state in
-   * `free` has a sibling with the name of a state that was remembered.
+   * incompatibility for that. For example, the record has `form.hist`, which remembers
+   * `form.address`. The machine has no `form`, but it has `wizard.address`, and `wizard.hist` is
+   * among the history states that match no stored one (`free`).
    */
   #renamedParent({ path, before }: Traced, gone: readonly Traced[], free: readonly StateNode[]) {
     const outer = path?.slice(0, -1);
@@ -272,8 +279,9 @@ export class Chart {
 
 /**
  * Finds an active state that a new version has made final. XState reacts to a final state only on
- * entering it, so the machine would never finish or take its `onDone`. A final state is not
- * returned if that `onDone` has a guard or no target, because a machine can then stay in it anyway.
+ * entering it. So a restored machine would stay there, and never finish or take the `onDone` of the
+ * enclosing state. If that `onDone` has a guard or no target, the final state is not returned,
+ * because staying in it is then normal.
  */
 export function unfinishedIn(nodes: readonly StateNode[]): StateNode | undefined {
   const finals = nodes.filter(({ type }) => type === 'final');

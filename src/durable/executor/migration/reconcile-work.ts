@@ -35,8 +35,8 @@ export interface MigratedActor {
   /** The states that the actor is in. */
   readonly nodes: readonly StateNode[];
   /**
-   * The innermost active states according to the record, after the migrations. The current machine
-   * may have added child states to them.
+   * The innermost active states according to the record, after the migrations. In the current
+   * machine they need not be innermost, because a new version may have given them child states.
    */
   readonly leaves: readonly Leaf[];
   /**
@@ -113,7 +113,7 @@ interface ReconciledDelays {
    * delay that is not listed is dropped.
    */
   readonly afters: ReadonlyMap<string, After>;
-  /** The current event types of the delays that have already fired. */
+  /** The event types of the delays that have already fired, as the current machine names them. */
   readonly spent: readonly string[];
   readonly starts: readonly After[];
 }
@@ -153,9 +153,9 @@ export function reconcileDelays(
     ({ name, state }, slot) => name === slot.name && state.node === slot.node,
   );
   for (const slot of hidden) pairs.free.delete(slot);
-  // If a delay has no match in its own state, it continues in another state that has a delay of the
-  // same name. The most similar paths are paired first, so that parallel states keep their own
-  // delays.
+  // A delay that has no match in its own state may have moved. Match it to an `after` of the same
+  // name in another active state. Pair the most similar state paths first, so that two parallel
+  // regions with a delay of the same name do not swap their deadlines.
   for (const delays of [running, fired]) {
     const ways = delays.flatMap((delay) =>
       [...pairs.free]
@@ -178,8 +178,9 @@ export function reconcileDelays(
     const slot = pairs.slotOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
     if (slot) afters.set(delay.type, slot);
-    // The delay has no match. Halt if the policy `removedWork` says so. Also halt if the chart has
-    // an unmatched `after`, which may be this delay under a new name. Otherwise drop the delay.
+    // The machine no longer has this delay. Halt the entity if the kind's policy for removed work
+    // is `halts`. Also halt it if an active state has an unmatched `after`, which may be this delay
+    // under a new name. Otherwise drop the delay.
     else if (actor.removedWork === 'halts' || idle.length > 0) {
       report(incompatibilities.unknownDelay(delay.name, delay.type, state));
     } else report(incompatibilities.droppedDelay(delay.name, state));
@@ -298,9 +299,10 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
 }
 
 /**
- * Handles a renamed machine whose root state invokes one actor several times. XState builds the ids
- * of those children from the machine's id, so after the rename they name no known state. Such a
- * child is assigned to the root state, if no other active state lacks a child of that actor.
+ * Handles a machine whose id has changed, and whose root state invokes one actor several times.
+ * XState builds the ids of those children from the machine's id, as in `0.order` and `1.order`, so
+ * they now name no known state. Such a child is assigned to the root state, provided that the root
+ * is the only active state that invokes this actor and has no stored child for it.
  */
 function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -318,9 +320,10 @@ function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Chil
  * keys.
  */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// Whether the state and index in a child's generated id are those of this `invoke`. If the id names
-// no known state and has no path, it may be the machine's previous id. It then matches the root
-// state.
+// Whether a child's generated id refers to this `invoke`. XState builds such an id from the index
+// of the `invoke` and the id of its state, as in `0.order.paying`. The root state has the id of the
+// machine, as in `0.order`. So an unknown state id without a path may be the machine's former id,
+// and is taken to mean the root state.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, slot: Invocation) =>
@@ -352,10 +355,10 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && c.byId?.node === slot.node);
   pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && !hasOtherCandidate(actor, c, slot));
-  // Finally match by id alone, for an `invoke` that now names a different actor. A running child
-  // then continues with its old logic, which must still be in `setup`. An ended child is matched
-  // this way only if its old logic is no longer in `setup`, which suggests that the logic was
-  // renamed.
+  // Finally match by id alone. This covers an `invoke` that has kept its id but now has another
+  // `src`. A running child then continues with its old logic, which must still be in `setup`. An
+  // ended child is matched this way only if its old logic is no longer in `setup`, which suggests
+  // that the logic was merely renamed.
   const keepsSlot = (child: Child) =>
     isRunning(child)
       ? child.byId === null || actor.removedWork === 'continues'
@@ -365,9 +368,10 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
 }
 
 /**
- * Whether the child could just as well belong to an `invoke` in another state than that of `slot`.
- * That happens when a new version splits a state into several that invoke the same actor. The child
- * is then not matched to `slot`, so that its result cannot go to the wrong `invoke`.
+ * Whether another state than that of `slot` has an `invoke` to which the child could just as well
+ * belong. For example, a new version splits `paying` into `paying.card` and `paying.bank`, which
+ * both invoke `charge`. The child is then not matched to `slot`, so that its result cannot go to
+ * the wrong `invoke`.
  */
 function hasOtherCandidate(
   { machine, leaves }: MigratedActor,
@@ -390,14 +394,16 @@ function hasOtherCandidate(
 }
 
 /**
- * Checks that a running child was matched to the right `invoke`, which is `slot`, and reports it
- * if there is doubt. Doubt arises when the machine invokes the same actor in several states,
- * because a new version may have moved that work from one state to another.
+ * Reports a running child that may have been matched to the wrong `invoke`. `slot` is the `invoke`
+ * that it was matched to. A mistake is possible when the machine invokes the same actor in several
+ * states, because a new version may have moved that work from one state to another.
  *
- * If the child's id or a migration confirms the match, it is reported only when the child's stored
- * input fits another `invoke` and not this one. Without such confirmation, it is reported unless
- * the input fits this `invoke` alone. In an unchanged machine the ids match, so ordinary loads
- * report nothing.
+ * The check compares the child's stored input with the `input` of each such `invoke`:
+ * - If the child's id or a migration points to `slot`, the match is trusted. The child is reported
+ *   only if its input fits another `invoke` and not `slot`.
+ * - Otherwise the child is reported unless its input fits `slot` and no other `invoke`.
+ *
+ * In an unchanged machine the ids match, so ordinary loads report nothing.
  */
 function reportAmbiguities(
   actor: MigratedActor,
@@ -415,15 +421,15 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // The child is still at its old id or state. Accept the match if its stored input agrees. Also
-  // accept it if no input is stored, since the new version may simply have added an `input` to the
-  // `invoke`.
+  // If the child has kept its id or its state (`hasStayed`), accept the match when this `invoke`
+  // gives the stored input. Also accept it when no input is stored, since the new version may
+  // simply have added an `input` to the `invoke`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.slotOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // Do not count the other id-less invokes of the same state as candidates. `pairDuplicates`
-  // already reports the ambiguity among those.
+  // A state may invoke this actor several times without ids. Those other `invoke` entries do not
+  // count as alternatives here, because `pairDuplicates` already reports that ambiguity.
   const isDuplicate = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const candidates = all.filter((each) => !served.includes(each.definition) && !isDuplicate(each));
@@ -432,10 +438,10 @@ function reportAmbiguities(
   const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const candidate = likely[0] ?? candidates[0];
   if (matchesHere || candidate === undefined) return;
-  // Halt only if the child certainly belongs to another `invoke`, and otherwise just warn. For a
-  // child that is still at its old id or state, only constant inputs can prove that, because an
-  // input function may return something else by now. If the child matches an `id` that the
-  // application has set, never halt.
+  // Halt the entity only if the child certainly belongs to another `invoke`, and otherwise just
+  // warn. If the child has kept its id or its state, only constant inputs can prove that, because
+  // an input function may return something else by now. A child that matches an explicit `id` of
+  // the `invoke` never causes a halt.
   const isSure = hasStayed
     ? actor.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -490,8 +496,9 @@ function pairDuplicates(
 }
 
 /**
- * Pairs children with invokes of the same actor in order. A matching constant input takes
- * precedence over the order, which a new version may have changed.
+ * Pairs stored children with the `invoke` entries of the same actor: the first with the first, and
+ * so on. A new version may have reordered those entries. So a child whose input equals the constant
+ * `input` of an entry is paired with that entry, whatever its position.
  */
 function pairInOrder(
   duplicates: readonly Child[],
@@ -504,9 +511,9 @@ function pairInOrder(
     const slot = slots[at];
     if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
   }
-  // Reassign a child only if the `invoke` at its position has a constant input that differs from
-  // the child's. If that `invoke` has an input function, the child may well belong to it, even if
-  // another `invoke` happens to have an equal input.
+  // Search other positions only for a child whose input differs from the constant `input` of the
+  // `invoke` at its own position. An input function is not called here, so it cannot rule the child
+  // out. The child is then paired by order, even if another `invoke` has an equal input.
   const moved = duplicates.filter(
     (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
   );
@@ -576,11 +583,13 @@ function reconcileChild(
 }
 
 /**
- * Whether the stored snapshot is of the same type of logic. A machine has a state value, invoked
- * code has a `key`, and `fromTransition` logic has neither.
+ * Whether the stored snapshot comes from the same type of logic as `logic`. The snapshot shows its
+ * type: a machine has a state `value`; a promise, callback, observable or step has an idempotency
+ * `key`; and `fromTransition` logic has neither.
  */
 function isSameLogicType(snapshot: StoredActor, logic: AnyActorLogic): boolean {
-  // Accept an actor that failed at its start. It has only an error, so its type is unknown.
+  // An actor that failed at its start has only an error in its snapshot. That does not show which
+  // type of logic it ran, so accept any type.
   if (snapshot.status === 'error' && snapshot.value === undefined) return true;
   if (isMachine(logic)) return snapshot.value !== undefined;
   return snapshot.value === undefined && 'key' in snapshot === (logic.start !== undefined);

@@ -82,9 +82,11 @@ export interface Reconciliation {
 
 /**
  * Migrates a record, and matches it against the current machine. `version` is the machine version
- * that wrote the record. With `reportsAmbiguities`, it also searches for ambiguous invocations that
- * would not halt the entity. With `now`, in milliseconds since 1970, it compares pending deadlines
- * with their `cron` patterns.
+ * that wrote the record.
+ *
+ * With `reportsAmbiguities`, it also warns of running children that may have been matched to the
+ * wrong `invoke`. With `now`, in milliseconds since 1970, it also warns of pending deadlines that
+ * no longer fit their `cron` patterns.
  */
 export function reconcileRecord(
   record: EntityRecord,
@@ -120,7 +122,8 @@ interface ReconciledActor extends Spot {
   readonly afters: ReadonlyMap<string, After>;
   /**
    * The actor's chart, which is used to warn about delayed events that no state handles. Null if
-   * that cannot be read from the chart, as with an `always` transition.
+   * there are to be no such warnings: the actor has ended, or its chart does not show which events
+   * it handles. An `always` transition, for example, may react to any event.
    */
   readonly chart: Chart | null;
 }
@@ -230,9 +233,9 @@ class Reconciler {
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
     // XState may have running work in states that the stored state value does not list, and
-    // `hiddenBeside` finds those states. Assume that there are none if a migration is a function.
-    // It may have moved the machine out of them, and their work must then be reported as
-    // incompatible.
+    // `hiddenBeside` finds those states. Skip that search if a migration is a function, because the
+    // function may have moved the machine out of those states. Any work left in them must then be
+    // reported as incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -304,8 +307,9 @@ class Reconciler {
   }
 
   /**
-   * Returns a delayed event under its current names. The event is dropped if a migration has
-   * dropped its sender or its receiver.
+   * Updates a stored delayed event to the current paths of its sender and receiver and, for an
+   * `after`, to the current event type. Returns `[]` to drop it, as when a migration has dropped
+   * its sender or its receiver.
    */
   #reconcileDelay(delay: StoredDelay): StoredDelay | readonly [] {
     const sender = this.#actors.get(keyOf(delay.from));
@@ -357,8 +361,9 @@ class Reconciler {
   }
 
   /**
-   * Finds a stored action in the current machine. Null if a migration drops its actor, or if the
-   * action is gone or ambiguous.
+   * Finds the action of the current machine that a stored pending action refers to. Returns null if
+   * a migration drops the child machine that the action belongs to, or if the action is gone or
+   * ambiguous.
    */
   #matchOf(
     { name: stored, signature }: StoredAction,
@@ -383,8 +388,10 @@ class Reconciler {
 }
 
 /**
- * Applies a migration's renames of states and actors to a stored action name, which is given
- * without the kind's name at its start. Returns null if the migration drops the action's actor.
+ * Applies a migration's renames of states and actors to a stored action name. `name` lacks the
+ * kind's name with which stored names begin. For example, `/worker:notify` is the action `notify`
+ * of the child machine `worker`, and `:order.paid:0:<hash>` is the first inline action of the state
+ * `paid`. Returns null if the migration drops the child machine that the action belongs to.
  */
 function movedAction(name: string, names: Stage['names']): string | null {
   const move = (path: string) => movedPath(path.split('.'), names).join('.');

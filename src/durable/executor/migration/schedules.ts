@@ -1,4 +1,7 @@
-/** Finds schedules that an entity still follows, although the code has changed or removed them. */
+/**
+ * Warns of an entity that still follows an old schedule: a `cron` pattern has changed since its
+ * deadline was stored, or its key was removed from the option `keepAwake`.
+ */
 import { ScheduleChangedError } from '../../../errors/durable.ts';
 import { scheduleIn } from '../../machine/cron.ts';
 import type { Incompatibility, Placed } from './incompatibilities.ts';

@@ -136,10 +136,10 @@ const START_ADVICE = {
     port_in_use: 'Choose another port, or end the process that uses it.',
     permission: 'Ports below 1024 need privileges; choose a higher one.',
     address_unavailable: 'The option `host` must be an address of this machine.',
-    store: 'See `cause`: start the store, or correct how it is reached.',
+    store: 'See `cause`: start the store, or fix its connection settings.',
     stopped: 'stop() was called while the cluster was starting.',
     internal:
-      'This is a bug in chartmesh: please report the cause. createCluster() gives another node.',
+      'This is a bug in chartmesh: please report the cause. createCluster() creates a new node.',
   },
   retryable: ['port_in_use', 'store', 'stopped'],
 } as const;
@@ -166,13 +166,14 @@ const CONNECT_ADVICE = {
     // These reasons are ordered by how informative they are to an operator, most informative first.
     auth: 'The secrets differ: all nodes of a cluster need the same clusterSecret.',
     certificate: 'A certificate was not accepted: compare `tls` on both nodes, and its validity.',
-    plaintext: 'One of the two nodes uses TLS and the other does not: give both the same `tls`.',
+    plaintext: 'One of the two nodes uses TLS and the other does not: use the same `tls` on both.',
     cluster_name: 'The other node belongs to another cluster: compare clusterName.',
     version: 'The two releases share no protocol version: upgrade the older node.',
     name_conflict: 'A live node has this node id: give one of the two another name or port.',
     wrong_peer: 'Another node answers at the address: check advertiseHost, DNS and NAT rules.',
     leaving: 'The other node is shutting down.',
-    stale: 'The other node knows a later start of this node: this node tries again by itself.',
+    stale:
+      'The other node has seen a newer instance of this node: this node retries automatically.',
     busy: 'The other node has too many handshakes, calls or guests: try again later.',
     protocol:
       'The program at the address does not speak the protocol of chartmesh: check the port.',

@@ -215,7 +215,7 @@ export class ClusterActors extends ActorsOwner {
     checkName(name);
     if (scope === 'node') return this.#naming.unregisterOn(name, on, asking);
     if (on === undefined) return this.#naming.unregister(name, asking);
-    throw new InvalidArgumentError("`on` takes a node's own name: say scope 'node', too");
+    throw new InvalidArgumentError("`on` takes a node's own name: also set scope 'node'");
   }
 
   /** All known names, sorted, with their actors. With scope 'node', only this node's names. */

@@ -62,7 +62,7 @@ export async function joinAsGuest(
 ): Promise<LocalCluster> {
   const needless = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
   if (needless)
-    throw new InvalidClusterConfigError(`a guest listens nowhere: leave out ${needless}`);
+    throw new InvalidClusterConfigError(`a guest does not listen on a port: leave out ${needless}`);
   const inside = ActorsOwner.internals(cluster.actors);
   if (!inside) throw new InvalidClusterConfigError('the cluster has no actors');
   const failures = new Map<ConnectReason, string | undefined>();

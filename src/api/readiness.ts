@@ -26,9 +26,9 @@ const READY: Readiness = { isReady: true, reason: null, detail: null };
 
 const DETAILS = {
   stopped: 'the node does not run',
-  starting: 'the node tries its seeds',
-  stopping: 'the node leaves the cluster',
-  broken: 'the node has failed for good: start a new process',
+  starting: 'the node is connecting to its seeds',
+  stopping: 'the node is leaving the cluster',
+  broken: 'the node has failed permanently: start a new process',
 } as const;
 
 export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actors): Readiness {
@@ -37,9 +37,10 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   if (isLeaving) return unready('stopping', DETAILS.stopping);
   if (status !== 'running') return unready(status, DETAILS[status]);
   const standing = listed?.status;
-  if (standing === 'joining') return unready('starting', 'the node tries the nodes of its store');
+  if (standing === 'joining')
+    return unready('starting', 'the node is connecting to the nodes in its store');
   if (standing === 'apart')
-    return unready('alone', 'living nodes of the store have no link to this node');
+    return unready('alone', 'live nodes of the store have no link to this node');
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
     // A seed without an answer is no refusal: the first node of a cluster has no peer to meet.

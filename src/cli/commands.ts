@@ -62,7 +62,7 @@ const snapshot: Command = {
     if (state === undefined)
       throw new NotFoundError(
         `${target} has no state`,
-        'Functions keep none, and an entity begins with its first event.',
+        'Functions keep none, and an entity is created by its first event.',
       );
     printer.value(state);
   },

@@ -7,7 +7,7 @@ import { readLine } from './typed-text.ts';
 
 class DeclinedError extends ClusterError {
   readonly code = 'DECLINED';
-  readonly hint = 'Answer y to go on.';
+  readonly hint = 'Answer y to continue.';
 }
 
 /** Shows what is about to happen, also with `--yes`. @throws UsageError, DeclinedError */

@@ -47,7 +47,7 @@ export const copy: StoreCommand = {
 /** Resolves to the number of rows of each table. */
 async function copyAll(from: OpenStore, { postgres, store }: OpenStore, line: ProgressLine) {
   if (from.postgres || !postgres)
-    throw new UsageError('copy goes from a file of SQLite to PostgreSQL');
+    throw new UsageError('copy needs a SQLite file as source and PostgreSQL as target');
   const source = await Source.open(from.label, systemClock);
   try {
     checkFormat(source, from.label);
@@ -69,10 +69,16 @@ async function copyAll(from: OpenStore, { postgres, store }: OpenStore, line: Pr
 
 function checkFormat(source: Source, path: string): void {
   if (!source.tables.some(({ name }) => name === 'chartmesh_entity')) {
-    throw new CopyError(`${path} has no tables of chartmesh`, 'Name the file of the nodes.');
+    throw new CopyError(
+      `${path} has no chartmesh tables`,
+      'Pass the SQLite file that the nodes use.',
+    );
   }
   if (source.format > POSTGRES_FORMAT) {
-    throw new CopyError(`${path} has format ${source.format}`, 'Use the release of the nodes.');
+    throw new CopyError(
+      `${path} has format ${source.format}`,
+      'Use the same chartmesh release as the nodes.',
+    );
   }
 }
 

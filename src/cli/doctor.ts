@@ -37,7 +37,8 @@ type Examined = Diagnosis & Compared;
 const NONE_LISTED = {
   says: 'none is listed there',
   remedy:
-    'If nodes run, name one by --seed, or name the store that they give to Cluster.start. Otherwise start one.',
+    'If nodes run, name one by --seed, or name the store that they pass to Cluster.start. ' +
+    'Otherwise start one.',
 };
 
 export const doctor: Examination = {

@@ -44,8 +44,8 @@ export function readJson(given: string, what: string, example: string): unknown 
     const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
     const place = placeOfMistake(indent + text);
     throw new UsageError(
-      `${what} ${preview(text)} is no JSON: write it as '${example}', with the single quotes. The mistake is at ${place}`,
-      "Windows shells remove the double quotes: there, name a file as '@event.json', or give - and pipe the JSON to standard input.",
+      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The mistake is at ${place}`,
+      "Windows shells remove the double quotes: there, name a file as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }
   const rounded = text.match(TOKENS)?.find(isRounded);

@@ -53,9 +53,9 @@ const MAX_CAUSES = 8;
 
 /** Where the hint of the error names an option of `Cluster.start`. */
 const REMEDIES: { readonly [R in ConnectReason]?: string } = {
-  auth: 'Give the clusterSecret of the nodes in CHARTMESH_SECRET, or by --secret-file.',
+  auth: 'Set CHARTMESH_SECRET to the clusterSecret of the nodes, or pass --secret-file.',
   plaintext: 'Nodes with `tls: true` need --tls, nodes with certificates --cert, --key and --ca.',
-  cluster_name: 'Give the clusterName of the nodes by --cluster-name.',
+  cluster_name: 'Pass the clusterName of the nodes with --cluster-name.',
 };
 
 export function exitCodeOf(error: unknown): number {
@@ -92,7 +92,7 @@ function hintOf(error: unknown): string | undefined {
     return `Remove the cause, then run: chartmesh retry ${quoted(error.entity)}`;
   }
   if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
-    return 'Run `chartmesh doctor`, or give more time by --timeout. Only an event with --once is safe to repeat.';
+    return 'Run `chartmesh doctor`, or raise --timeout. Only an event with --once is safe to repeat.';
   }
   if (isFromOlderNode(error)) return 'Update the nodes of this kind, and run the command again.';
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';

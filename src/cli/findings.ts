@@ -5,7 +5,7 @@ import type { Trouble } from '../inspect/diagnosis.ts';
 const MISTAKES = {
   port_shut: {
     says: 'nobody answers there',
-    remedy: 'Start the node, correct its port, or let firewalls pass the port.',
+    remedy: 'Start the node, correct its port, or open the port in the firewall.',
   },
   port_taken: {
     says: 'another program has the port',
@@ -13,7 +13,7 @@ const MISTAKES = {
   },
   dns: {
     says: 'the host has no address',
-    remedy: 'Correct the name, or its entry at the name server.',
+    remedy: 'Correct the name, or its DNS record.',
   },
   address: {
     says: 'the address does not lead to the node',
@@ -27,15 +27,15 @@ const MISTAKES = {
   },
   cluster: {
     says: 'it belongs to another cluster',
-    remedy: 'Give all nodes the same `clusterName`, and this program --cluster-name.',
+    remedy: 'Give all nodes the same `clusterName`, and pass it with --cluster-name.',
   },
   clock: {
     says: 'the clocks of the machines differ',
-    remedy: 'Let all machines take their time from the same servers.',
+    remedy: 'Synchronize the clocks of all machines with NTP.',
   },
   release: {
     says: 'the releases differ',
-    remedy: 'Update the older nodes: a mixture is meant for the time of an update.',
+    remedy: 'Update the older nodes: mixed releases are meant only for a rolling upgrade.',
   },
   store: {
     says: 'the entities of the node wait for their store',
@@ -46,7 +46,7 @@ const MISTAKES = {
     remedy: 'Compare recent entities with your other systems, and use a synchronous standby.',
   },
   apart: {
-    says: 'the node lacks a link to a living node of its store',
+    says: 'the node lacks a link to a live node of its store',
     remedy:
       'If this lasts, the warning CHARTMESH_APART on its console has the cause and the remedy.',
   },
@@ -59,7 +59,7 @@ const MISTAKES = {
     remedy:
       'Give all nodes the same kind of `tls`, and certificates that name the host or the node: see docs/tls.md.',
   },
-  busy: { says: 'it takes nobody at present', remedy: 'Try again in a moment.' },
+  busy: { says: 'it is not accepting connections', remedy: 'Try again in a moment.' },
 } as const;
 
 export type Mistake = keyof typeof MISTAKES;

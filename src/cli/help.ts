@@ -1,7 +1,7 @@
-export const HELP = `Looks into a running cluster, and acts on it.
+export const HELP = `Inspects and manages a running cluster.
 
   chartmesh members              the nodes of the cluster
-  chartmesh page                 all of this in a browser: charts, states, what needs a look
+  chartmesh page                 all of this in a browser: charts, states, problems
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls actors [KIND]     machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   the same for entities, asleep or awake
@@ -15,29 +15,29 @@ export const HELP = `Looks into a running cluster, and acts on it.
   chartmesh watch TARGET         a line for its state, and for each transition
   chartmesh ask TARGET EVENT     sends an event, and prints the answer
   chartmesh send TARGET EVENT    sends an event, and ends when it has arrived
-  chartmesh retry ENTITY         lets a halted entity go on; with --restart, begins invocations anew
-  chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and lets it go on
+  chartmesh retry ENTITY         resumes a halted entity; with --restart, restarts its invocations
+  chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
   chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
   chartmesh discard KIND [ID]    removes them
   chartmesh drop-feed KIND FEED  ends a feed that the kind no longer declares
   chartmesh drain NODE           makes a node hand over all that it serves, and leave
-  chartmesh doctor               looks for the usual mistakes, and says what to do
-  chartmesh check MODULE         before a deploy: whether all stored entities fit their machines
+  chartmesh doctor               checks for common problems, and suggests fixes
+  chartmesh check MODULE         before a deploy: checks stored entities against their machines
   chartmesh migrate MODULE       after it: stores them with the new version, beside running nodes
-  chartmesh copy FILE [URL]      all of a stopped cluster, from SQLite into an empty PostgreSQL
-  chartmesh adopt [ENVIRONMENT]  gives the --store, such as a copy, to the nodes of that environment
+  chartmesh copy FILE [URL]      copies a stopped cluster from SQLite into an empty PostgreSQL
+  chartmesh adopt [ENVIRONMENT]  assigns the --store, such as a copy, to that environment
 
 TARGET is the name of an actor, or an ENTITY: its kind and key, such as orders/o-17.
   Or an actor of \`ls actors\`: cart/16, or cart/16@NODE when several nodes have that number.
 With a filter, \`retry\`, \`send\` and \`forget\` take a KIND: chartmesh retry orders --halted
 NODE is the name of a node, its address or its whole id.
-MODULE is a file of JavaScript or TypeScript that exports kinds of defineKind(). It needs --store.
+MODULE is a JavaScript or TypeScript file that exports kinds of defineKind(). It needs --store.
 EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   '@FILE' reads it from a file and - from standard input, which also suits Windows shells.
 
   --seed HOST:PORT       any node of the cluster; may be repeated. Default: $CHARTMESH_SEEDS
-  --store FILE|URL       in place of a seed, the store of the nodes: a file of SQLite, or
+  --store FILE|URL       in place of a seed, the store of the nodes: a SQLite file, or
                          postgres://USER:PASSWORD@HOST/DATABASE. Default: $CHARTMESH_STORE
                          With it, \`ls\`, \`show\` and \`history\` also work while no node runs.
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
@@ -46,22 +46,22 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --cert, --key, --ca    files, for nodes with certificates; that of a guest names it "guest"
   --state NAME           filter: those in this state
   --older TIME           filter: those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
-  --halted               filter: entities that stand still after an error
-  --cause TEXT           filter: halted entities whose error has this text
+  --halted               filter: entities that are halted after an error
+  --cause TEXT           filter: halted entities whose error contains this string
   --where FIELD=VALUE    filter: entities of a KIND with this value in its index; may be repeated
-  --yes                  does not ask before it acts on many, repairs or removes
-  --once ID              an event with this id runs once in each entity, however often it is sent
-  --reset-attempts       \`retry\` gives a step all its retries again, under the same key
+  --yes                  skips the confirmation of bulk actions, repairs and removals
+  --once ID              idempotency key: the event runs once per entity, however often it is sent
+  --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
   --reveal               \`watch\`, \`repair\` and errors show the secrets that they would hide
-  --strict               a warning, such as that nothing was done, ends the command with 1
-  --require-entities     \`check\` and \`migrate\` end with 1 for a kind without stored entities
+  --strict               exits with 1 on a warning, such as that nothing was done
+  --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --port, --host         where the page listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the page, and opens no browser
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\`
   --json                 one line of JSON for each result, and for an error
   --help, --version
 
-Exit codes: 0 done, 1 failed or a mistake found, 2 wrong call, 3 no node takes this program.
+Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot connect to a node.
 `;

@@ -98,7 +98,7 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         );
       }
       const all = counted(ids.length, 'dead letter');
-      const heard = `${counted(questions, 'letter')} had a replyTo: an entity that has asked has heard of the refusal, and may have asked again or undone its part`;
+      const heard = `${counted(questions, 'letter')} had a replyTo: the calling entity was notified of the refusal, and may have asked again or undone its part`;
       const plan = [`${all} of ${target} will be ${participle}`];
       if (name === 'resend')
         plan.push('A letter that is refused again comes back: see `ls dead-letters`.');

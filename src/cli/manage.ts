@@ -7,7 +7,7 @@ import { finishedEntity, glance, missingEntity } from './no-effect.ts';
 import { findEntity } from './targets.ts';
 
 const BEGUN =
-  'Done means that the work has begun again. It may halt again: see `ls entities --halted`.';
+  'Done means that the work has restarted. It may halt again: see `ls entities --halted`.';
 
 const IDLE =
   'They did not need it, or a node has failed after it had retried them. See what is left with `ls entities` and the same filters.';
@@ -20,7 +20,7 @@ export const retry: Command = {
     const { guest, target, options, flags } = call;
     const { restart = false, 'reset-attempts': resetAttempts } = flags;
     const request = { ...options, restart, resetAttempts };
-    const idle = restart ? 'ran no invocation' : 'had no halt';
+    const idle = restart ? 'ran no invocation' : 'needed no retry';
     if (isMany(call)) {
       return actOnMany(call, {
         will: restart ? 'have their running invocations restarted' : 'be retried',
@@ -32,7 +32,7 @@ export const retry: Command = {
         on: (handle, key) => handle.retry(key, request),
       });
     }
-    if (target === '') throw new UsageError('name an ENTITY, or give a filter such as --halted');
+    if (target === '') throw new UsageError('name an ENTITY, or pass a filter such as --halted');
     const { ref, handle } = await findEntity(guest, target);
     if (await handle.retry(ref.key, request)) return;
     call.warn(whyIdle(call, await glance(ref)));
@@ -43,12 +43,12 @@ function whyIdle({ target, flags }: Call, found: Awaited<ReturnType<typeof glanc
   if (found === 'missing') return missingEntity(target);
   if (found === 'finished') return finishedEntity(target);
   return flags.restart
-    ? new NoEffectError(`${target} runs no invocation`, '`chartmesh show` tells what it waits for.')
+    ? new NoEffectError(`${target} runs no invocation`, '`chartmesh show` shows what it waits for.')
     : new NoEffectError(`${target} is not halted`, 'For an invocation that hangs, add --restart.');
 }
 
-const ERASED = 'be erased for good, with state, history and dead letters';
-const PURGED = 'be erased for good, with state, history, dead letters and waiting messages';
+const ERASED = 'be erased permanently, with state, history and dead letters';
+const PURGED = 'be erased permanently, with state, history, dead letters and waiting messages';
 
 export const forget: Command = {
   takes: ['ENTITY|KIND'],

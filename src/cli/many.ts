@@ -129,7 +129,10 @@ async function idsOf(pages: AsyncIterable<Page>): Promise<Set<string>> {
   for await (const { kind, rows } of pages) {
     for (const { key } of rows) ids.add(`${kind}/${key}`);
     if (ids.size > MAX_SELECTED) {
-      throw new UsageError(`more than ${entities(MAX_SELECTED)} match`, 'Take a part by --older.');
+      throw new UsageError(
+        `more than ${entities(MAX_SELECTED)} match`,
+        'Select fewer with --older.',
+      );
     }
   }
   return ids;

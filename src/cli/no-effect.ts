@@ -27,7 +27,7 @@ export function glance(ref: EntityRef): Promise<'missing' | 'finished' | 'active
 
 export function missingEntity(id: string): NoEffectError {
   const hint = /[*?]/.test(id)
-    ? 'A key is no pattern. Name the kind and a filter, such as: orders --halted'
+    ? 'A key is not a pattern. Name the kind and a filter, such as: orders --halted'
     : 'Run `chartmesh ls entities` for the keys.';
   return new NoEffectError(`there is no entity ${JSON.stringify(id)}`, hint);
 }
@@ -76,6 +76,6 @@ export async function unknownToKind(call: Call, kind: string): Promise<NoEffectE
   // Logic without states has no edges, and takes any event.
   if (!types?.length || typeof type !== 'string' || types.some((each) => covers(each, type)))
     return null;
-  const message = `${call.target} is new and has begun, but its machine has no event ${preview(type)}`;
+  const message = `${call.target} was created, but its machine has no event ${preview(type)}`;
   return notTaken(call, message);
 }

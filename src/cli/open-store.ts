@@ -24,7 +24,7 @@ export interface OpenStore {
   close(): Promise<void>;
 }
 
-const FORMS = '--store takes the file of SQLite, or postgres://USER:PASSWORD@HOST:PORT/DATABASE';
+const FORMS = '--store takes a SQLite file, or postgres://USER:PASSWORD@HOST:PORT/DATABASE';
 
 /**
  * Connects to nothing yet. No error repeats a text that may hold a password.

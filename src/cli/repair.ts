@@ -29,7 +29,7 @@ class NotRepairedError extends ClusterError {
 
 const DOUBTS = {
   event: 'its input is made with an event, which is not stored',
-  differs: 'the context does not give the input that it has got',
+  differs: 'the context does not reproduce its current input',
   unknown: 'it was spawned, or no single `invoke` has made its input',
   computed: 'that was computed before the repair',
   copy: 'this copy from the time of its step has other values in the changed fields',
@@ -61,7 +61,7 @@ export const repair: Command = {
         reveal: call.flags.reveal,
         by: operatorOf(call),
         confirm: async (shown) => {
-          const head = `${target} will be changed, and then go on:`;
+          const head = `${target} will be changed, and then resumed:`;
           await confirm(call, [head, ...linesOf(call, shown), STAYS]);
           return true;
         },
@@ -72,14 +72,15 @@ export const repair: Command = {
     if (!applied) {
       printPlan(call, plan);
       const hint =
-        'To change the input of an invocation, add --input NAME=JSON. To let it go on as it is, use `chartmesh retry`.';
+        'To change the input of an invocation, add --input NAME=JSON. ' +
+        'To resume it unchanged, use `chartmesh retry`.';
       return call.warn(new NoEffectError(`${target} has these values already`, hint));
     }
     const { differences, migration = [], invocations, moreEvents } = plan;
     // An invocation fails only later, so nothing is known yet of how the work ends.
     printer.say(
       [
-        `${target} is changed, and its work has begun again`,
+        `${target} is changed, and its work has restarted`,
         `It may halt again: see \`chartmesh show ${quoted(target)}\`.`,
       ],
       {
@@ -165,7 +166,7 @@ function workLineOf({ name, part, value, doubt, event, due, receiver }: PlannedW
   if (doubt === null) return `  ${subject} ${verb}s with ${given}`;
   if (doubt === 'sent') return `  ${name} has already asked with ${given}`;
   const isMachine = part === 'context' && doubt === 'differs';
-  const cause = isMachine ? 'it has begun with an input from the old context' : DOUBTS[doubt];
+  const cause = isMachine ? 'it started with an input from the old context' : DOUBTS[doubt];
   return `  ${subject} would ${verb} with ${given}, but ${cause}`;
 }
 

@@ -79,7 +79,7 @@ async function runCommand(
   // A shell makes the empty word of a variable that is not set, and `discard KIND` takes all.
   const empty = words.indexOf('', takes.length - optional);
   if (empty >= 0 && name !== 'ls') {
-    throw new NotFoundError(`${takes[empty]} is empty`, 'Give it a value, or leave it out.');
+    throw new NotFoundError(`${takes[empty]} is empty`, 'Pass a value, or leave it out.');
   }
   const [target = '', second = ''] = words;
   const isPlainList = name === 'ls' && !['actors', 'entities'].includes(target);

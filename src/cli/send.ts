@@ -60,7 +60,7 @@ function sendToMany(call: Call, options: EntityAskOptions): Promise<void> {
   if (target === '' || typeof type !== 'string') {
     throw new UsageError('with a filter, send takes a KIND and an event with a type');
   }
-  const again = options.once === undefined ? '; without --once, a repetition sends it again' : '';
+  const again = options.once === undefined ? '; without --once, a retry sends it again' : '';
   return actOnMany(call, {
     will: `get the event ${preview(type)}${again}`,
     idle: 'dropped the event',

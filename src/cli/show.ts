@@ -145,7 +145,7 @@ function workLine(
   now: number,
 ): string {
   if (entity !== null) return `${name}: waits for the answer of ${entity}`;
-  const next = retryAt === null ? 'waits for a turn' : dueText(retryAt, now);
+  const next = retryAt === null ? 'waits for a permit' : dueText(retryAt, now);
   const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
   return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
 }

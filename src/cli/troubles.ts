@@ -100,7 +100,7 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
       'feed',
       waiting,
       what,
-      `Look at its consumer. For a feed that is over, run: ${drop}`,
+      `Check its consumer. If the feed is no longer used, run: ${drop}`,
     );
   });
   return [
@@ -109,7 +109,7 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
       'unreadable',
       unreadable,
       'unreadable',
-      'Deploy a migration that fits, or use `chartmesh repair`.',
+      'Deploy a migration for these records, or use `chartmesh repair`.',
     ),
     one(
       'dead_letters',

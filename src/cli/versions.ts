@@ -56,9 +56,9 @@ function linesOf(report: Facts, cluster = 'default') {
     const none = `${head}none is stored for the cluster ${preview(cluster)}`;
     if (!otherClusters) return [`${none}; see the name of the kind, and --cluster-name`];
     const names = otherClusters.map((name) => preview(name)).join(', ');
-    return [`${none}, but some are for ${names}; give the right --cluster-name`];
+    return [`${none}, but some are for ${names}; pass the right --cluster-name`];
   }
-  const verdict = ok ? 'all fit' : 'some do not fit, and will stand still';
+  const verdict = ok ? 'all are compatible' : 'some are incompatible, and will not run';
   return [
     `${head}${numbersOf(report)}; ${verdict}`,
     ...findings.flatMap((each) => about(each.reason === 'not_started' ? 'note' : 'halts', each)),

@@ -131,7 +131,7 @@ function faultOf(kind: unknown, options: unknown): string | null {
     return `store must be postgresStore(pool), sqliteStore(file) or memoryStore(), got ${preview(store)}`;
   }
   if (typeof clusterName !== 'string')
-    return `clusterName must be a text, got ${preview(clusterName)}`;
+    return `clusterName must be a string, got ${preview(clusterName)}`;
   if (signal !== undefined && !(signal instanceof AbortSignal)) {
     return `signal must be an AbortSignal, got ${preview(signal)}`;
   }

@@ -106,7 +106,7 @@ const COUNT: Rule = [
 const OF_KINDS = ['schema', 'index', 'sort', 'history', 'feeds'] as const;
 
 const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Rule>> = {
-  name: [isName, `a text of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
+  name: [isName, `a string of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
   machine: [
     (value) => hasFunctions(value, 'transition', 'getInitialSnapshot'),
     'a machine of XState, such as setup(...).createMachine(...), or fromTransition(...)',
@@ -176,7 +176,7 @@ export function checkEntityOptions(options: EntityOptions, isGuest: boolean): vo
   checkOptions(options, OF_KINDS, ['name']);
   const { machine, store } = options;
   if ((machine === undefined) !== (store === undefined)) {
-    throw wrong('machine and store belong together: give both, or neither to only ask');
+    throw wrong('machine and store belong together: pass both, or neither to only ask');
   }
   if (machine !== undefined && isGuest) {
     throw wrong('a guest serves no entities: leave out machine and store, or start a node');
@@ -193,7 +193,8 @@ export function checkKindOptions(
 ): void {
   if (fieldsOf(options).store !== undefined) {
     throw wrong(
-      'a kind has no store: give it to Cluster.start({ store }) or entities(cluster, kind, { store })',
+      'a kind has no store: pass it to Cluster.start({ store }) or entities(cluster, kind, { ' +
+        'store })',
     );
   }
   checkOptions(options, ['store'], ['name', 'machine']);
@@ -238,7 +239,7 @@ function checkOptions(
   if (migrate) checkMigrations(migrate);
   for (const key of keepAwake) checkKey(key);
   if (maxAwake <= keepAwake.length) {
-    throw wrong('maxAwake must be above the number of keys in keepAwake, which never give way');
+    throw wrong('maxAwake must be above the number of keys in keepAwake, which are never evicted');
   }
 }
 

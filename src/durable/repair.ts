@@ -143,7 +143,7 @@ function checkPlan(entity: string, plan: RepairPlan): void {
   const sent = invocations.find(({ doubt }) => doubt === 'sent');
   const why = sent
     ? `${sent.name} has already sent its question`
-    : `the input of ${names.join(', ')} cannot be made anew, and may be out of date`;
+    : `the input of ${names.join(', ')} cannot be recomputed, and may be out of date`;
   throw new RepairError(entity, 'undecided', `${entity} was left alone, since ${why}`, { plan });
 }
 

@@ -79,8 +79,8 @@ export type OverloadedReason = 'queue' | 'asks';
 
 const OVERLOADED_ADVICE: Advice<OverloadedReason> = {
   hints: {
-    queue: 'Send less, or wait until `busy$` says that the node keeps up again.',
-    asks: 'Give asks shorter time limits, ask less at once, or raise `limits.maxPendingAsks`.',
+    queue: 'Send less, or wait until `busy$` reports that the node has caught up.',
+    asks: 'Use shorter timeouts, make fewer concurrent asks, or raise `limits.maxPendingAsks`.',
   },
   retryable: ['queue', 'asks'],
 };
@@ -104,12 +104,12 @@ export class OverloadedError extends ReasonError<OverloadedReason> {
  */
 const ASK_ADVICE = {
   hints: {
-    timeout: 'No answer came in time: raise `timeoutMs`, or look why the actor does not answer.',
+    timeout: 'No answer came in time: raise `timeoutMs`, or check why the actor does not answer.',
     node_down: 'The node of the actor is gone: find or spawn another one, and ask again.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
     stopped: 'The actor ended before it answered: find or spawn another one.',
     failed: 'The actor threw: see `cause`.',
-    busy: 'Too many messages wait for the actor, or the actor restarts: ask less, or later.',
+    busy: 'Too many messages wait for the actor, or the actor restarts: send fewer asks, or retry later.',
     cancelled: 'The signal was aborted: see `cause`.',
     not_serializable: 'The answer cannot be sent: see `cause`.',
     overloaded:
@@ -145,7 +145,7 @@ export class AskError extends ReasonError<AskReason> {
 const SPAWN_ADVICE = {
   hints: {
     unknown_behavior:
-      'Register the behavior on that node, under this very name, before it is spawned.',
+      'Register the behavior on that node, under exactly this name, before it is spawned.',
     full: 'That node runs as many actors as `limits.maxActors` allows: choose another one.',
     busy: 'That node has too many requests at once: try again later, or choose another one.',
     failed: 'The actor ended while it started: see `cause`.',

@@ -19,7 +19,8 @@ export class InvalidEntityOptionError extends ClusterError {
 export class UnstorableMachineError extends ClusterError {
   readonly code = 'UNSTORABLE_MACHINE';
   readonly hint =
-    'Name actors in setup({ actors }), use the creators of XState, and keep data in contexts.';
+    'Name actors in setup({ actors }), use the actor creators of XState, and keep data in ' +
+    'contexts.';
   readonly reason: string;
 
   constructor(reason: string) {
@@ -32,7 +33,8 @@ export class UnstorableMachineError extends ClusterError {
 export class NotStorableError extends ClusterError {
   readonly code = 'NOT_STORABLE';
   readonly hint =
-    'Keep data and references in the context; what has code or a connection belongs to an invoked actor.';
+    'Keep data and references in the context; move functions and connections into an invoked ' +
+    'actor.';
   readonly path: string;
   readonly reason: string;
 
@@ -46,7 +48,7 @@ export class NotStorableError extends ClusterError {
 /** This release or this version of the machine cannot read the record, which stays unchanged. */
 export class UnreadableRecordError extends ClusterError {
   readonly code = 'UNREADABLE_RECORD';
-  readonly hint = 'Run the release that wrote it, or give `migrate` the missing entry.';
+  readonly hint = 'Run the release that wrote it, or add the missing entry to `migrate`.';
   readonly reason: string;
 
   constructor(reason: string, options?: Cause) {
@@ -64,7 +66,7 @@ export class EntityHaltedError extends ClusterError {
   readonly entity: string;
 
   constructor(entity: string, options?: Cause) {
-    super(`The work of ${entity} has thrown`, options);
+    super(`The work of ${entity} threw an error`, options);
     this.entity = entity;
   }
 }
@@ -77,7 +79,7 @@ export class PoisonError extends ClusterError {
 
   constructor(attempts: number) {
     const cause = 'its process ended, or its event loop was blocked for longer than leaseMs';
-    super(`The work was begun ${attempts} times in a row, and each time ${cause}`);
+    super(`The work was started ${attempts} times in a row, and each time ${cause}`);
   }
 }
 
@@ -169,7 +171,7 @@ export class ScheduleChangedError extends ClusterError {
 /** An idempotency key (`once`) was reused for a different event. */
 export class OnceConflictError extends ClusterError {
   readonly code = 'ONCE_CONFLICT';
-  readonly hint = 'Give each event an id of its own, such as the id of the payment or the order.';
+  readonly hint = 'Give each event a unique id, such as the id of the payment or the order.';
   readonly once: string;
   readonly delivered = 'no';
 
@@ -183,30 +185,31 @@ const ENTITY_ADVICE = {
   hints: {
     threw: 'See `cause`: the entity is as it was before.',
     halted: 'See `cause`; correct the machine, then call retry(key).',
-    unreadable: 'See `cause`: give a migration, or run the newer release.',
+    unreadable: 'See `cause`: add a migration, or run the newer release.',
     not_storable: 'See `cause`, which names the value.',
     not_an_event: 'See `cause`: send objects with a `type` of your own.',
-    finished: 'Use another key, or call forget(key) to begin anew.',
+    finished: 'Use another key, or call forget(key) to start over.',
     not_found: 'Call create(key, input) first, or give the kind an `input`.',
-    outdated: 'Run migrateAll() when the deploy is over, with the kind that the nodes have.',
+    outdated: 'Run migrateAll() after the deploy, with the same kind definition as the nodes.',
     exists: 'Use another key, or the same input as before.',
     invalid: 'See `cause`, which names the field.',
     unexpected: 'Read the state, and decide again.',
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
-    overloaded: 'Send less at once, or wait for the answers of asks.',
+    overloaded: 'Send fewer events at once, or wait for pending asks.',
     no_transition: 'Send it in a state that handles it, or let this state defer it.',
     too_many_deferred: 'Send it again when the entity has left the state that defers it.',
-    once_conflict: 'Give each event an id of its own.',
+    once_conflict: 'Give each event a unique id.',
     store: 'See `cause`.',
     not_allowed: 'Call it on a node, or start the nodes with `guestsMayManage`.',
-    forgotten: 'Ask again to start it anew.',
+    forgotten: 'Ask again to create a new entity.',
     not_served:
-      'Start a node that gives entities() the machine and a store. If one runs, its store may be away.',
+      'Start a node that calls entities() with the machine and a store. ' +
+      'If one runs, its store may be down.',
     not_used: 'Call entities(cluster, { name }) of chartmesh/durable.',
     timeout: 'See `cause` and `delivered`. Only an event with `once` is safe to repeat.',
     crashed: 'Look for a guard or an assign that exits or runs out of memory on this event.',
     cancelled: 'See `cause`.',
-    stopped: 'Start the cluster, or ask from a node that runs.',
+    stopped: 'Start the cluster, or ask from a running node.',
   },
   retryable: [
     'timeout',
@@ -221,11 +224,11 @@ const ENTITY_ADVICE = {
 export type EntityErrorReason = keyof typeof ENTITY_ADVICE.hints;
 
 const TEXTS: Record<EntityErrorReason, string> = {
-  threw: 'the machine threw when it took the event',
-  halted: 'its own work has thrown',
-  unreadable: 'its record does not fit',
+  threw: 'the machine threw while processing the event',
+  halted: 'it is halted after an error',
+  unreadable: 'its stored record is incompatible',
   not_storable: 'the new state cannot be stored',
-  not_an_event: 'it is no event',
+  not_an_event: 'it is not a valid event',
   finished: 'the entity has reached a final state',
   not_found: 'no entity has this key',
   outdated: 'a node or a record has another version or index',
@@ -233,7 +236,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   invalid: 'the schema of the kind refuses it',
   unexpected: 'the entity has changed since the caller read it',
   too_large: 'the state is too large for a message',
-  overloaded: 'too many events of this node wait',
+  overloaded: 'too many events from this node are pending',
   no_transition: 'the machine drops the event in its present state',
   too_many_deferred: 'too many deferred events wait',
   once_conflict: 'another event ran with this `once`',
@@ -245,7 +248,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   timeout: 'no answer came in time',
   crashed: 'three nodes in a row were lost while they had it',
   cancelled: 'the signal was aborted',
-  stopped: 'this node does not run',
+  stopped: 'this node is not running',
 };
 
 export const isEntityErrorReason = reasonIn(ENTITY_ADVICE);

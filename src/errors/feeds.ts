@@ -2,7 +2,7 @@
 import { type Cause, preview, ReasonError } from '../errors.ts';
 import { textOf } from './short-text.ts';
 
-const AGAIN = 'The step is tried again after a pause, and later steps of its entity wait.';
+const AGAIN = 'The step is retried with backoff, and later steps of its entity wait.';
 
 const FEED_ADVICE = {
   hints: {
@@ -11,11 +11,12 @@ const FEED_ADVICE = {
     swallowed: `Use \`on conflict\`, or a savepoint and \`rollback to\`. ${AGAIN}`,
     commit: `See \`cause\`, such as a deferred constraint. ${AGAIN}`,
     unreadable: `Upgrade chartmesh on this node, or delete the row from chartmesh_inbox. ${AGAIN}`,
-    store: 'See `cause`. No step is lost, and the feed goes on by itself.',
+    store: 'See `cause`. No step is lost, and the feed resumes automatically.',
     own_transaction: 'Return to commit, and throw to roll back. Savepoints are allowed.',
     late_query: 'Await each tx.query() before the handler returns. This statement was not run.',
     would_wait:
-      'Read `context` of the entry, and send events with post(event, { tx }). The handler holds the lock of the file.',
+      'Read `context` of the entry, and send events with post(event, { tx }). ' +
+      'The handler holds the lock on the database file.',
     guest: 'Call feed() on a node that serves the kind.',
     undeclared: 'Name the feed in `feeds` and consume it, or remove it with dropFeed().',
     unconsumed: 'Call feed() on a node that serves the kind. If one does, it is too slow.',
@@ -27,14 +28,14 @@ export type FeedErrorReason = keyof typeof FEED_ADVICE.hints;
 
 const TEXTS: Record<FeedErrorReason, string> = {
   threw: 'its handler threw',
-  timeout: 'its handler has not ended in time',
-  swallowed: 'its handler went on after a failed statement',
+  timeout: 'its handler timed out',
+  swallowed: 'its handler continued after a failed statement',
   commit: 'its transaction has failed',
   unreadable: 'a step cannot be read',
   store: 'its store fails',
   own_transaction: 'its handler may not begin or end a transaction',
-  late_query: 'its handler has used `tx` after its end',
-  would_wait: 'on SQLite a call to entities within its handler would wait for that handler',
+  late_query: 'its handler used `tx` after it returned',
+  would_wait: 'on SQLite a call to entities within its handler would deadlock',
   guest: 'a guest has no store, and consumes nothing',
   undeclared: 'its steps pile up, and this node does not declare it',
   unconsumed: 'its steps pile up',

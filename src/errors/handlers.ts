@@ -43,7 +43,7 @@ export class HandlerError extends ShardingError {
 /** A request by key was made with an empty key. */
 export class KeyRequiredError extends ShardingError {
   readonly code = 'KEY_REQUIRED';
-  readonly hint = 'Give a key that is not empty.';
+  readonly hint = 'Pass a non-empty key.';
   readonly delivered = 'no';
 
   constructor() {
@@ -66,7 +66,8 @@ export class MissingKeyHeaderError extends ShardingError {
 export class MessageTypeError extends ShardingError {
   readonly code = 'MESSAGE_TYPE_UNKNOWN';
   readonly hint =
-    'Give its class a static `messageType`, the value a method `messageType()`, or use `message(type)`.';
+    'Add a static `messageType` to its class or a `messageType()` method to the value, or use ' +
+    '`message(type)`.';
   readonly delivered = 'no';
 
   constructor(value: unknown) {
@@ -143,8 +144,7 @@ export class ActorEndedError extends ShardingError {
  */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';
-  readonly hint =
-    'The request would wait for its own handler for ever: call the function directly.';
+  readonly hint = 'The request would deadlock on its own handler: call the function directly.';
   readonly delivered = 'no';
 
   constructor() {

@@ -12,7 +12,7 @@ export class EndlessLoopError extends ClusterError {
 
   constructor(machine: string, steps: number, lastEvent: string) {
     super(
-      `'${machine}' has not come to rest after ${steps} steps; its last event is '${lastEvent}'`,
+      `'${machine}' has not reached a stable state after ${steps} steps; its last event is '${lastEvent}'`,
     );
     this.machine = machine;
   }
@@ -25,7 +25,7 @@ export class ActionRejectedError extends ClusterError {
   readonly action: string;
 
   constructor(action: string, cause: unknown) {
-    super(`The async action ${action} has failed, and is not repeated: ${textOf(cause)}`, {
+    super(`The async action ${action} has failed, and is not retried: ${textOf(cause)}`, {
       cause,
     });
     this.action = action;

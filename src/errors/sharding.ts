@@ -12,7 +12,7 @@ export abstract class ShardingError extends ClusterError {
 /** A key, a seed or a node id cannot be hashed, because its bytes are missing or ambiguous. */
 export class UnhashableTextError extends ShardingError {
   readonly code = 'UNHASHABLE_TEXT';
-  readonly hint = 'Use well-formed text; seeds and node ids hold no NUL.';
+  readonly hint = 'Use well-formed Unicode; seeds and node ids must not contain NUL.';
   readonly what: 'key' | 'seed' | 'node id';
   readonly reason: string;
   readonly delivered = 'no';
@@ -26,7 +26,7 @@ export class UnhashableTextError extends ShardingError {
 
 export class InvalidShardCountError extends ShardingError {
   readonly code = 'INVALID_SHARD_COUNT';
-  readonly hint = 'Give the same whole number of shards to every node and client.';
+  readonly hint = 'Use the same integer number of shards on every node and client.';
   readonly delivered = 'no';
 
   constructor(given: unknown, max: number) {
@@ -113,7 +113,7 @@ export class PayloadTooLargeError extends ShardingError {
 /** The request's time to live (TTL) expired before a handler saw it. */
 export class EnvelopeExpiredError extends ShardingError {
   readonly code = 'ENVELOPE_EXPIRED';
-  readonly hint = 'Give the request a longer TTL, or look why the request waited.';
+  readonly hint = 'Give the request a longer TTL, or check why the request waited.';
   override readonly retryable = true;
   readonly shard: number;
   readonly delivered = 'no';
@@ -154,7 +154,7 @@ export class NoShardSubscriberError extends ShardingError {
 export class ShardsDifferError extends ShardingError {
   readonly code = 'SHARDS_DIFFER';
   readonly hint =
-    'Give the same `numShards` and `seed` to all nodes and clients, or another name to the transport.';
+    'Use the same `numShards` and `seed` on all nodes and clients, or rename the transport.';
   /** The nodes or clients that disagree, with their shard counts and seeds. */
   readonly reason: string;
   readonly delivered = 'no';
@@ -168,8 +168,7 @@ export class ShardsDifferError extends ShardingError {
 /** The node that was handling the request is gone. A handler may have seen the request. */
 export class ShardOwnerLostError extends ShardingError {
   readonly code = 'SHARD_OWNER_LOST';
-  readonly hint =
-    'Repeat the request if it may be handled twice: another node takes over the shard.';
+  readonly hint = 'Retry the request if it is idempotent: another node takes over the shard.';
   override readonly retryable = true;
   readonly shard: number;
   readonly nodeId: string;
@@ -214,7 +213,7 @@ export class ShardOverloadedError extends ShardingError {
 /** No reply came before the timeout. A handler may have seen the request. */
 export class RequestTimeoutError extends ShardingError {
   readonly code = 'REQUEST_TIMEOUT';
-  readonly hint = 'Raise `timeoutMs`, or look why the handler does not answer.';
+  readonly hint = 'Raise `timeoutMs`, or check why the handler does not answer.';
   override readonly retryable = true;
   readonly shard: number;
   readonly timeoutMs: number;

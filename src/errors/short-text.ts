@@ -71,6 +71,6 @@ function safely(read: () => string): string {
   try {
     return shortened(read());
   } catch {
-    return 'something without a text was thrown';
+    return 'a value without a message was thrown';
   }
 }

@@ -3,12 +3,15 @@ import { ReasonError } from '../errors.ts';
 
 const STEP_ADVICE = {
   hints: {
-    timeout: 'The attempt may have succeeded all the same: look under its key, or raise timeoutMs.',
+    timeout:
+      'The attempt may have succeeded anyway: look up its idempotency key, or raise timeoutMs.',
     interrupted:
-      'An attempt may have succeeded all the same. Look for code that exits, blocks the event loop or runs out of memory.',
+      'An attempt may have succeeded anyway. ' +
+      'Look for code that exits, blocks the event loop or runs out of memory.',
     hand_over:
       'It runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
-    unsettled: 'Pass `signal` on to all that the step waits for, so that an aborted attempt ends.',
+    unsettled:
+      'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends.',
   },
   retryable: ['timeout'],
 } as const;
@@ -16,10 +19,10 @@ const STEP_ADVICE = {
 export type StepErrorReason = keyof typeof STEP_ADVICE.hints;
 
 const TEXTS: Record<StepErrorReason, string> = {
-  timeout: 'has reached its time limit',
-  interrupted: 'was cut off before its result was stored',
-  hand_over: 'was cut off by the stop of its node, after half of `handOverMs`',
-  unsettled: 'was aborted and has not ended, so it keeps a turn for which others wait',
+  timeout: 'timed out',
+  interrupted: 'was interrupted before its result was stored',
+  hand_over: 'was interrupted by the shutdown of its node, after half of `handOverMs`',
+  unsettled: 'was aborted and has not ended, so it holds a permit that other steps wait for',
 };
 
 /** An attempt of a step ended without a result. */

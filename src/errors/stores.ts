@@ -7,18 +7,21 @@ export type StoreOutcome = 'undone' | 'unknown';
 
 const STORE_ADVICE = {
   hints: {
-    timeout: 'The store is slow, a table chartmesh_* is locked, or a synchronous standby is away.',
-    unreachable: 'See `cause`: start the store, or correct how it is reached.',
-    connection_lost: 'The store has restarted or the network failed: repeated by itself.',
-    read_only: 'Connect to the primary server: a replica cannot judge what is newest.',
-    refused: 'See `cause`: the store does not take these values.',
-    permission: 'See `cause`: let the user read and write all rows of the tables chartmesh_*.',
+    timeout:
+      'The store is slow, a table chartmesh_* is locked, or a synchronous standby is unavailable.',
+    unreachable: 'See `cause`: start the store, or fix its connection settings.',
+    connection_lost:
+      'The store has restarted or the network failed: chartmesh retries automatically.',
+    read_only: 'Connect to the primary server: a replica may have stale data.',
+    refused: 'See `cause`: the store rejects these values.',
+    permission:
+      'See `cause`: grant the role read and write access to all rows of the tables chartmesh_*.',
     full: 'Free some space on the disk of the store, or give it a larger one.',
-    overloaded: 'Send less at once, or give the store a faster machine.',
+    overloaded: 'Reduce the load, or move the store to a faster machine.',
     closed: 'The session was closed, or its cluster was stopped.',
     file_changed:
       'Restart the node. Delete, move or restore its files only while all nodes are stopped. ' +
-      'If this process opens the file with SQLite of its own, give that database to sqliteStore().',
+      'If this process opens the file with SQLite itself, pass that database to sqliteStore().',
     failed: 'See `cause`.',
   },
   retryable: ['timeout', 'unreachable', 'connection_lost', 'read_only', 'full', 'overloaded'],
@@ -130,14 +133,14 @@ export class UnstorableTextError extends ClusterError {
 const TRANSACTION_ADVICE = {
   hints: {
     no_transaction:
-      'Give a client of `pg` from pool.connect(), your SQLite database, or the `tx` of a feed.',
-    not_open: 'Run `begin` on this very connection first, and await the call before the commit.',
+      'Pass a `pg` client from pool.connect(), your SQLite database, or the `tx` of a feed.',
+    not_open: 'Run `begin` on the same connection first, and await the call before the commit.',
     other_database: 'Use a connection to the database of the store, or leave out `tx`.',
     permission:
       'Let the role insert into chartmesh_inbox, and read chartmesh_store and chartmesh_shard.',
     no_store:
-      'Give the database to Cluster.start({ store: sqliteStore(database) }), and await the start.',
-    unknown_kind: 'Correct the name, or give entities() the kind itself.',
+      'Pass the database to Cluster.start({ store: sqliteStore(database) }), and await the start.',
+    unknown_kind: 'Correct the name, or pass the kind itself to entities().',
     aborted: 'Roll back. To learn the reason, let `tx.query` resolve to `{ rows }`.',
   },
   retryable: [],
@@ -146,13 +149,13 @@ const TRANSACTION_ADVICE = {
 export type TransactionErrorReason = keyof typeof TRANSACTION_ADVICE.hints;
 
 const TRANSACTION_TEXTS: Record<TransactionErrorReason, string> = {
-  no_transaction: 'it is a pool, or no connection at all',
+  no_transaction: 'it is a pool, or not a connection',
   not_open: 'it has no open transaction',
-  other_database: 'it leads to another database than that of the store',
-  permission: 'it is read-only, or its role lacks a right',
+  other_database: 'it is connected to a different database than the store',
+  permission: 'it is read-only, or its role lacks a privilege',
   no_store: 'this node does not know the store of the kind',
   unknown_kind: 'no node serves the kind, or has ever served it from this store',
-  aborted: 'it is no open transaction in the store of the kind, and the database has ended it',
+  aborted: 'it is not an open transaction in the store of the kind, and the database has ended it',
 };
 
 export const isTransactionReason = reasonIn(TRANSACTION_ADVICE);

@@ -140,7 +140,7 @@ export class Reporter {
   }
 
   bug(error: unknown): void {
-    const message = `a bug in chartmesh has cost a link or messages; please report it: ${String(error)}`;
+    const message = `a bug in chartmesh dropped a link or messages; please report it: ${String(error)}`;
     this.#emit({ type: 'warning', code: 'CHARTMESH_INTERNAL', message });
   }
 

@@ -30,7 +30,7 @@ const LATE_BOUNDARIES = [...BOUNDARIES, 30, 60, 300, 900, 3_600, 14_400, 86_400]
 
 const DURATIONS = {
   ask: ['chartmesh.ask.duration', 'Asks of this node, until their answer or failure'],
-  heartbeat: ['chartmesh.heartbeat.rtt', 'The way to a node and back, measured at each heartbeat'],
+  heartbeat: ['chartmesh.heartbeat.rtt', 'Round-trip time to a node, measured at each heartbeat'],
   delay: ['chartmesh.delay.lateness', 'Between the due time of a delay of an entity and its event'],
   store: ['chartmesh.store.duration', 'Calls of the store of entities, with the wait for others'],
   wait: ['chartmesh.step.wait', 'The wait of an attempt for its permit'],
@@ -168,7 +168,7 @@ export class Metrics {
     counter('chartmesh.message.unknown', '{message}', 'Skipped messages of later releases', [
       ['messages.unknown'],
     ]);
-    counter('chartmesh.reply.dropped', '{reply}', 'Answers without room in a queue', [
+    counter('chartmesh.reply.dropped', '{reply}', 'Answers dropped because a queue was full', [
       ['replies.dropped'],
     ]);
   }

@@ -55,7 +55,12 @@ const uncounted: Read = ({ entity, isUncounted }, tell) => tell(Number(isUncount
 /** Name, unit, description, and the values of one kind. */
 export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[] = [
   ['chartmesh.entity.halted', '{entity}', 'Entities that wait for retry', byKind('halted')],
-  ['chartmesh.entity.unreadable', '{entity}', 'Records that do not fit', byKind('unreadable')],
+  [
+    'chartmesh.entity.unreadable',
+    '{entity}',
+    'Records that are incompatible with their machine',
+    byKind('unreadable'),
+  ],
   ['chartmesh.entity.dead_letters', '{message}', 'Refused messages', byKind('deadLetters')],
   ['chartmesh.entity.late', '{entity}', 'Entities with a late delay or message', byKind('late')],
   ['chartmesh.entity.outdated', '{entity}', 'Records of older versions', byKind('oldVersions')],
@@ -63,7 +68,7 @@ export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[
   ['chartmesh.feed.waiting', '{step}', 'Steps that a feed has yet to take', waitingByFeed],
   ['chartmesh.feed.lag', 's', 'The age of the oldest of these steps', lagByFeed],
   ['chartmesh.entity.unserved', '{entity}', 'Entities of a kind without a node', unserved],
-  ['chartmesh.entity.uncounted', '{kind}', 'The store gives no numbers', uncounted],
+  ['chartmesh.entity.uncounted', '{kind}', 'The store returns no statistics', uncounted],
 ];
 
 /** Asks the stores once for all gauges of a collection. */

@@ -94,7 +94,7 @@ function readKey({ key, passphrase }: TlsCertificates): KeyObject | string {
     if (key.includes('ENCRYPTED')) {
       return passphrase === undefined
         ? 'tls.key is encrypted: set tls.passphrase'
-        : 'tls.passphrase does not open tls.key';
+        : 'tls.passphrase does not decrypt tls.key';
     }
     return `tls.key ${notPem('private key', key)}`;
   }
@@ -111,7 +111,7 @@ function readCertificate(pem: string): X509Certificate | null {
 function notPem(what: string, text: string): string {
   return text.includes('-----BEGIN')
     ? `holds no ${what} that can be read: pass a whole PEM file, as openssl writes it`
-    : `is no ${what} in PEM form ("-----BEGIN ..."): pass the content of the file, not its path`;
+    : `is not a ${what} in PEM form ("-----BEGIN ..."): pass the content of the file, not its path`;
 }
 
 function codeOf(error: unknown): string {

@@ -16,7 +16,7 @@ export interface Caller {
 /** @throws InvalidWebOptionError */
 export function checkCaller({ id, until = 0 }: Caller): void {
   if (keyFault(id) !== null || Buffer.byteLength(id) > WEB.maxCallerBytes) {
-    const rule = `a text of 1 to ${WEB.maxCallerBytes} bytes`;
+    const rule = `a string of 1 to ${WEB.maxCallerBytes} bytes`;
     throw new InvalidWebOptionError(`the id of a caller must be ${rule}`);
   }
   // A login with a non-numeric expiry would never expire.

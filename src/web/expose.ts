@@ -73,7 +73,7 @@ export function expose(handle: unknown, rules: unknown): object {
   }
   const { machine } = live;
   if (!machine || !isMachine(machine)) {
-    throw wrong(`expose() needs the machine of ${preview(live.name)}: give entities() the kind`);
+    throw wrong(`expose() needs the machine of ${preview(live.name)}: pass the kind to entities()`);
   }
   checkNames(rules, RULES, 'a rule');
   const { read, view, events, send = no, create = no, answers, delays = [] } = fieldsOf(rules);
@@ -85,7 +85,7 @@ export function expose(handle: unknown, rules: unknown): object {
   }
   // Any string is accepted, since a machine can compute the id of a delayed event at run time.
   if (!Array.isArray(delays) || delays.some((name) => typeof name !== 'string')) {
-    throw wrong('`delays` must be an array of names, as texts');
+    throw wrong('`delays` must be an array of strings');
   }
   const exposed = Object.freeze(ownedByThisCopy({}));
   exposures.set(exposed, {
@@ -175,7 +175,7 @@ function ruleOf(rule: unknown, name: string): Rule {
     const result: unknown = rule(facts);
     if (!isThenable(result)) return result;
     result.then(undefined, () => {});
-    throw wrong(`\`${name}\` gives a promise, and must not: look things up in \`caller\``);
+    throw wrong(`\`${name}\` must not return a promise: look things up in \`caller\``);
   };
 }
 

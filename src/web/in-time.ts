@@ -6,10 +6,10 @@ import type { Settings } from './options.ts';
 /** `caller` or a schema hangs. The client repeats its request, maybe at another process. */
 export class LateError extends ClusterError {
   readonly code = 'WEB_LATE';
-  readonly hint = 'Look at what it waits for, such as a store of sessions, or raise limits.askMs.';
+  readonly hint = 'Check what it waits for, such as a session store, or raise limits.askMs.';
 
   constructor(what: string, limitMs: number) {
-    super(`${what} has given no result within ${limitMs} ms`);
+    super(`${what} did not return within ${limitMs} ms`);
   }
 }
 

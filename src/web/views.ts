@@ -39,7 +39,8 @@ export function jsonWith(fields: object, { looks, revision, progress }: Shown): 
 /** No misuse: each deploy that changes `version` has such entities for a while. */
 class OtherVersionError extends ClusterError {
   readonly code = 'OTHER_VERSION';
-  readonly hint = 'If no deploy is under way, give this process the kind that the nodes have.';
+  readonly hint =
+    'If no deploy is under way, use the same kind definition in this process as on the nodes.';
 
   constructor(kind: string, version: number, own: number | undefined) {
     const fact = `An entity of '${kind}' has version ${version}, and the rules here are for ${own}`;
@@ -168,7 +169,7 @@ function jsonOf(shown: object): string {
     const emptied = emptiedByJson(value);
     if (emptied === undefined) return value;
     const fault = `${preview(name)} is ${emptied}, which JSON cannot hold`;
-    const remedy = 'give an array, a text or a plain object in the view or the answer';
+    const remedy = 'use an array, a string or a plain object in the view or the answer';
     throw new InvalidWebOptionError(`${fault}: ${remedy}`);
   });
 }

@@ -150,7 +150,7 @@ describe('the schema of a behavior', () => {
     );
     expect(await failure(ref.ask('x'))).toMatchObject({
       reason: 'invalid',
-      cause: { message: 'the schema gives a promise, and must not' },
+      cause: { message: 'the schema must be synchronous, but returned a promise' },
     });
     ref.send('x');
     await failure(ref.ask('x'));

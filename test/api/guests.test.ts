@@ -575,7 +575,7 @@ describe('createGuest', () => {
 
   it.each([
     [{ seeds: [] }, 'seeds must name a node: a guest cannot be alone'],
-    [{ host: A }, 'a guest listens nowhere: leave out host'],
+    [{ host: A }, 'a guest does not listen on a port: leave out host'],
     [{ seeds: undefined }, 'seeds must name a node: a guest cannot be alone'],
     [{ clusterSecrets: 'x' }, 'unknown option "clusterSecrets"'],
   ])('refuses %j', async (config, reason) => {

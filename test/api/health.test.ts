@@ -65,7 +65,7 @@ test('only a node that can never run again is not alive', async () => {
   cluster.actor.stop();
   const cause = {
     reason: 'broken',
-    detail: 'the node has failed for good: start a new process',
+    detail: 'the node has failed permanently: start a new process',
   };
   expect(await ask(`${address}/livez`)).toEqual([503, { isAlive: false, ...cause }]);
   expect(await ask(`${address}/readyz`)).toEqual([503, { isReady: false, ...cause }]);

@@ -71,7 +71,7 @@ it('a seed that ends each connection is printed after a minute, once', {
   await world.start(b, { host: B, clusterSecret: SECRET, seeds: ['10.0.0.1:80'] });
   await world.advance(300_000);
   expect(printed).toEqual([
-    'this node has met no other node since its start. The seed 10.0.0.1:80 takes no connection ' +
+    'this node has met no other node since its start. The seed 10.0.0.1:80 is not accepting connections ' +
       '(busy): correct the seed, or start a node there',
   ]);
 });

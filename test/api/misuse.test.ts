@@ -27,7 +27,7 @@ describe('arguments that no type would let through', () => {
     const cluster = await startedNode('a');
     for (const name of ['getNode', 'isNodeConnected', 'node$'] as const) {
       const call = () => Reflect.apply(cluster[name], cluster, [cluster.getLocalNodeInfo()]);
-      expect(call).toThrow('nodeId must be a text: use the `id` of the node');
+      expect(call).toThrow('nodeId must be a string: use the `id` of the node');
     }
   });
 

@@ -22,7 +22,7 @@ test('a wrong call ends with code 2 and says what is missing, before any dial', 
   expect(await mistake('member')).toBe('chartmesh: there is no command member');
   expect(await mistake('ask', 'clerk')).toBe('chartmesh: usage: chartmesh ask TARGET EVENT');
   expect(await mistake('members', '--sed', 'a:1')).toContain("Unknown option '--sed'");
-  expect(await mistake('ask', 'clerk', '{type:"pay"}')).toContain('is no JSON: write it as');
+  expect(await mistake('ask', 'clerk', '{type:"pay"}')).toContain('is not valid JSON: write it as');
   expect(await mistake('members', '--timeout', 'soon')).toContain('takes seconds, such as 0.5');
   expect(await mistake('members', '--state', 'open')).toContain('for ls actors and ls entities');
   expect(await mistake('ls', 'shards', '--halted')).toContain('for ls actors and ls entities');

@@ -9,7 +9,7 @@ test('the command for a halted entity has its key as one word of a shell', () =>
 
 test('a timeout without a cause does not point to one', () => {
   expect(failureText(new EntityError('orders/o-1', 'timeout', 'maybe'), false)).toContain(
-    '\nRun `chartmesh doctor`, or give more time by --timeout.',
+    '\nRun `chartmesh doctor`, or raise --timeout.',
   );
 });
 
@@ -18,7 +18,7 @@ test.each([
     'the node does not know this request: its release may be older',
     'Update the nodes of this kind',
   ],
-  ['the store is away', 'Start a node that gives entities()'],
+  ['the store is away', 'Start a node that calls entities()'],
 ])('a kind that is not served because %s has its own remedy', (text, remedy) => {
   const error = new EntityError('orders/o-1', 'not_served', 'no', { cause: new Error(text) });
   expect(failureText(error, false)).toContain(remedy);

@@ -7,7 +7,7 @@ import { callProgram } from '../support/call-program.ts';
 import { openShop, typed } from './shop.ts';
 
 const BEGUN =
-  'Done means that the work has begun again. It may halt again: see `ls entities --halted`.\n';
+  'Done means that the work has restarted. It may halt again: see `ls entities --halted`.\n';
 
 const keys = (count: number, prefix = 'o') =>
   Array.from({ length: count }, (_, at) => `${prefix}-${at}`);
@@ -154,10 +154,10 @@ test('`forget` of one entity asks, too', async () => {
 test.each([
   [['retry', 'orders/o-00'], 'there is no entity "orders/o-00"'],
   [['retry', 'orders/o-0\r'], 'there is no entity "orders/o-0\\r"'],
-  [['retry', 'orders/*'], 'A key is no pattern.'],
+  [['retry', 'orders/*'], 'A key is not a pattern.'],
   [['retry', 'orders/o-0'], 'orders/o-0 is not halted'],
   [['retry', 'orders/o-0', '--restart'], 'orders/o-0 runs no invocation'],
-  [['retry', 'orders', '--state', 'open', '--yes'], '1 entity had no halt'],
+  [['retry', 'orders', '--state', 'open', '--yes'], '1 entity needed no retry'],
   [['retry', 'orders', '--state', 'open', '--yes'], 'or a node has failed after it had retried'],
   [['forget', 'orders/o-00', '--yes'], 'there is no entity "orders/o-00"'],
 ])('%j warns', async (args, warning) => {

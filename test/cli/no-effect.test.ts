@@ -27,7 +27,7 @@ test.each([
 test('an event that only begins an entity warns, and one that is taken does not', async () => {
   const { cli } = await openShop();
   expect((await cli('send', 'orders/o-1', 'shipp')).stderr).toContain(
-    'orders/o-1 is new and has begun, but its machine has no event "shipp"',
+    'orders/o-1 was created, but its machine has no event "shipp"',
   );
   const quiet = { code: 0, stdout: '', stderr: '' };
   expect(await cli('send', 'orders/o-2', 'order:note', '--strict')).toEqual(quiet);

@@ -78,7 +78,7 @@ test('a repair is shown first, and reaches the input of the invocation that has 
   const unasked = await cli(...REPAIR);
   expect([unasked.code, ...unasked.stderr.split('\n').slice(0, 5)]).toEqual([
     2,
-    'orders/o-1 will be changed, and then go on:',
+    'orders/o-1 will be changed, and then resumed:',
     "  context.currency: 'EURO' -> 'USD'",
     "  context.token: '[hidden]' -> '[hidden]'",
     "  input of charge.currency: 'EURO' -> 'USD'",
@@ -87,7 +87,7 @@ test('a repair is shown first, and reaches the input of the invocation that has 
   expect(await stateOf('o-1')).toMatchObject({ context: { currency: 'EURO' } });
 
   expect((await cli(...REPAIR, '--yes')).stdout).toBe(
-    'orders/o-1 is changed, and its work has begun again\nIt may halt again: see `chartmesh show orders/o-1`.\n',
+    'orders/o-1 is changed, and its work has restarted\nIt may halt again: see `chartmesh show orders/o-1`.\n',
   );
   await expect
     .poll(() => stateOf('o-1'))
@@ -193,7 +193,11 @@ test.each<[string, Parameters<typeof invoking>[0], string]>([
     ({ context, event }) => ({ cents: event.method ? context.price : 1000 }),
     'an event',
   ],
-  ['counts', ({ context }) => ({ cents: context.price + ++serial }), 'does not give the input'],
+  [
+    'counts',
+    ({ context }) => ({ cents: context.price + ++serial }),
+    'does not reproduce its current input',
+  ],
 ])('an input function that %s needs `--input`', async (_, input, cause) => {
   const { bill, inputs, repair } = await haltedBill(invoking(input));
   const { code, stderr } = await repair('{"price":10}');
@@ -240,7 +244,7 @@ test('the context of an inner machine is decided on, and reaches its invocations
     return invoking(({ context }) => context)(payment);
   });
   expect((await repair('{"price":10}')).stderr).toContain(
-    'charge would run with the context { price: 1000 }, but it has begun with an input from the old',
+    'charge would run with the context { price: 1000 }, but it started with an input from the old',
   );
   expect((await repair('{"price":10}', '--input', 'charge={"price":10}')).stderr).toContain(
     '  charge/charge runs with the input { cents: 10 }\n',
@@ -263,7 +267,7 @@ test('a spawned actor is decided on, too', async () => {
 test.each([
   [['chrage={}'], 'no unfinished invocation "chrage"'],
   [['charge'], '--input takes NAME=JSON'],
-  [['charge={cents}'], 'is no JSON'],
+  [['charge={cents}'], 'is not valid JSON'],
   [['charge={}', 'charge={}'], 'twice'],
 ])('`--input` refuses %j', async (values, message) => {
   const { cli, stateOf } = await haltedOrder();

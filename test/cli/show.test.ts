@@ -52,7 +52,7 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
     'runs: failing, endless, endless, hold',
     'failing: attempt 2 in 2 h; last error: Error: 503\uFFFD',
     'endless: attempt 1 runs',
-    'endless: attempt 1 waits for a turn',
+    'endless: attempt 1 waits for a permit',
     'hold: waits for the answer of shows/gig',
   ]);
 });

@@ -65,7 +65,7 @@ test('the quotes and backslashes that Windows shells pass on are taken off', asy
 test('a type alone may have colons, slashes and any letters', () => {
   const types = ['order:paid', 'cart/add', 'prüfen'];
   expect(types.map(readEvent)).toEqual(types.map((type) => ({ type })));
-  expect(() => readEvent('events/pay.json')).toThrow('is no JSON');
+  expect(() => readEvent('events/pay.json')).toThrow('is not valid JSON');
 });
 
 test('a number that would be rounded is refused', () => {

@@ -35,7 +35,7 @@ describeSqlite('with a file of SQLite', () => {
     const before = readFileSync(file);
     const { code, stdout } = await callProgram(['check', MODULE, '--store', file]);
     expect(stdout.split('\n')).toEqual([
-      'rooms, version 2: 3 read, 3 of other versions; some do not fit, and will stand still',
+      'rooms, version 2: 3 read, 3 of other versions; some are incompatible, and will not run',
       '  halts: 1 is in the state `old`, which is gone',
       '    keys: "3\\n"',
       "    remedy: add to migrate[1]: states: { 'old': 'NEW_PATH' }",
@@ -93,7 +93,7 @@ describeSqlite('with a file of SQLite', () => {
     const { code, stdout } = await callProgram(['doctor', '--store', await storedRooms()]);
     expect(code).toBe(3);
     expect(stdout).toContain('the nodes of the sqlite store: none is listed there\n');
-    expect(stdout).toContain('name the store that they give to Cluster.start');
+    expect(stdout).toContain('name the store that they pass to Cluster.start');
   });
 
   test.each(['check', 'migrate'])('`%s` shows its progress on standard error', async (command) => {
@@ -111,7 +111,7 @@ describeSqlite('with a file of SQLite', () => {
     const env = { CHARTMESH_STORE: await storedRooms() };
     const { code, stdout } = await callProgram([command, MODULE, '--cluster-name', 'inn'], env);
     expect(stdout.split('\n')).toEqual([
-      'rooms, version 2: none is stored for the cluster "inn", but some are for "default"; give the right --cluster-name',
+      'rooms, version 2: none is stored for the cluster "inn", but some are for "default"; pass the right --cluster-name',
       'tables, version 1: none is stored for the cluster "inn"; see the name of the kind, and --cluster-name',
       '',
     ]);

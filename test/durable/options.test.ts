@@ -30,13 +30,13 @@ const cluster = createTestCluster();
 const make = (options: unknown): Entities => entities(cluster, Object(options));
 
 test.each([
-  [{}, 'name must be a text of 1 to 255 bytes without a slash, got undefined'],
+  [{}, 'name must be a string of 1 to 255 bytes without a slash, got undefined'],
   [
     { name: 'shop/orders' },
-    'name must be a text of 1 to 255 bytes without a slash, got "shop/orders"',
+    'name must be a string of 1 to 255 bytes without a slash, got "shop/orders"',
   ],
   [{ name: 'x', machin: machine }, 'unknown option "machin"; did you mean "machine"?'],
-  [{ name: 'x', machine }, 'machine and store belong together: give both, or neither to only ask'],
+  [{ name: 'x', machine }, 'machine and store belong together: pass both, or neither to only ask'],
   [{ name: 'x', machine: { initial: 'a' }, store }, 'machine must be a machine of XState'],
   [
     { name: 'x', machine, store: 'orders.db' },
@@ -92,7 +92,7 @@ test.each([
   [
     'invokes logic of its own kind',
     setup({ actors: { own: { ...job, transition: (state) => state } } }).createMachine({}),
-    "'orders/own' is logic of its own kind: use fromPromise",
+    "'orders/own' is custom actor logic: use fromPromise",
   ],
   [
     'is a callback',
@@ -109,8 +109,10 @@ test('a key and `once` are texts that a store can hold', async () => {
   const orders = make({ name: 'orders' });
   const ask = (once: unknown) => orders.get('a').ask({ type: 'add' }, Object({ once }));
   for (const wrong of ['', 17, null, {}, 'a\0b', '\ud800', 'x'.repeat(1_025)]) {
-    expect(() => Reflect.apply(orders.get, null, [wrong])).toThrow('a key must be a text of 1 to');
-    await expect(ask(wrong)).rejects.toThrow('once must be a text of 1 to 1024 bytes');
+    expect(() => Reflect.apply(orders.get, null, [wrong])).toThrow(
+      'a key must be a string of 1 to',
+    );
+    await expect(ask(wrong)).rejects.toThrow('once must be a string of 1 to 1024 bytes');
   }
 });
 

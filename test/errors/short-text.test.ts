@@ -17,7 +17,7 @@ test('whatever was thrown has a text', () => {
   expect([textOf(null), thrownText('a text')]).toEqual(['null', 'a text']);
   const silent = Object.create(null);
   expect([textOf(silent), thrownText(silent)]).toEqual(
-    Array(2).fill('something without a text was thrown'),
+    Array(2).fill('a value without a message was thrown'),
   );
 });
 

@@ -211,12 +211,12 @@ test('code 3 and the remedy tell that no node takes the program', async () => {
 
   expect(await callProgram(right)).toMatchObject({ code: 0, stderr: '' });
   expect(await callProgram(args)).toMatchObject({
-    ...{ code: 3, stdout: '', stderr: expect.stringContaining('by --secret-file.\n') },
+    ...{ code: 3, stdout: '', stderr: expect.stringContaining('or pass --secret-file.\n') },
   });
   const another = await callProgram([...right, '--cluster-name', 'x', '--json']);
   expect(JSON.parse(another.stderr)).toMatchObject({
     ...{ code: 'CONNECT_FAILED', reason: 'cluster_name' },
-    hint: 'Give the clusterName of the nodes by --cluster-name.',
+    hint: 'Pass the clusterName of the nodes with --cluster-name.',
   });
   node.kill();
   await node.exited;

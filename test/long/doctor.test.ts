@@ -45,7 +45,7 @@ describe('no node takes the program, and the exit code is 3:', () => {
     expect(stdout.split('\n')).toEqual([
       `${seed}: nobody answers there`,
       expect.stringMatching(/^ {2}cause: Could not connect to .* \(refused\)/),
-      '  Start the node, correct its port, or let firewalls pass the port.',
+      '  Start the node, correct its port, or open the port in the firewall.',
       '',
     ]);
   });

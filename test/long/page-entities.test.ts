@@ -161,9 +161,7 @@ describeBrowser('the page of 100,000 entities', () => {
 
   test('draws 70 states with their counts, beside the causes', { tags: 'full' }, async () => {
     const page = await open(ORDERS);
-    await expect
-      .poll(() => textOf(page, 'header p'))
-      .toEqual(['100,000 on 1 node, 523 stand still']);
+    await expect.poll(() => textOf(page, 'header p')).toEqual(['100,000 on 1 node, 523 halted']);
     await expect.poll(() => page.locator('.state').count()).toBe(70);
     expect(await page.evaluate(overlaps)).toMatchObject({ covered: [], cut: [] });
     await expect.poll(() => textOf(page, '.common b')).toEqual(['522 halted:', '1 halted:']);

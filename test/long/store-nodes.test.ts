@@ -34,7 +34,7 @@ async function runShop(store: string, contents: () => Promise<string>) {
     ...env,
     CHARTMESH_STORE: 'no.db',
   });
-  expect(seen.stdout).toContain(`${wrong.id}: the node lacks a link to a living node of its store`);
+  expect(seen.stdout).toContain(`${wrong.id}: the node lacks a link to a live node of its store`);
   const refused = await callProgram(['members', '--store', store]);
   expect(refused).toMatchObject({ code: 3, stderr: expect.stringContaining('CHARTMESH_SECRET') });
 

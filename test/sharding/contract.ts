@@ -192,7 +192,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       [
         'what has no text',
         () => Promise.reject(Object.create(null)),
-        'something without a text was thrown',
+        'a value without a message was thrown',
       ],
     ])('may be %s', async (_name, handler: ServerHandler, message) => {
       const { ask } = await serving(handler);

@@ -43,7 +43,7 @@ test('a `caller` that hangs is reported, and its request may be repeated', async
   const shop = await Shop.open({ caller: never });
   const { error } = await shop.ask('ann', { type: 'pay' });
   expect(error).toEqual({ reason: 'unavailable', delivered: 'no', id: shop.errors[0]?.id });
-  expect(String(shop.errors[0]?.error)).toContain('`caller` has given no result within 10000 ms');
+  expect(String(shop.errors[0]?.error)).toContain('`caller` did not return within 10000 ms');
 });
 
 test('a schema that hangs is reported', async () => {
@@ -51,7 +51,7 @@ test('a schema that hangs is reported', async () => {
   const post = await padsOf(shop);
   const answer = await post({ type: 'check' });
   expect(answer).toMatchObject({ error: { reason: 'unavailable', delivered: 'no' } });
-  expect(String(shop.errors[0]?.error)).toContain('A schema has given no result');
+  expect(String(shop.errors[0]?.error)).toContain('A schema did not return');
 });
 
 test('the end of a login in seconds, as tokens have it, is reported', async () => {

@@ -57,7 +57,7 @@ test('only `true` allows', async () => {
 test('a rule that gives a promise is a fault of the server', async () => {
   const { shop, post, errors } = await boards({ send: async () => false });
   expect(await shop.settle(post('ask', 'b'))).toBe(500);
-  expect(errors).toEqual([expect.stringContaining('`send` gives a promise')]);
+  expect(errors).toEqual([expect.stringContaining('`send` must not return a promise')]);
 });
 
 test('of two first events only one passes by `create`; the other needs `send`', async () => {
@@ -109,7 +109,7 @@ test.each([
   [{ events: { 'order.*': null } }, 'the event "order.*" cannot be exposed'],
   [{ events: { pay: true } }, '`events.pay` must be a Standard Schema'],
   [{ answers: { add: () => 1 } }, '`answers` has "add", and `events` not'],
-  [{ delays: [900_000] }, '`delays` must be an array of names, as texts'],
+  [{ delays: [900_000] }, '`delays` must be an array of strings'],
   [{ create: () => true }, 'no event creates an entity of "orders"'],
   [{ create: { schema: null, input: () => 1 } }, '`create.allow` must be a function'],
 ])('`expose` refuses %o', async (rules, text) => {

@@ -262,7 +262,7 @@ test('a `replyTo` that passes the schema is refused, since the machine would not
 test('a `send` that throws disables the button, and is reported without a click', async () => {
   const { watched, errors } = await open({ send: async () => true });
   expect((await watched('ann')).getSnapshot().can({ type: 'toggle' })).toBe(false);
-  expect(errors).toEqual([expect.stringContaining('`send` gives a promise')]);
+  expect(errors).toEqual([expect.stringContaining('`send` must not return a promise')]);
 });
 
 test('a Set in a view is reported, and not shown as an empty object', async () => {

@@ -261,7 +261,7 @@ describe('a caller', () => {
   });
 
   test.each([
-    [{ user: 'a'.repeat(257) }, 'the id of a caller must be a text of 1 to 256 bytes'],
+    [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
     [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
   ])('that is malformed is a fault of the server', async (headers, reason) => {
     const shop = await Shop.open();

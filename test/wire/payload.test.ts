@@ -117,7 +117,7 @@ describe('arrives as it was', () => {
     writer.begin(0);
     writer.payload(value);
     expect(read(writer.finish(0))).toStrictEqual(value);
-    expect(faultOf(value)).toBe('texts[0] is a text with half of a surrogate pair');
+    expect(faultOf(value)).toBe('texts[0] is a string with half of a surrogate pair');
   });
 
   test('a date that is none', () => {
@@ -251,7 +251,7 @@ describe('is refused, with the place', () => {
     ],
     ['a regular expression', /x/, ' is an instance of RegExp'],
     ['a promise', { later: Promise.resolve() }, 'later is an instance of Promise'],
-    ['a cycle', circle, 'again leads back to itself'],
+    ['a cycle', circle, 'again is a circular reference'],
     ['in a map', { m: new Map([['k', () => 1]]) }, 'm.get("k") is a function'],
     ['in a set', { s: new Set([() => 1]) }, 's.values()[0] is a function'],
     ['as a cause', new Error('x', { cause: () => 1 }), 'cause is a function'],
@@ -259,7 +259,7 @@ describe('is refused, with the place', () => {
     [
       'half of a surrogate pair',
       { text: 'a\ud800' },
-      'text is a text with half of a surrogate pair',
+      'text is a string with half of a surrogate pair',
     ],
     [
       'half of a surrogate pair in a key',
@@ -269,7 +269,7 @@ describe('is refused, with the place', () => {
     [
       'half of a surrogate pair in the text of an error',
       { a: new Error('\ud800') },
-      'a.message is a text with half of a surrogate pair',
+      'a.message is a string with half of a surrogate pair',
     ],
     ['__proto__', JSON.parse('{"a":{"__proto__":1}}'), 'a has a key named __proto__'],
     ['too many values', new Array(65_001).fill(0), ' holds more than 65000 values'],
@@ -284,7 +284,7 @@ describe('is refused, with the place', () => {
   });
 
   test('what lies too deep', () => {
-    expect(faultOf(deep)).toMatch(/^(\[0\]){62} lies more than 62 levels deep$/);
+    expect(faultOf(deep)).toMatch(/^(\[0\]){62} is nested more than 62 levels deep$/);
   });
 
   test('a graph of shared values that unfolds without end', () => {
@@ -478,8 +478,8 @@ describe('bytes of a stranger are refused', () => {
     ['65 levels of maps', `${'81a161'.repeat(65)}00`, 'too deep'],
     ['a map with an odd number of parts', 'c9000000010100', 'a map has a key without a value'],
     ['an extension whose parts exceed it', 'c900000001029100', 'an extension has another length'],
-    ['a BigInt of letters', 'c90000000404a378797a', 'a BigInt is none'],
-    ['a reference that is none', 'c90000000205a178', 'a reference is none'],
+    ['a BigInt of letters', 'c90000000404a378797a', 'a BigInt is invalid'],
+    ['a reference that is none', 'c90000000205a178', 'a reference is invalid'],
     [
       'an error whose name is no text',
       'c90000000b0381a8746f537472696e6701',

@@ -30,7 +30,7 @@ export function guestRights({
     // Neither all nodes nor other guests have a connection to a guest.
     if (isGuest && NAMING.has(name)) return 'an actor of a guest has no names and no groups';
     if (!from.isGuest) return null;
-    if (NAMES.has(name)) return 'a guest tells no names';
+    if (NAMES.has(name)) return 'a guest cannot announce names';
     if (guestsMayManage || !CHANGES.has(name)) return null;
     return 'guests of this node may only read, send and ask: see its option guestsMayManage';
   };

@@ -41,7 +41,7 @@ export function createBehaviors(): Behaviors {
   return {
     register: (name, behavior, options = {}) => {
       if (typeof name !== 'string' || name === '')
-        throw new InvalidBehaviorError(name, 'the name must be a text that is not empty');
+        throw new InvalidBehaviorError(name, 'the name must be a non-empty string');
       if (behaviors.has(name)) throw new BehaviorAlreadyRegisteredError(name);
       if (isClass(behavior)) throw new InvalidBehaviorError(name, `${KINDS}; this is a class`);
       if (!sortBehavior(behavior))

@@ -128,7 +128,7 @@ export class ServerActor implements LocalActor {
       this.#become(result[1]);
       replyTo.send(result[0]);
     } else {
-      throw new TypeError('handleCall must give [reply, state]');
+      throw new TypeError('handleCall must return [reply, state]');
     }
   }
 

@@ -44,7 +44,7 @@ export function check(schema: StandardSchema, message: unknown): Checked {
     if (isThenable(result)) {
       result.then(undefined, () => {});
       // Later messages would overtake this message while the node waits for the promise.
-      return { ok: false, problem: 'the schema gives a promise, and must not' };
+      return { ok: false, problem: 'the schema must be synchronous, but returned a promise' };
     }
     if (result.issues === undefined) return { ok: true, value: result.value };
     return { ok: false, problem: issuesText(result.issues) };

@@ -30,13 +30,13 @@ export function checkOptions(call: string, options: object, known: readonly stri
 /** @throws InvalidArgumentError */
 export function checkText(name: string, value: unknown): void {
   if (typeof value === 'string' && value !== '') return;
-  refuse(name, 'must be a text that is not empty', value);
+  refuse(name, 'must be a non-empty string', value);
 }
 
 /** @throws InvalidArgumentError for the info of a node, which would match no id */
 export function checkNodeId(value: unknown, name = 'nodeId'): void {
   if (typeof value !== 'object' || value === null) return;
-  throw new InvalidArgumentError(`${name} must be a text: use the \`id\` of the node`, name);
+  throw new InvalidArgumentError(`${name} must be a string: use the \`id\` of the node`, name);
 }
 
 /** Checks the result of a function, too. @throws InvalidArgumentError */

@@ -298,6 +298,6 @@ function reasonOf(issue: v.BaseIssue<unknown>): string {
     .join('');
   // Errors end up in logs: the message must not show a secret.
   if (keys[0] === 'clusterSecret') return `${field} ${issue.message}`;
-  const advice = Number.isNaN(issue.input) ? ' (a text without digits, made a number)' : '';
+  const advice = Number.isNaN(issue.input) ? ' (a non-numeric string converted to a number)' : '';
   return `${field} ${issue.message}, got ${preview(issue.input)}${advice}`;
 }

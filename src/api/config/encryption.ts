@@ -37,7 +37,7 @@ export class Encryption {
     this.#secured = settings && (ports.secure?.(ports.network, settings) ?? null);
     if (settings && !this.#secured) {
       throw new InvalidClusterConfigError(
-        'tls needs the network of the machine: leave it out where the network is simulated',
+        'tls needs a real network: leave it out where the network is simulated',
       );
     }
     this.network = this.#secured ?? ports.network;

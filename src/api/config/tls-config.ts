@@ -51,7 +51,7 @@ export function parseCertificates(input: unknown): TlsCertificates {
 }
 
 function pem(input: object, name: keyof TlsOptions): string {
-  return textOf(Reflect.get(input, name)) ?? refuse(name, 'PEM text, a string or a Uint8Array');
+  return textOf(Reflect.get(input, name)) ?? refuse(name, 'PEM data, as a string or a Uint8Array');
 }
 
 function list(input: object, name: keyof TlsOptions): readonly string[] {
@@ -59,7 +59,7 @@ function list(input: object, name: keyof TlsOptions): readonly string[] {
   const values: readonly unknown[] = Array.isArray(value) ? value : [value];
   const texts = values.map(textOf).filter((text) => text !== null);
   if (texts.length > 0 && texts.length === values.length) return texts;
-  return refuse(name, 'PEM text, or a list of such');
+  return refuse(name, 'PEM data, or an array of PEM data');
 }
 
 /** A copy: the caller may overwrite its bytes later. */

@@ -11,7 +11,7 @@ export class NotKnownError extends ClusterError {
   /** `stores`: the machines whose store has not answered. */
   constructor(key: string, nodes: readonly NodeId[], stores: readonly string[] = []) {
     const silent = [...nodes, ...stores.map((machine) => `the store of ${machine}`)];
-    super(`nobody knows whether there is ${key}: no answer from ${silent.join(', ')}`);
+    super(`cannot determine whether ${key} exists: no answer from ${silent.join(', ')}`);
     this.nodes = nodes;
   }
 }

@@ -67,7 +67,7 @@ function networkRemedyOf({ store, isProven, self, other }: MissingLink, reason: 
     const nat = 'give each node the advertiseHost and advertisePort at which the others reach it.';
     return reason === 'self'
       ? `Both have the same address, so they are on separate networks: ${nat}`
-      : `Let firewalls pass the ports of the nodes. Behind NAT, as in containers on several machines, ${nat}`;
+      : `Open the ports of the nodes in the firewalls. Behind NAT, as in containers on several machines, ${nat}`;
   }
   const problem = 'A loopback address cannot be reached from another container or machine';
   const sharing = 'Applications that only share the store need different values of clusterName.';

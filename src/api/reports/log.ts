@@ -60,7 +60,7 @@ type Text<TEvent> = (event: TEvent, redact: Redact) => string;
 type Texts = { readonly [T in ClusterEvent['type']]?: Text<Extract<ClusterEvent, { type: T }>> };
 
 const HALT_REMEDY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
-const UNEXPECTED_REMEDY = 'chartmesh tries again. If this repeats, please report it as a bug.';
+const UNEXPECTED_REMEDY = 'chartmesh retries. If this repeats, please report it as a bug.';
 
 /** Fields of the structured log are left out where the text is clear. */
 const TEXTS: Texts = {
@@ -74,8 +74,8 @@ const TEXTS: Texts = {
     `too many handshakes: a connection from ${host} was reset, and ${suppressed} before it`,
   'peer.unreachable': ({ nodeId, failure }) => `${nodeId} cannot be reached (${failure})`,
   'link.fault': ({ nodeId, witnesses }) =>
-    `the link to ${nodeId} is broken; heard by ${witnesses.join(', ')}`,
-  'node.held': ({ nodeId, holdMs }) => `${nodeId} comes and goes; nodeUp waits for ${holdMs} ms`,
+    `the link to ${nodeId} is broken; still reachable from ${witnesses.join(', ')}`,
+  'node.held': ({ nodeId, holdMs }) => `${nodeId} is flapping; nodeUp waits for ${holdMs} ms`,
   'health.changed': ({ score }) => `health score of this node: ${score} of 8, 0 is healthy`,
   'seed.unreachable': ({ seed, failure }) => `seed ${seed} cannot be reached (${failure})`,
   'seed.self': ({ seed }) => `seed ${seed} is this node itself`,
@@ -84,7 +84,7 @@ const TEXTS: Texts = {
   'address.unreachable': ({ nodeId, advertised, failure, observed }) =>
     `${nodeId} advertises ${advertised}, where ${answerThere(failure)}; it connects from ${observed}`,
   'actor.restarted': ({ behavior, number, error }, redact) =>
-    `actor ${number} (${behavior}) is started again after ${error === undefined ? 'its end' : redact(textOf(error))}`,
+    `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
     `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
   'entity.halted': ({ entity, error }, redact) =>
@@ -94,7 +94,7 @@ const TEXTS: Texts = {
   'step.failed': describeAttempt,
   'store.failed': ({ store, error }, redact) =>
     `entities wait for the ${store} store: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
-  'store.recovered': ({ store }) => `the ${store} store answers again: its entities go on`,
+  'store.recovered': ({ store }) => `the ${store} store is available again: its entities resume`,
   'store.rewound': ({ store }) =>
     `the ${store} store has lost commits, as after a restore or a fail-over: acknowledged events may be missing, and steps may run again. Reconcile recently changed entities with your other systems.`,
   'letter.dead': describeLetter,
@@ -131,7 +131,7 @@ function describeAttempt(
 ): string {
   const next =
     retryAt === null
-      ? 'No attempt follows: `onError` gets the error, or the entity halts.'
+      ? 'It is not retried: `onError` gets the error, or the entity halts.'
       : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
   const cause = explained(error, redact, [hintOf(error), next].join(' ').trim());
   return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;

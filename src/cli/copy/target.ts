@@ -67,8 +67,9 @@ export class Target {
     return names.map((name) => {
       const column = this.#columns.get(table)?.find((each) => each.name === name);
       if (column) return column;
-      const hint = 'Use the release of the nodes, and move tables of your own yourself.';
-      throw new CopyError(`the target has no place for ${table}.${name}`, hint);
+      const hint =
+        'Use the same chartmesh release as the nodes, and move your own tables yourself.';
+      throw new CopyError(`the target has no column ${table}.${name}`, hint);
     });
   }
 

@@ -39,11 +39,11 @@ function stoppedOf({ machine, halted, trouble }: MachineTotal): readonly Counted
     count,
     { kind: 'halted', title, detail, since: null, place: { machine } },
   ];
-  const still = (count: number) => (count === 1 ? 'stands still' : 'stand still');
+  const areHalted = (count: number) => (count === 1 ? 'is halted' : 'are halted');
   // A released node tells no causes.
   if (trouble === undefined) {
-    const title = `${instances(halted, machine)} ${still(halted)}`;
-    const detail = 'Own work has thrown: see why, correct it, then retry';
+    const title = `${instances(halted, machine)} ${areHalted(halted)}`;
+    const detail = 'The machine threw an error: fix the cause, then retry';
     return halted > 0 ? [counted(halted, title, detail)] : [];
   }
   const named = trouble.causes.slice(0, MAX_CAUSES).map((cause) => {
@@ -55,7 +55,7 @@ function stoppedOf({ machine, halted, trouble }: MachineTotal): readonly Counted
   });
   const rest = named.reduce((left, [count]) => left - count, trouble.halted + trouble.unreadable);
   if (rest <= 0) return named;
-  const title = `${instances(rest, machine)} ${still(rest)} with other errors`;
+  const title = `${instances(rest, machine)} ${areHalted(rest)} with other errors`;
   return [...named, counted(0, title, 'The page of the kind has more causes')];
 }
 

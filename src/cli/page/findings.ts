@@ -136,7 +136,7 @@ function troublesOf({ counts, mesh, names }: Around): PageFinding[] {
     if (machines !== null || ill.has(nodes.indexOf(node))) continue;
     found.push({
       kind: 'mute',
-      title: `${nameOf(node)} does not tell what it runs`,
+      title: `${nameOf(node)} does not report what it runs`,
       since: null,
       detail: problem ?? 'It gave no answer in time',
       place: { machine: 'node:cluster' },

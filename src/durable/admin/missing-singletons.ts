@@ -35,7 +35,7 @@ export class MissingSingletons {
     const keys = await this.#keys.get();
     const [first] = keys;
     if (first === undefined) return trouble;
-    const text = `not begun, so in no list: retry ${this.#kind.name}/${first} by its key, which tells why`;
+    const text = `not started, so not listed: retry ${this.#kind.name}/${first} by its key, to see the cause`;
     const cause = { text, isUnreadable: false, count: keys.length, keys: [first] };
     const causes = [...trouble.causes, cause].sort((a, b) => b.count - a.count);
     return { ...trouble, halted: trouble.halted + keys.length, causes };

@@ -240,7 +240,7 @@ export class Entity {
   }
 
   #delayCause(): unknown {
-    if (this.#state === 'waiting') return 'all places of `maxAwake` are taken';
+    if (this.#state === 'waiting') return 'all slots of `maxAwake` are taken';
     if (this.#state !== 'isolating') return this.#record.failure;
     return 'processes have died or lost their lease during its work, so the entity waits in crash-loop isolation';
   }

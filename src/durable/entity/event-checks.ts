@@ -35,7 +35,7 @@ export function passSchema(schema: StandardSchema, event: EventObject): EventObj
   try {
     checkEvent(value);
   } catch (error) {
-    throw new InvalidEventError(`the result of the schema is no event: ${textOf(error)}`);
+    throw new InvalidEventError(`the result of the schema is not an event: ${textOf(error)}`);
   }
   return isDelegated ? Object.assign({}, value, { replyTo }) : value;
 }
@@ -52,6 +52,6 @@ export function misspeltFirst(type: string, known: readonly string[]): NotDurabl
   const letters = (word: string) => [...word].sort().join('');
   const meant = nearest(type, alike) ?? alike.find((each) => letters(each) === letters(type));
   if (meant === undefined) return null;
-  const what = `The event ${preview(type)} has begun the entity and does nothing else, since the machine has no transition for it`;
+  const what = `The event ${preview(type)} created the entity and does nothing else, since the machine has no transition for it`;
   return new NotDurableError(what, `Send ${preview(meant)}, or give it an empty transition.`);
 }

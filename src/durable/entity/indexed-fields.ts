@@ -47,15 +47,15 @@ export function indexFault(value: unknown): string | null {
     // escaped characters take extra bytes.
     const bytes = Buffer.byteLength(JSON.stringify(value)) - 2;
     if (bytes <= LISTS.maxValueBytes) return null;
-    return `a text of ${bytes} bytes, and at most ${LISTS.maxValueBytes} fit`;
+    return `a string of ${bytes} bytes, and the limit is ${LISTS.maxValueBytes}`;
   }
   if (value === null || typeof value === 'boolean' || Number.isFinite(value)) return null;
-  return `${preview(value)}, which is no text, finite number, boolean or null`;
+  return `${preview(value)}, which is not a string, finite number, boolean or null`;
 }
 
 function sortFault(value: unknown): string | null {
   if (value === null || Number.isFinite(value)) return null;
-  return `${preview(value)}, which is no finite number or null`;
+  return `${preview(value)}, which is not a finite number or null`;
 }
 
 /** The names under which the values of the kind's indexes and sorts are stored. */

@@ -402,6 +402,6 @@ export class EntityActors implements EffectHost {
 function noTarget({ type }: EventObject): TypeError {
   const advice = 'use entity(kind, key), and do not copy it';
   return new TypeError(
-    `the target of the delayed event ${preview(type)} is no reference: ${advice}`,
+    `the target of the delayed event ${preview(type)} is not a reference: ${advice}`,
   );
 }

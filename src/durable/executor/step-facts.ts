@@ -173,7 +173,7 @@ class Copier {
   }
 
   #leaveOut(): string {
-    this.omitted = 'values that are no plain data';
+    this.omitted = 'values that are not plain data';
     return NO_DATA;
   }
 }

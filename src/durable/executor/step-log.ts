@@ -129,7 +129,7 @@ export class StepLog implements StepWatch {
     const written = this.#readers.feeds > 0 ? writeContext(context) : null;
     const bytes = this.#bytesWith(written?.length ?? 0);
     if (bytes > HISTORY.maxWriteBytes) {
-      const size = `take ${bytes} bytes in history and feeds, and ${HISTORY.maxWriteBytes} fit`;
+      const size = `take ${bytes} bytes in history and feeds, and the limit is ${HISTORY.maxWriteBytes}`;
       throw new NotStorableError(`the ${list.length} steps of one write`, size);
     }
     this.#steps = [];

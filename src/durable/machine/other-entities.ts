@@ -65,7 +65,7 @@ export function entity<TName extends KindName>(
 ): EntityAddress<EventOfKind<TName>> {
   checkKind(kind);
   if (typeof key !== 'string' || key === '') {
-    const reason = `the key of an entity of ${preview(kind)} is a text, got ${preview(key)}`;
+    const reason = `the key of an entity of ${preview(kind)} must be a string, got ${preview(key)}`;
     throw new InvalidArgumentError(reason, 'key');
   }
   return new EntityRef(NO_NODE, kind, key);
@@ -141,6 +141,6 @@ function timeoutIn(options: AskEntityOptions = {}): number | undefined {
 
 function checkKind(kind: unknown): void {
   if (typeof kind === 'string' && kind !== '' && !kind.includes('/')) return;
-  const reason = `the name of a kind is a text without a slash, got ${preview(kind)}`;
+  const reason = `the name of a kind must be a string without a slash, got ${preview(kind)}`;
   throw new InvalidArgumentError(reason, 'kind');
 }

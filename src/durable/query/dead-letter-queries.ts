@@ -109,7 +109,7 @@ function positionOf(text: unknown): DeadLetterPosition {
   const parts = typeof text === 'string' ? /^(0|[1-9]\d*)-([1-9]\d*)$/.exec(text) : null;
   const position = { at: Number(parts?.[1]), id: Number(parts?.[2]) };
   if (Number.isSafeInteger(position.at) && Number.isSafeInteger(position.id)) return position;
-  throw new InvalidEntityOptionError(`${preview(text)} is no id of a dead letter`);
+  throw new InvalidEntityOptionError(`${preview(text)} is not a dead letter id`);
 }
 
 function deadLetterOf(row: DeadLetterRow, { form, isSecret }: Served): EntityDeadLetter {

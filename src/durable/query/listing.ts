@@ -214,7 +214,7 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   const isLarge = record.body.length > host.maxBytes / 2;
   if (!isLarge || fits(item, host)) return item;
   const position = cursor === null ? 'its key' : JSON.stringify(cursor);
-  const remedy = `pass ${position} as \`after\` to go on behind it`;
+  const remedy = `pass ${position} as \`after\` to continue after it`;
   const cause = new RangeError(`The entity ${preview(key)} does not fit into a message: ${remedy}`);
   throw new EntityError(host.kind.name, 'too_large', 'no', { cause });
 }

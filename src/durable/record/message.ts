@@ -92,7 +92,9 @@ export function readMessage(body: Uint8Array): Message {
   if (isAnswer && third instanceof Uint8Array) {
     return { type, generation: first, id: second, answer: third };
   }
-  throw new UnreadableRecordError('the body of a row in its inbox is no message of this release');
+  throw new UnreadableRecordError(
+    'the body of a row in its inbox is not a message of this release',
+  );
 }
 
 function partsIn(body: Uint8Array): readonly unknown[] {

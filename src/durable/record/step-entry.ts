@@ -130,13 +130,13 @@ export function readEntry(key: string, body: Uint8Array): HistoryEntry & { conte
       ...(context !== null && { context: codec.read(context) }),
     };
   } catch (cause) {
-    throw new UnreadableRecordError('one of its steps is no entry of this release', { cause });
+    throw new UnreadableRecordError('one of its steps is not an entry of this release', { cause });
   }
 }
 
 function listIn(bytes: Uint8Array) {
   const parts = codec.read(bytes);
-  if (!Array.isArray(parts)) throw new TypeError('it is no list');
+  if (!Array.isArray(parts)) throw new TypeError('it is not an array');
   return parts;
 }
 

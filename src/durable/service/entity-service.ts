@@ -205,7 +205,7 @@ export class EntityService {
     const ofNode = this.#host.store() as EntityStore | null;
     if (ofNode !== null) return ofNode;
     throw new InvalidEntityOptionError(
-      `the kind '${kind.name}' needs a store: give one to Cluster.start({ store }) or entities(cluster, kind, { store })`,
+      `the kind '${kind.name}' needs a store: pass one to Cluster.start({ store }) or entities(cluster, kind, { store })`,
     );
   }
 

@@ -43,7 +43,7 @@ const FORGOTTEN = 'forgotten';
 export function keyFault(value: unknown): string | null {
   const isText = typeof value === 'string' && value !== '' && value.isWellFormed();
   if (isText && !value.includes('\0') && Buffer.byteLength(value) <= maxKeyBytes) return null;
-  const rule = `must be a text of 1 to ${maxKeyBytes} bytes, without NUL and half characters`;
+  const rule = `must be a string of 1 to ${maxKeyBytes} bytes, without NUL or unpaired surrogates`;
   const advice = typeof value === 'number' ? `: write String(${value})` : '';
   return `${rule}, got ${preview(value)}${advice}`;
 }
@@ -62,7 +62,7 @@ function checkString(field: string, text: string, maxBytes = Number.POSITIVE_INF
   if (text.length * 3 <= maxBytes) return;
   const bytes = Buffer.byteLength(text);
   if (bytes > maxBytes) {
-    throw new UnstorableTextError(field, text, `has ${bytes} bytes, and at most ${maxBytes} fit`);
+    throw new UnstorableTextError(field, text, `has ${bytes} bytes, and the limit is ${maxBytes}`);
   }
 }
 
@@ -294,7 +294,7 @@ function checkInteger(
 }
 
 function checkBytes(what: string, bytes: number, store: string, max: number = maxBodyBytes): void {
-  if (bytes > max) throw refusal(`${what} has ${bytes} bytes, and at most ${max} fit`, store);
+  if (bytes > max) throw refusal(`${what} has ${bytes} bytes, and the limit is ${max}`, store);
 }
 
 function refusal(problem: string, store: string): StoreError {

@@ -54,6 +54,6 @@ export class AddressAlarm extends Part<AddressAlarmParts> {
     }
     if (this.#isHidden)
       return "Set host to '0.0.0.0', or to an address of this machine in its network";
-    return `Set advertiseHost to an address that leads to this node, which listens on ${bracketed(boundHost)}, and let firewalls pass its port`;
+    return `Set advertiseHost to an address that leads to this node, which listens on ${bracketed(boundHost)}, and open its port in the firewall`;
   }
 }

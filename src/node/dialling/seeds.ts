@@ -90,7 +90,7 @@ export class Seeds extends Part<Parts> {
     this.#aloneAtMs = null;
     const cause =
       failure === 'busy'
-        ? `The seed ${text} takes no connection`
+        ? `The seed ${text} is not accepting connections`
         : `Nobody answers at the seed ${text}`;
     const message =
       `this node has met no other node since its start. ${cause} (${failure}): ` +

@@ -165,7 +165,7 @@ class DialAttempt implements Contender, ChannelOwner {
 
   broken(error: string): void {
     if (error === 'tls') this.#fail('plaintext', 'the other side speaks TLS, this node does not');
-    else this.#fail('protocol', `the answer is no handshake (${error})`);
+    else this.#fail('protocol', `the answer is not a handshake (${error})`);
   }
 
   /**
@@ -214,7 +214,7 @@ class DialAttempt implements Contender, ChannelOwner {
     }
     const isConnected = sessions.with(id)?.peerUid === challenged.peer.uid;
     if (purpose === 'renew' && !isConnected) {
-      return this.#fail('stale', `the life of ${id} that was connected is over`);
+      return this.#fail('stale', `the instance of ${id} that was connected has ended`);
     }
     if (purpose !== 'join') {
       this.go();

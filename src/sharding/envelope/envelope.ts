@@ -145,7 +145,7 @@ export class Envelope {
 
 function checkType(type: unknown): void {
   if (typeof type !== 'string' || type === '' || !type.isWellFormed()) {
-    throw new InvalidEnvelopeError('the type must be well-formed text and not empty');
+    throw new InvalidEnvelopeError('the type must be a well-formed, non-empty string');
   }
   if (MAX_UTF8_BYTES * type.length <= SHARDING.maxTypeBytes) return;
   const bytes = Buffer.byteLength(type);

@@ -92,9 +92,11 @@ export function checkHeaders(headers: Headers): void {
     const value: unknown = headers[name];
     if (isReserved(name)) throw new ReservedHeaderError(name);
     if (name === '' || !name.isWellFormed())
-      throw new InvalidEnvelopeError('a header name must be well-formed text and not empty');
+      throw new InvalidEnvelopeError('a header name must be a well-formed, non-empty string');
     if (typeof value !== 'string' || !value.isWellFormed()) {
-      throw new InvalidEnvelopeError(`the header ${JSON.stringify(name)} must be well-formed text`);
+      throw new InvalidEnvelopeError(
+        `the header ${JSON.stringify(name)} must be a well-formed string`,
+      );
     }
     length += name.length + value.length;
   }

@@ -197,7 +197,7 @@ export class KeyActor implements KeyHandling, ActorHost {
     delivered: Delivered,
     error: unknown,
   ): unknown {
-    const problem = error ? thrownText(error) : 'the message is no event';
+    const problem = error ? thrownText(error) : 'the message is not an event';
     switch (reason) {
       case 'busy':
       case 'mailbox_full':

@@ -7,7 +7,7 @@ const HINTS = {
   busy: 'Await the advance that is under way; inside of an event time cannot be moved.',
   not_in_time: 'Compare the limit with the silence limit and the reconnect delays, read the trace.',
   observer_failed: 'A callback of yours threw: its error is the cause.',
-  clock_stuck: 'Something sets itself for this very moment again and again: look for a delay of 0.',
+  clock_stuck: 'A timer keeps rescheduling itself for the same instant: look for a delay of 0.',
   leftovers: 'Clear timers and close what a service opened before its node is stopped.',
 };
 

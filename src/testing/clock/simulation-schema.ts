@@ -76,7 +76,7 @@ const latency = v.pipe(
 );
 
 const chance = v.optional(
-  number('must be a chance, a number from 0 to 1', (value) => value >= 0 && value <= 1),
+  number('must be a probability, a number from 0 to 1', (value) => value >= 0 && value <= 1),
 );
 
 export const BYTES_PER_SECOND = number(

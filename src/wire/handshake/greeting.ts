@@ -155,6 +155,6 @@ function readClusterName(reader: FieldReader): string {
   try {
     return STRICT_UTF8.decode(bytes);
   } catch {
-    throw new FieldError('a cluster name is no UTF-8');
+    throw new FieldError('a cluster name is not UTF-8');
   }
 }

@@ -52,7 +52,7 @@ export class Collections {
       const tookMs = Math.min(this.#now() - startedAt, FIXED.maxCollectingMs / 5);
       this.#excessMs = Math.max(0, this.#excessMs + tookMs - FAIR_STEP_MS);
       if (this.#excessMs > FIXED.maxCollectingMs) {
-        throw new MalformedError('the numbers in a set or map are chosen to take long');
+        throw new MalformedError('the numbers in a set or map cause too many hash collisions');
       }
     }
     for (; i < count; i += 1) put(i);

@@ -48,13 +48,13 @@ class Search {
     const fault = (reason: string) => ({ path, reason });
     this.#left -= 1;
     if (this.#left < 0) return null;
-    if (typeof value === 'string') return this.#isFine(value) ? null : fault(`is a text ${HALF}`);
+    if (typeof value === 'string') return this.#isFine(value) ? null : fault(`is a string ${HALF}`);
     if (typeof value === 'function' || typeof value === 'symbol')
       return fault(`is a ${typeof value}`);
     if (typeof value !== 'object' || value === null) return null;
-    if (above.includes(value)) return fault('leads back to itself');
+    if (above.includes(value)) return fault('is a circular reference');
     if (above.length >= MAX_PAYLOAD_DEPTH) {
-      return fault(`lies more than ${MAX_PAYLOAD_DEPTH} levels deep`);
+      return fault(`is nested more than ${MAX_PAYLOAD_DEPTH} levels deep`);
     }
     if (isPlain(value)) return this.#inRecord(value, path, [...above, value]);
     const inside = partsOf(value, above);

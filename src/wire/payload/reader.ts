@@ -304,7 +304,7 @@ export class Reader {
         return (this.#isStored ? storedErrorOf : errorOf)(this.#parts(behind, depth));
       case EXT.foreign: {
         const value = this.#foreign.fromParts(this.#parts(behind, depth));
-        if (value === undefined) throw new MalformedError('a reference is none');
+        if (value === undefined) throw new MalformedError('a reference is invalid');
         return value;
       }
       default:

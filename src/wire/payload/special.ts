@@ -5,7 +5,7 @@ import { MalformedError } from './malformed.ts';
 /** A BigInt above 64 bits. */
 export function wideInteger(hex: unknown): bigint {
   const found = typeof hex === 'string' ? /^(-?)([0-9a-f]+)$/.exec(hex) : null;
-  if (!found) throw new MalformedError('a BigInt is none');
+  if (!found) throw new MalformedError('a BigInt is invalid');
   const size = BigInt(`0x${found[2]}`);
   return found[1] === '-' ? -size : size;
 }

@@ -90,7 +90,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     for (const [error, message] of [
       [new Error('odd', { cause: () => 1 }), 'Error: odd'],
       [new Error('x'.repeat(400_000)), `Error: ${'x'.repeat(993)}...`],
-      [nameless, 'something without a text was thrown'],
+      [nameless, 'a value without a message was thrown'],
     ] as const) {
       const ref = await spawnOn(here, there, throwing(error));
       const down = downOf(here, ref);

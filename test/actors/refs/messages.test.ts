@@ -270,7 +270,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
   test.each([
     ['is too long', () => new Error('x'.repeat(2_000_000)), `Error: ${'x'.repeat(993)}`],
     ['is not well-formed', () => new Error('\ud800'), '\ud800'],
-    ['cannot be had', () => Object.create({}, { toString: {} }), 'something without a text'],
+    ['cannot be had', () => Object.create({}, { toString: {} }), 'a value without a message'],
   ])('that throws what has a text that %s fails the ask all the same', async (_, make, text) => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, () => {

@@ -238,7 +238,7 @@ describe('refuses, naming option, value and rule', () => {
     [{ port: null }, 'port must be an integer from 1 to 65535, got null'],
     [
       { port: Number.parseInt('x', 10) },
-      'port must be an integer from 1 to 65535, got NaN (a text without digits, made a number)',
+      'port must be an integer from 1 to 65535, got NaN (a non-numeric string converted to a number)',
     ],
     [
       { seeds: 7 },

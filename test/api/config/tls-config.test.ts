@@ -53,19 +53,19 @@ describe('the option tls', () => {
     [null, 'tls must be true or an object with key, cert and ca, got null'],
     [[], 'tls must be true or an object with key, cert and ca, got an array'],
     [{ ...issued, certs: 1 }, 'unknown tls option "certs"; did you mean "cert"?'],
-    [{}, 'tls.key must be PEM text, a string or a Uint8Array'],
-    [{ key: issued.key }, 'tls.cert must be PEM text, a string or a Uint8Array'],
-    [{ key: issued.key, cert: issued.cert }, 'tls.ca must be PEM text, or a list of such'],
-    [{ ...issued, ca: [] }, 'tls.ca must be PEM text, or a list of such'],
-    [{ ...issued, ca: [authority.cert, 1] }, 'tls.ca must be PEM text, or a list of such'],
+    [{}, 'tls.key must be PEM data, as a string or a Uint8Array'],
+    [{ key: issued.key }, 'tls.cert must be PEM data, as a string or a Uint8Array'],
+    [{ key: issued.key, cert: issued.cert }, 'tls.ca must be PEM data, or an array of PEM data'],
+    [{ ...issued, ca: [] }, 'tls.ca must be PEM data, or an array of PEM data'],
+    [{ ...issued, ca: [authority.cert, 1] }, 'tls.ca must be PEM data, or an array of PEM data'],
     [{ ...issued, passphrase: 1 }, 'tls.passphrase must be a string'],
     [
       { ...issued, key: '/etc/ssl/node.key' },
-      'tls.key is no private key in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
+      'tls.key is not a private key in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
     ],
     [
       { ...issued, cert: '/etc/ssl/node.crt' },
-      'tls.cert is no certificate in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
+      'tls.cert is not a certificate in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
     ],
     [
       { ...issued, key: issued.cert },
@@ -81,7 +81,7 @@ describe('the option tls', () => {
     ],
     ...['nonsense', '/etc/ssl/ca.crl'].map((crl): [object, string] => [
       { ...issued, crl },
-      'tls.crl is no list of revoked certificates in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
+      'tls.crl is not a list of revoked certificates in PEM form ("-----BEGIN ..."): pass the content of the file, not its path',
     ]),
     ...[authority.cert, list.slice(0, 200), list.replace(/\n.{8}/, '\n!!!!!!!!')].map(
       (crl): [object, string] => [
@@ -108,7 +108,7 @@ describe('the option tls', () => {
       `tls.cert does not allow ${usage === 'serverAuth' ? 'clientAuth' : 'serverAuth'}, and a node is both server and client: issue it with extendedKeyUsage=serverAuth,clientAuth`,
     ]),
     [locked, 'tls.key is encrypted: set tls.passphrase'],
-    [{ ...locked, passphrase: 'wrong' }, 'tls.passphrase does not open tls.key'],
+    [{ ...locked, passphrase: 'wrong' }, 'tls.passphrase does not decrypt tls.key'],
   ])('is refused for what is wrong with it (%#)', (tls, reason) => {
     expect(refusal(tls)).toBe(reason);
   });
@@ -127,7 +127,7 @@ describe('the option tls', () => {
     const network = createMemoryNetwork({ clock: new TestClock(), random: seededRandom(1) });
     const node = localNode({ network: network.host('10.0.0.1') });
     await expect(node.start({ nodeName: 'a', tls: true })).rejects.toMatchObject({
-      reason: 'tls needs the network of the machine: leave it out where the network is simulated',
+      reason: 'tls needs a real network: leave it out where the network is simulated',
     });
     expect(node.getStatus()).toBe('stopped');
   });

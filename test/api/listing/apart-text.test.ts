@@ -21,7 +21,7 @@ function textOf(
 }
 
 test.each([
-  ['a@10.0.0.1', 'b@10.0.0.2', 'timeout', 'Let firewalls pass'],
+  ['a@10.0.0.1', 'b@10.0.0.2', 'timeout', 'Open the ports'],
   ['a@10.0.0.1', 'a@10.0.0.1', 'self', 'Both have the same address'],
   ['a@10.0.0.1', 'b@10.0.0.1', 'self', 'its address leads back to this node'],
   ['a@127.0.0.1', 'a@127.0.0.1', 'self', 'its machine has no other address'],

@@ -337,7 +337,9 @@ describe('a node without a link to the living nodes of its store', () => {
       expect(reasons(b, c)).toEqual([null, null]);
     }
     expect(reasons(a)).toEqual(['alone']);
-    expect(a.said).toEqual([expect.stringContaining('Let firewalls pass the ports of the nodes')]);
+    expect(a.said).toEqual([
+      expect.stringContaining('Open the ports of the nodes in the firewalls'),
+    ]);
     expect(await addAll(b)).toEqual(all(4));
     world.network.restore();
     await pass(15_000);

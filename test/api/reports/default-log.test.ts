@@ -107,7 +107,7 @@ describe('one line has the entity, the cause and the remedy', () => {
       expect.stringMatching(
         /^chartmesh \[ATTEMPT_FAILED] entity orders\/o-1: attempt 1 of the step call failed: Error: bank down\. The next attempt is at \d{4}-.*Z; if it keeps failing, fix the cause\.$/,
       ),
-      'chartmesh [LAST_ATTEMPT_FAILED] entity orders/o-1: attempt 2 of the step call failed: Error: bank down. No attempt follows: `onError` gets the error, or the entity halts.',
+      'chartmesh [LAST_ATTEMPT_FAILED] entity orders/o-1: attempt 2 of the step call failed: Error: bank down. It is not retried: `onError` gets the error, or the entity halts.',
     ]);
     const key = expect.stringMatching(/^orders\/o-1\//);
     const failed = { type: 'step.failed', entity: 'orders/o-1', step: 'call', key };
@@ -127,7 +127,7 @@ describe('one line has the entity, the cause and the remedy', () => {
       expect.stringMatching(
         /^chartmesh \[STORE_FAILED_TIMEOUT] entities wait for the memory store: .*The store is slow/,
       ),
-      'chartmesh [STORE_RECOVERED] the memory store answers again: its entities go on',
+      'chartmesh [STORE_RECOVERED] the memory store is available again: its entities resume',
     ]);
   });
 
@@ -164,7 +164,7 @@ test('secrets are hidden, and control characters are escaped', async () => {
 test('the secrets of an event are hidden in the error of its dead letter', async () => {
   const { lines, send } = await shop();
   await send(['orders/o-1'], { type: 'sign', user: { password: 'hunter2' } });
-  expect(lines).toEqual([expect.stringContaining('took the event: [hidden] is too short')]);
+  expect(lines).toEqual([expect.stringContaining('processing the event: [hidden] is too short')]);
 });
 
 test('an event with a getter that throws is printed as a dead letter', async () => {

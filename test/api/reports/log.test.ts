@@ -90,12 +90,12 @@ const LINES: readonly (readonly [ClusterEvent, string, string])[] = [
   [
     { type: 'actor.restarted', behavior: 'counter', number: 7, error: new RangeError('mine') },
     'warn',
-    'actor 7 (counter) is started again after RangeError: mine',
+    'actor 7 (counter) is restarted after RangeError: mine',
   ],
   [
     { type: 'actor.restarted', behavior: 'counter', number: 7, error: undefined },
     'warn',
-    'actor 7 (counter) is started again after its end',
+    'actor 7 (counter) is restarted after its end',
   ],
   [
     {

@@ -77,7 +77,7 @@ test('halted entities and seeds without an answer need a look', () => {
   const orders = machine('entity:orders', {}, { halted: 1 });
   const seeds = machine('node:seed', { 'seed.waiting': inState(2) });
   expect(findings([], [orders, seeds]).map(({ title }) => title)).toEqual([
-    '1 instance of orders stands still',
+    '1 instance of orders is halted',
     '2 seeds cannot be reached',
   ]);
 });
@@ -138,7 +138,7 @@ test('what is broken comes first, by cause, whatever the names of the kinds', ()
     '7 claims unreadable: no currency',
     '3 orders halted: b',
     '2 orders halted: c',
-    '3 orders stand still with other errors',
+    '3 orders are halted with other errors',
     'The store of parcels does not answer in time',
     '1 dead letter of claims',
     '2 orders have a late delay or message',

@@ -105,7 +105,7 @@ test('nobody knows whether something has ended while a node is silent', async ()
     ['whole', { absent: ['b'] }],
   ]);
   expect(await ask(`${address}find?id=o-18`)).toMatchObject({
-    ...{ status: 503, text: `nobody knows whether there is o-18: no answer from ${B}` },
+    ...{ status: 503, text: `cannot determine whether o-18 exists: no answer from ${B}` },
   });
 });
 

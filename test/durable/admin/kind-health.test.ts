@@ -186,7 +186,7 @@ test('a singleton that cannot begin counts as halted, also after a forget', asyn
     await site.sim.advance(ms);
     return (await readerOf(site).total())?.trouble;
   };
-  const text = 'not begun, so in no list: retry orders/clerk by its key, which tells why';
+  const text = 'not started, so not listed: retry orders/clerk by its key, to see the cause';
   const halted = { halted: 1, causes: [{ text, count: 1, keys: ['clerk'] }] };
   expect(await troubleAfter(0)).toMatchObject({ halted: 0 });
   expect(await troubleAfter(10_000)).toMatchObject(halted);

@@ -166,8 +166,8 @@ test('onError hears of a receiver that is forgotten, and of one that has finishe
 });
 
 test.each([
-  [{ key: 17 }, 'the key must be a text'],
-  [{ key: 'a\0' }, 'the key must be a text'],
+  [{ key: 17 }, 'the key must be a string'],
+  [{ key: 'a\0' }, 'the key must be a string'],
   [{ payload: 'one' }, 'the payload must be an object'],
 ])('onError hears of the input %j', async (input, text) => {
   const { tell, result } = await startClerk(() => clerkOf(ask('desks', 'count')));

@@ -253,7 +253,7 @@ test('an entity whose asker has given up makes room for one that waits for its p
   const ask = (timeoutMs: number) =>
     site.outcome(site.get('desks', 'b').ask({ type: 'look' }, { timeoutMs }));
   expect(await ask(1_000)).toMatchObject({
-    cause: { message: 'all places of `maxAwake` are taken' },
+    cause: { message: 'all slots of `maxAwake` are taken' },
   });
   expect([await ask(5_000), await kept]).toEqual([undefined, undefined]);
 });

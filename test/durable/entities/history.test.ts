@@ -401,14 +401,14 @@ describe('a history', () => {
       omitted: expect.stringContaining('JSON'),
     });
     const output = { id: 7, run: '[no data]', url: '[no data]', cycle: '[no data]' };
-    expect(odd).toMatchObject({ event: { output }, omitted: 'values that are no plain data' });
+    expect(odd).toMatchObject({ event: { output }, omitted: 'values that are not plain data' });
     const fed = await site.fed('sales');
     expect(fed[1]?.event).toEqual({ type: 'add', text: 'x'.repeat(70_000) });
     expect(fed[2]?.emitted).toHaveLength(9_000);
     expect(fed[5]?.event).toMatchObject({ output });
     expect(site.told).toEqual([
       expect.stringMatching(/orders\/o.*The feeds get the step for "shout" without the fields/),
-      expect.stringMatching(/orders\/o.*without values that are no plain data/),
+      expect.stringMatching(/orders\/o.*without values that are not plain data/),
     ]);
   });
 
@@ -460,7 +460,7 @@ describe('a history', () => {
     await site.create();
     const error = await site.outcome(site.all.get('o').history());
     expect(error).toBeInstanceOf(InvalidEntityOptionError);
-    expect(String(error)).toContain('give defineKind the option history: { keepMs }');
+    expect(String(error)).toContain('set history: { keepMs } in defineKind');
     expect(await site.stored()).toEqual([]);
     for (const history of [{ keepMs: DAY_MS }, undefined, { keepMs: Number.POSITIVE_INFINITY }]) {
       await site.deploy(orders({ history }));
@@ -525,7 +525,7 @@ describe('the rows of feeds', () => {
     const error = await site.ask({ type: 'grow', bytes: 9_000_000 });
     expect(error).toMatchObject({ reason: 'not_storable' });
     expect(String(fieldsOf(error).cause)).toContain(
-      'bytes in history and feeds, and 134217728 fit',
+      'bytes in history and feeds, and the limit is 134217728',
     );
     await site.ask({ type: 'add' });
     expect(lines(await site.fed('16')).slice(1)).toEqual(['2 add open>open null']);

@@ -392,7 +392,7 @@ describe('mistakes', () => {
     const early = entities(cluster, orderKind);
     await cluster.start({ nodeName: 'shop', host: '127.0.0.1', port: await freePort() });
     onTestFinished(() => cluster.stop());
-    const remedy = 'give one to Cluster.start({ store })';
+    const remedy = 'pass one to Cluster.start({ store })';
     await expect(early.started).rejects.toThrow(remedy);
     await expect(early.create('a')).rejects.toMatchObject({
       reason: 'not_served',

@@ -57,7 +57,7 @@ test('a node is not ready from the call of stop on, while it still hands entitie
   expect(cluster.ready()).toEqual(READY);
   const stopped = cluster.stop();
   expect(cluster.getStatus()).toBe('running');
-  const leaves = { isReady: false, reason: 'stopping', detail: 'the node leaves the cluster' };
+  const leaves = { isReady: false, reason: 'stopping', detail: 'the node is leaving the cluster' };
   expect(cluster.ready()).toEqual(leaves);
   await simulation.settle(stopped);
   expect(cluster.ready()).toMatchObject({ reason: 'stopped' });

@@ -118,8 +118,8 @@ test.each([
   ['discard', {}, 'name the letters by one of'],
   ['discard', { key: undefined }, 'name the letters by one of'],
   ['discard', { key: 'a', all: true }, 'name the letters by one of'],
-  ['resend', { ids: ['7'] }, 'is no id of a dead letter'],
-  ['resend', { key: 7 }, 'a key must be a text'],
+  ['resend', { ids: ['7'] }, 'is not a dead letter id'],
+  ['resend', { key: 7 }, 'a key must be a string'],
   ['deadLetters', { limit: 1_001 }, 'limit must be a whole number from 1 to 1000'],
   ['deadLetters', { kye: 'a' }, 'kye'],
 ] as const)('%s refuses %j', async (name, given, message) => {

@@ -142,7 +142,7 @@ test('a halt ends the wait, and later ones', async () => {
   await settle(tab.ask({ type: 'break' }));
   expect(await settle(waiting)).toMatchObject({
     reason: 'halted',
-    message: 'The call result() for tabs/a failed: its own work has thrown',
+    message: 'The call result() for tabs/a failed: it is halted after an error',
     cause: { message: expect.stringContaining('a bug') },
   });
   await expect(settle(tab.result())).rejects.toMatchObject({ reason: 'halted' });

@@ -37,7 +37,7 @@ describe('a stopping node', () => {
     await redeploy();
     expect(attempts[0]?.signal.reason).toMatchObject({ name: 'AbortError', reason: 'hand_over' });
     expect(reports).toEqual([
-      expect.stringMatching(/^entity.troubled jobs\/a: .*Attempt 1 .* cut off .*`handOverMs`/),
+      expect.stringMatching(/^entity.troubled jobs\/a: .*Attempt 1 .* interrupted .*`handOverMs`/),
     ]);
     expect(attempts[1]).toMatchObject({ attempt: 2, key: attempts[0]?.key });
   });

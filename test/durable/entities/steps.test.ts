@@ -237,7 +237,7 @@ test('an attempt that ignores its signal and blocks others is told once', async 
   await tell('go', 'a', 'b');
   await site.sim.advance(300_000);
   expect(inputs()).toBe('a');
-  expect(site.told).toEqual([expect.stringMatching(/^entity.troubled jobs\/a: .* keeps a turn/)]);
+  expect(site.told).toEqual([expect.stringMatching(/^entity.troubled jobs\/a: .* holds a permit/)]);
 });
 
 test('a crash counts as an attempt, which is repeated also without retries', async () => {
@@ -246,7 +246,7 @@ test('a crash counts as an attempt, which is repeated also without retries', asy
   await site.crash();
   expect(calls[1]).toMatchObject({ attempt: 2, key: calls[0]?.key });
   expect((await state()).steps).toMatchObject([
-    { status: 'running', attempt: 2, lastError: expect.stringContaining('cut off') },
+    { status: 'running', attempt: 2, lastError: expect.stringContaining('interrupted') },
   ]);
 });
 

@@ -110,7 +110,7 @@ test.each([
 
 test('wrong names and keys are refused at once', () => {
   expect(() => step('charge' as never)).toThrow('step takes a function');
-  expect(() => at('shows', undefined)).toThrow('is a text, got undefined');
+  expect(() => at('shows', undefined)).toThrow('must be a string, got undefined');
   expect(() => at('shows/gig', 'a')).toThrow('without a slash');
   expect(() => ask('shows', 'xstate.init')).toThrow('an event of your own');
 });

@@ -152,10 +152,10 @@ test('a function of the index that fails is told once, and costs only its value'
   await shop.ask('0', { type: 'pay' });
   expect(shop.told.sort()).toEqual([
     expect.stringMatching(/^entity.troubled orders\/0: The index "mail" has thrown/),
-    expect.stringMatching(/orders\/1: .* which is no text/),
+    expect.stringMatching(/orders\/1: .* which is not a string/),
     expect.stringMatching(/orders\/2: .* gives undefined/),
     expect.stringMatching(/orders\/3: .* gives NaN/),
-    expect.stringMatching(/orders\/4: .* a text of 514 bytes, and at most 512 fit/),
+    expect.stringMatching(/orders\/4: .* a string of 514 bytes, and the limit is 512/),
   ]);
   expect(await shop.keys({ where: { all: true } })).toBe('0 1 2 3 4 5');
   expect(await shop.keys({ where: { mail: mails[5] } })).toBe('5');
@@ -260,8 +260,8 @@ test('a bad query is refused at once, with its fault', async () => {
     [{ where: { custmer: 'ann' } }, 'unknown index "custmer"; did you mean "customer"?'],
     [{ where: { constructor: 'ann' } }, 'unknown index "constructor"'],
     [{ where: { customer: undefined } }, '"customer" in where is undefined'],
-    [{ where: { customer: ['ann'] } }, 'which is no text'],
-    [{ where: { customer: 'x'.repeat(513) } }, 'at most 512 fit'],
+    [{ where: { customer: ['ann'] } }, 'which is not a string'],
+    [{ where: { customer: 'x'.repeat(513) } }, 'the limit is 512'],
     [{ where: new Map([['customer', 'ann']]) }, 'where must be a plain object'],
     [{ where: null }, 'where must be a plain object'],
     [{ status: 'unreadable' }, 'status must be'],

@@ -114,7 +114,7 @@ test('a value that is no number is reported once, and costs only the place in th
   await set(shop, 'e', { note: 'again' });
   expect(await keys(shop)).toBe('c b d a');
   expect(shop.told).toEqual([
-    expect.stringContaining('orders/e: The sort "total" gives "7", which is no finite number'),
+    expect.stringContaining('orders/e: The sort "total" gives "7", which is not a finite number'),
   ]);
   expect((await shop.check(kind)).warnings).toMatchObject([
     { reason: 'no_index_value', name: 'total', keys: ['e'] },

@@ -153,7 +153,7 @@ test('a delayed event for the copy of an address is refused', async () => {
   await deploy.serve(kindOf('k', machineOf({ on: { later: { actions: later } } })));
   expect(await deploy.outcome(deploy.tell('k', 'a', ['later']))).toMatchObject({
     reason: 'threw',
-    cause: { message: expect.stringContaining('is no reference') },
+    cause: { message: expect.stringContaining('is not a reference') },
   });
 });
 

@@ -143,14 +143,14 @@ describe('validation', () => {
     [
       'half a pair in a header',
       { headers: { a: '\ud800' } },
-      'the header "a" must be well-formed text',
+      'the header "a" must be a well-formed string',
     ],
     [
       'a header without a name',
       { headers: { '': 'x' } },
-      'a header name must be well-formed text and not empty',
+      'a header name must be a well-formed, non-empty string',
     ],
-    ['no type', { type: '' }, 'the type must be well-formed text and not empty'],
+    ['no type', { type: '' }, 'the type must be a well-formed, non-empty string'],
     ['a long type', { type: 'x'.repeat(256) }, 'the type has 256 bytes, and the limit is 255'],
     ['half a shard', { shard: 0.5 }, 'the shard must be a whole number from 0, got 0.5'],
     ['a shard below 0', { shard: -1 }, 'the shard must be a whole number from 0, got -1'],

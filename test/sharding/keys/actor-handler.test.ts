@@ -594,7 +594,7 @@ describe('its options', () => {
     await clock.quiet();
     const refused = {
       code: 'INVALID_PAYLOAD',
-      problem: 'the message is no event',
+      problem: 'the message is not an event',
       delivered: 'no',
     };
     expect(failures).toMatchObject([{ error: refused }]);

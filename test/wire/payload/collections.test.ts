@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Collections } from '../../../src/wire/payload/collections.ts';
 
-const REFUSAL = 'the numbers in a set or map are chosen to take long';
+const REFUSAL = 'the numbers in a set or map cause too many hash collisions';
 const numbers = Array.from({ length: 2_000 }, (_, n) => n);
 
 /** A clock that advances by `stepMs` at each look. */

@@ -23,7 +23,7 @@ export function instancePanel({ chart }) {
     ${back}
     <h2><bdi class="key" title="${one.title}">${one.title}</bdi></h2>
     <p>${whereabouts(one)}</p>
-    ${one.halted && html`<p class="common"><b>It stands still:</b> <bdi>${one.halted}</bdi></p>`}
+    ${one.halted && html`<p class="common"><b>Halted:</b> <bdi>${one.halted}</bdi></p>`}
     ${waits.length > 0 && html`<h3>Waits for</h3>${waits}`}
     ${deferred(one)}
     ${progress(one)}
@@ -71,7 +71,7 @@ function command(place, one) {
   const line = commandFor(place, one);
   // No retry helps before another release reads the record.
   if (!line || one.isUnreadable) return '';
-  return html`<h3>${one.halted ? 'Let it go on' : 'Send an event'}</h3>
+  return html`<h3>${one.halted ? 'Resume it' : 'Send an event'}</h3>
     <p><code>${line}</code></p>`;
 }
 

@@ -29,7 +29,7 @@ export function troubleOfKind() {
   ].filter(Boolean);
   if (causes.length + rows.length === 0) return '';
   return html`<div class="kind-trouble" data-key="trouble">
-    ${causes.length > 0 && html`<h2>Stand still after an error</h2>${causes.map(cause)}`}
+    ${causes.length > 0 && html`<h2>Halted after an error</h2>${causes.map(cause)}`}
     ${rows.length > 0 && html`<table><tbody>${rows}</tbody></table>`}</div>`;
 }
 

@@ -107,7 +107,7 @@ export function matrix() {
 function caption(grid, row, column) {
   const { nodes } = view.data;
   if (row === undefined || row === column) {
-    const hint = ' A marked column: that node is ill. A marked row: it is cut off.';
+    const hint = ' A marked column: that node is unhealthy. A marked row: it is cut off.';
     return html`Each row is what one node sees of the others.${nodes.length > 2 && hint}`;
   }
   const [[from], [seen]] = [nodes[row], nodes[column]];

@@ -89,7 +89,7 @@ function amounts(size) {
   const [total, nodes, ended, halted] = size;
   return html`${number(total)} on ${nodes} ${nodes === 1 ? 'node' : 'nodes'}${
     ended > 0 && `, ${number(ended)} have ended`
-  }${halted > 0 && html`, <b class="alarm">${number(halted)} stand still</b>`}`;
+  }${halted > 0 && html`, <b class="alarm">${number(halted)} halted</b>`}`;
 }
 
 function banner() {

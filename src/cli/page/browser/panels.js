@@ -16,7 +16,7 @@ export function statesPanel({ chart }) {
     ${searchForm()}${troubleOfKind()}
     ${
       halted.length > 0 &&
-      html`<h2>${view.data.trouble ? 'Standing still for longest' : 'Stand still after an error'}</h2>${table(machine, undefined, halted)}`
+      html`<h2>${view.data.trouble ? 'Halted longest' : 'Halted after an error'}</h2>${table(machine, undefined, halted)}`
     }
     <h2>Longest in their state</h2>
     ${rows.length === 0 && html`<p class="soft">No instance runs now.</p>`}

@@ -231,7 +231,7 @@ export class HoldingScope {
   #answerEntity(to: EntityRef, answer: unknown): Exec {
     const { host } = this.hosted;
     if (isEvent(answer)) return () => this.#defer(() => host.sendOut(this.#scope.self, to, answer));
-    const what = `reply() in '${this.#name}' answers the entity ${to.id} with ${preview(answer)}, which is no event and is dropped`;
+    const what = `reply() in '${this.#name}' answers the entity ${to.id} with ${preview(answer)}, which is not an event and is dropped`;
     return () => host.warn(new NotDurableError(what, 'Answer with an object that has a `type`.'));
   }
 }

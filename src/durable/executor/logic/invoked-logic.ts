@@ -53,7 +53,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
   const isPromise = !isCallback && endsByValue(logic);
   if (!isCallback && !isPromise && !endsByCompletion(logic)) {
     throw new UnstorableMachineError(
-      `'${name}' is logic of its own kind: use fromPromise, fromCallback, fromObservable, fromTransition or a machine`,
+      `'${name}' is custom actor logic: use fromPromise, fromCallback, fromObservable, fromTransition or a machine`,
     );
   }
   /** The scope with which each actor's code was started. */

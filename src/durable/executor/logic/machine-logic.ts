@@ -198,7 +198,7 @@ function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string,
 function checkAdopted({ children }: AnyMachineSnapshot): void {
   for (const child of Object.values<AnyActorRef | undefined>(children ?? {})) {
     const logic = child && logicOf(child);
-    if (logic && !adopted.has(logic)) throw unsupported('it does not tell of new actors');
+    if (logic && !adopted.has(logic)) throw unsupported('it does not report new actors');
   }
 }
 

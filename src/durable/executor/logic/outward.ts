@@ -30,7 +30,7 @@ export function outward<T>(value: T, root: AnyActorRef, self: object): T {
       if (part.system !== root.system) return part;
       throw refusal(path, 'is a child of the entity, which has no address outside');
     }
-    if (path.length > FIXED.maxDecodeDepth) throw refusal(path, 'lies too deep');
+    if (path.length > FIXED.maxDecodeDepth) throw refusal(path, 'is nested too deeply');
     if (Array.isArray(part)) return part.map(inside);
     if (Object.getPrototypeOf(part) !== Object.prototype) return part;
     const copy: Record<string, unknown> = { ...part };

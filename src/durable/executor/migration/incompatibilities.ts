@@ -124,7 +124,7 @@ export function unreadable(
 export function loss(incompatibility: Placed): NotDurableError {
   return new NotDurableError(
     faultOf(incompatibility),
-    `If that is not meant, ${incompatibility.remedy}.`,
+    `If that is not intended, ${incompatibility.remedy}.`,
   );
 }
 
@@ -310,8 +310,8 @@ export function unmatchedDuplicate(src: string, id: string, state: string): Inco
   return {
     reason: 'unknown_actor',
     name: src,
-    ofOne: `its state has another number of invokes of '${src}', and no id tells which is '${id}'`,
-    ofMany: `have an invocation of \`${src}\` that no id tells from the others of its state`,
+    ofOne: `its state has another number of invokes of '${src}', and no id shows which is '${id}'`,
+    ofMany: `have an invocation of \`${src}\` that no id distinguishes from the others of its state`,
     advice: `${BY_ID} '${id}'`,
     state,
   };
@@ -321,8 +321,8 @@ export function duplicatesByOrder(src: string, id: string, state: string): Incom
   return {
     reason: 'ambiguous',
     name: src,
-    ofOne: `no id tells its invocations of '${src}' apart`,
-    ofMany: `have invocations of \`${src}\` that no id tells apart`,
+    ofOne: `no id distinguishes its invocations of '${src}'`,
+    ofMany: `have invocations of \`${src}\` that no id distinguishes`,
     advice: `if their order has changed, ${BY_ID} '${id}'`,
     state,
   };
@@ -372,7 +372,7 @@ export function untakenEvent(type: string): Incompatibility {
   return {
     reason: 'dropped',
     name: type,
-    ofOne: `no state takes the delayed event '${type}', so it will come to nothing`,
+    ofOne: `no state takes the delayed event '${type}', so it will be ignored`,
     ofMany: `wait for the delayed event \`${type}\`, which no state takes`,
     advice: `keep a transition for '${type}' until those events have come`,
   };
@@ -483,7 +483,7 @@ export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatib
     reason: 'no_index_value',
     name,
     ofOne: `the ${option} '${name}' has no value for it`,
-    ofMany: `have no value in the ${option} \`${name}\`, whose function throws or gives a bad one`,
+    ofMany: `have no value in the ${option} \`${name}\`, whose function throws or returns an invalid one`,
     advice: `let the function return ${values} or null`,
   };
 }

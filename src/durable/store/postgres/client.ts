@@ -67,9 +67,8 @@ export class Dialer {
   /** Checks that `pool` is a pool of `pg`. @throws StoreSetupError */
   constructor(pool: PostgresPool, callsListeners = true) {
     if (!isPool(pool)) {
-      const hint =
-        'Give postgresStore() a connection string, or a Pool of the package `pg`, not of pg-native.';
-      throw new StoreSetupError('postgres', 'invalid', 'this is not a pool of `pg`', hint);
+      const hint = 'Pass postgresStore() a connection string, or a Pool from `pg` (not pg-native).';
+      throw new StoreSetupError('postgres', 'invalid', 'this is not a `pg` Pool', hint);
     }
     this.#pool = pool;
     this.#callsListeners = callsListeners;

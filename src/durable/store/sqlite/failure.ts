@@ -95,10 +95,10 @@ export function openFailureOf(error: unknown, file: string): ClusterError {
   const setup = (problem: string, hint: string) =>
     new StoreSetupError(NAME, 'file', problem, hint, { cause });
   if (code === 'SQLITE_NOTADB') {
-    return setup(`${file} is not a database of SQLite`, 'Choose the name of a new file.');
+    return setup(`${file} is not a SQLite database`, 'Choose the name of a new file.');
   }
   if (code === 'SQLITE_CANTOPEN' || code === 'SQLITE_READONLY') {
-    const hint = 'Give the user of this process the rights to write the file and its folder.';
+    const hint = 'Give the user of this process write access to the file and its folder.';
     return setup(`${file} cannot be opened for writing`, hint);
   }
   return failureOf(error, 'undone');

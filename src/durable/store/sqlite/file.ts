@@ -56,6 +56,6 @@ function pathOfUrl(url: string, given: unknown): string {
 
 function invalid(file: unknown, cause?: unknown): StoreSetupError {
   const text = file instanceof URL ? file.href : preview(file);
-  const hint = 'Give sqliteStore() a path, a `file:` URL or an open database.';
+  const hint = 'Pass sqliteStore() a path, a `file:` URL or an open database.';
   return new StoreSetupError(NAME, 'invalid', `${text} names no file`, hint, { cause });
 }

@@ -57,5 +57,5 @@ function storable(value: unknown): SqliteValues[string] {
   if (typeof value === 'bigint' && BigInt.asIntN(64, value) === value) return value;
   if (value instanceof Uint8Array) return Buffer.from(value);
   if (value instanceof Date) return value.toISOString();
-  throw new TypeError(`SQLite cannot store ${preview(value)}: give a text, such as its JSON`);
+  throw new TypeError(`SQLite cannot store ${preview(value)}: pass a string, such as its JSON`);
 }

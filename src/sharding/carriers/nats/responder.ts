@@ -199,7 +199,7 @@ export class NatsResponder {
   #deliver(subscriber: ShardSubscriber, message: NatsMessage, read: RequestFrame | null): void {
     const { reply = '' } = message;
     if (read === null)
-      return this.#refuse(reply, new InvalidEnvelopeError('the message is no request'));
+      return this.#refuse(reply, new InvalidEnvelopeError('the message is not a request'));
     const frame = { ...read, extras: extrasOf(message) };
     let isAnswered = false;
     const cancel = subscriber.deliver(frame, (answer) => {

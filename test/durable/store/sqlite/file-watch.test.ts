@@ -16,7 +16,7 @@ const changed = (cause: string, outcome = 'undone') => ({
   reason: 'file_changed',
   outcome,
   retryable: false,
-  hint: expect.stringContaining('give that database to sqliteStore()'),
+  hint: expect.stringContaining('pass that database to sqliteStore()'),
   cause: { message: expect.stringContaining(cause) },
 });
 

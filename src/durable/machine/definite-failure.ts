@@ -1,15 +1,19 @@
+import { ClusterError } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 
+/** The receiver's own refusals that are `retryable`, because its state may change. */
+const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
+
 /**
- * A guard for `onError` that passes only if the call has certainly had no effect: a step has thrown
- * an error with `retryable: false`, or the receiver of an `askEntity` has refused the event. After
- * any other error, such as a timeout, a crash or the last retry, the outcome is unknown.
+ * A guard for `onError` that passes only for a refusal: a step has thrown an error of your own with
+ * `retryable: false`, or the receiver of an `askEntity` has refused the event. After any other
+ * error, such as a timeout, a crash or the last retry, the outcome is unknown.
  */
 export function isDefiniteFailure({ event }: { readonly event: object }): boolean {
-  const { retryable, delivered, outcome, code } = fieldsOf(fieldsOf(event).error);
-  if (delivered !== undefined) return delivered === 'no';
-  // Exclude two errors that may have `retryable: false` although the work may have succeeded: a
-  // step attempt that was interrupted (`STEP_FAILED`), and a database statement whose outcome is
-  // unknown.
-  return retryable === false && code !== 'STEP_FAILED' && outcome !== 'unknown';
+  const { error } = fieldsOf(event);
+  const { retryable, delivered, reason } = fieldsOf(error);
+  if (!ClusterError.is(error)) return retryable === false;
+  // Most errors of this package are not retryable, though the call may have had its effect. And an
+  // unreachable receiver proves nothing about the earlier attempts of a step.
+  return delivered === 'no' && (retryable === false || REFUSALS.includes(reason));
 }

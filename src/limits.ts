@@ -804,6 +804,8 @@ export const EXPLORE = {
   maxWritesPerMove: 1_000,
   /** The start of an endless run is enough to show its loop. */
   endlessTraceLines: 30,
+  /** The most characters of an input, an event or a context in a trace. */
+  maxValueLength: 300,
   /** An outage must end, even for a step with infinite retries. */
   maxOutageRetries: 30,
   /** An entity that halts again after so many retries in a run needs a new machine. */
@@ -812,6 +814,8 @@ export const EXPLORE = {
   maxQueueMs: 3_600_000,
   /** A getter in `setup({ actors })` may return a new machine at each level. */
   maxMachineDepth: 20,
-  /** States are equal if their times differ only by the seconds that a restart takes. */
-  timeGrainMs: 60_000,
+  /** Longer than the default timeout of an `ask`, after which an action may go on. */
+  maxActionMs: 60_000,
+  /** Pruning compares times at this precision. A restart, the shortest fault, takes longer. */
+  timeGrainMs: 1_000,
 } as const;

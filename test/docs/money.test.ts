@@ -171,23 +171,46 @@ function kindOf(machine: AnyStateMachine) {
   return defineKind({ name: 'entities', machine });
 }
 
-/** Two payments, which a machine adds up in `context.cents`. */
-function total(machine: AnyStateMachine, type: string, options: ExploreOptions) {
+/** Two payments of one order, of which the machine must take only one on its way to `last`. */
+async function paidOnce(page: string, marker: string, options: ExploreOptions, last = 'paid') {
+  const kind = kindOf(await machineIn(blockOf(page, marker)));
+  return explore(
+    {
+      kinds: [kind],
+      start: async ({ of, will }) => {
+        await of(kind).create('e', { cents: 100 });
+        const pay = { type: 'pay', cents: 100 };
+        will('Ann pays', () => of(kind).get('e').post(pay));
+        will('Bob pays', () => of(kind).get('e').ask(pay));
+      },
+      atEnd: {
+        // Each transition, and so each `sold` for the feed, raises the revision.
+        'it is paid once': ({ state }) =>
+          state(kind, 'e')?.value === last &&
+          state(kind, 'e')?.revision === (last === 'paid' ? 2 : 3),
+      },
+    },
+    options,
+  );
+}
+
+/** Two payments, which a machine adds up in its context. */
+function total(machine: AnyStateMachine, type: string, options: ExploreOptions, sum = 'cents') {
   const kind = kindOf(machine);
   return explore(
     {
       kinds: [kind],
       start: async ({ of, will }) => {
-        await of(kind).create('e');
+        await of(kind).create('e', {});
         for (const cents of [500, 70]) {
           will(`${cents} cents`, () =>
             of(kind)
               .get('e')
-              .post({ type, cents }, { once: `${cents}` }),
+              .post({ type, cents, amount: cents }, { once: `${cents}` }),
           );
         }
       },
-      atEnd: { 'each counts once': ({ state }) => state(kind, 'e')?.context.cents === 570 },
+      atEnd: { 'each counts once': ({ state }) => state(kind, 'e')?.context[sum] === 570 },
     },
     options,
   );
@@ -214,6 +237,29 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
   'the webhook recipe': async (options) =>
     total(await machineIn(blockOf('docs/recipes/webhook.md', 'const machine')), 'paid', options),
+  'the README': (options) => paidOnce('README.md', '// shop.mjs', options, 'shipped'),
+  'the recipe for own tables': (options) =>
+    paidOnce('docs/recipes/own-tables.md', 'const sold', options),
+  'the invoices of feeds.md': (options) => paidOnce('docs/feeds.md', 'const sold', options),
+  'examples/tenants.ts': async (options) => {
+    const program = sourceOf('examples/tenants.ts').replace(/^import [^;]*\/sharding.*;$/gm, '');
+    return total(await machineIn(program, 'tenant'), 'deposit', options, 'balance');
+  },
+  'the approval recipe': async (options) => {
+    const kind = kindOf(await machineIn(blockOf('docs/recipes/approval.md', 'const machine')));
+    return explore(
+      {
+        kinds: [kind],
+        start: async ({ of, will }) => {
+          await of(kind).create('e', { author: 'ann', withinMs: DAY_MS });
+          const approve = { type: 'approve', user: 'ann' };
+          will('Ann approves', () => of(kind).get('e').ask(approve));
+        },
+        atEnd: { 'no self-approval': ({ state }) => state(kind, 'e')?.value === 'expired' },
+      },
+      options,
+    );
+  },
   'the Kubernetes example': async (options) =>
     total(await machineIn(sourceOf('examples/kubernetes/shop.mjs'), 'order'), 'pay', options),
   'examples/subscriptions.ts': async (options) => {
@@ -297,17 +343,18 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-/** The first four are checked by every run of the gate. */
-describe.each(Object.keys(SCENARIOS).map((name, at) => ({ name, at })))('$name', ({ name, at }) => {
+describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
+  // The tests of the tutorial and of explore.md search their machines in every run of the gate.
+  const tags = name === 'the retry recipe' ? [] : 'full';
   const passes = (options: ExploreOptions) =>
     expect(SCENARIOS[name]?.(options)).resolves.toHaveProperty('runs');
-  test('survives one fault', { tags: at < 4 ? [] : 'full' }, () => passes({ faults: 1 }));
+  test('survives one fault', { tags }, () => passes({ faults: 1 }));
   test('survives one fault without pruning', { tags: 'full' }, () => passes({ prune: false }));
-  test('survives two faults', { tags: 'full', timeout: 900_000 }, () => passes({ faults: 2 }));
+  test('survives two faults', { tags: 'full' }, () => passes({ faults: 2 }));
 });
 
 describe.each([true, false])('with prune: %s, the search finds', (prune) => {
-  const oneFault = { tags: prune ? [] : ['full'] };
+  const oneFault = { tags: 'full' };
   const twoFaults = { tags: 'full', timeout: 900_000 };
 
   test('an order that is cancelled after any error', oneFault, async () => {

@@ -1,14 +1,16 @@
 /** Turns the actions of `will` and `may` into moves. */
 import { EntityError } from '../../errors/durable.ts';
 import type { Agenda, Move } from './agenda.ts';
+import { formatError } from './format.ts';
+import type { ScenarioFailure } from './scenario.ts';
 
 const REPEATED = 'it will be repeated';
 
 export class Actions {
   /** The first error of an action that is not a refusal by an entity. */
-  failure: { readonly name: string; readonly cause: unknown } | null = null;
-  /** The actions that have not settled, each as the move that repeats it. */
-  readonly #running = new Set<Move>();
+  failure: ScenarioFailure | null = null;
+  /** The actions that have not settled, each as the move that repeats it and its name. */
+  readonly #running = new Map<Move, string>();
   readonly #agenda: Agenda;
   readonly #trace: string[];
 
@@ -18,29 +20,39 @@ export class Actions {
   }
 
   get fingerprint(): unknown {
-    return [...this.#running].map(({ name }) => name);
+    return [...this.#running.keys()].map(({ name, data }) => [name, data]);
+  }
+
+  /** The names of the actions that have not settled. */
+  get running(): readonly string[] {
+    return [...this.#running.values()];
   }
 
   /** A caller that gets no response tries again, as a browser or a webhook does. */
   repeatAfterCrash(): void {
-    this.#agenda.next.push(...this.#running);
+    this.#agenda.next.push(...this.#running.keys());
     this.#running.clear();
   }
 
-  move(name: string, act: () => unknown, faults: readonly string[] = [REPEATED]): Move {
+  /** `data` stands for the values that the closure `act` may have captured. */
+  move(name: string, act: () => unknown, data?: unknown, faults = [REPEATED]): Move {
     const run = (fault: string | undefined) => {
-      const repeat = this.move(`${name}, again`, act, []);
+      const repeat = this.move(`${name}, again`, act, data, []);
       if (fault === REPEATED) this.#agenda.late.push({ ...repeat });
-      this.#running.add(repeat);
+      this.#running.set(repeat, name);
       new Promise((resolve) => resolve(act())).then(
         () => this.#running.delete(repeat),
         (cause) => {
           if (!this.#running.delete(repeat)) return;
-          if (EntityError.is(cause)) this.#trace.push(`    "${name}" fails: ${cause.reason}`);
-          else this.failure ??= { name, cause };
+          if (EntityError.is(cause)) this.#trace.push(`    "${name}" fails: ${reasonOf(cause)}`);
+          else this.failure ??= { summary: `"${name}" threw: ${formatError(cause)}`, cause };
         },
       );
     };
-    return { name, faults: () => faults, run };
+    return { name, data, faults: () => faults, run };
   }
+}
+
+function reasonOf({ reason, cause }: EntityError): string {
+  return reason === 'threw' ? `the machine threw "${formatError(cause)}"` : reason;
 }

@@ -2,8 +2,10 @@
 
 /** One thing that happens outside the node, such as a click or the response to a call. */
 export interface Move {
-  /** The line in the trace. It also identifies the move when states are compared. */
+  /** The line in the trace. */
   readonly name: string;
+  /** What distinguishes the move from others with its name, when states are compared. */
+  readonly data?: unknown;
   /** The ways in which the move can go wrong, apart from being late. */
   faults?(): readonly string[];
   /** True once the move cannot have an effect, like the response to an aborted call. */
@@ -26,7 +28,7 @@ export class Agenda {
   }
 
   get fingerprint(): unknown {
-    const describe = (move: Move) => [move.name, move.faults?.().length];
+    const describe = (move: Move) => [move.name, move.data, move.faults?.().length];
     return [this.next, this.late, this.optional].map((moves) => moves.map(describe));
   }
 }

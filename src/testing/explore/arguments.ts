@@ -37,6 +37,8 @@ const OPTIONS = options({
   maxRuns: integerFrom(1),
   replay: v.optional(v.pipe(v.string(TOKEN_RULE), v.regex(TOKEN, TOKEN_RULE))),
   prune: flag,
+  signal: v.optional(v.instance(AbortSignal, 'must be an AbortSignal')),
+  onProgress: v.optional(CALLBACK),
 });
 
 /** @throws SimulationError `invalid_argument` */

@@ -1,10 +1,11 @@
 /** Turns each attempt of a faked step into two moves: its request and its response. */
 import type { StepArgs } from '../../durable/machine/attempts.ts';
+import { fieldsOf } from '../../fields.ts';
 import { EXPLORE } from '../../limits.ts';
 import type { Agenda } from './agenda.ts';
 import type { FakedStep } from './faked-kinds.ts';
-import { formatError, serialize } from './format.ts';
-import type { Play } from './scenario.ts';
+import { coarse, formatError, formatValue } from './format.ts';
+import type { Play, ScenarioFailure } from './scenario.ts';
 
 const FAULTS: Record<string, { readonly hasEffect: boolean; readonly isOutage: boolean }> = {
   'it fails': { hasEffect: false, isOutage: false },
@@ -13,45 +14,67 @@ const FAULTS: Record<string, { readonly hasEffect: boolean; readonly isOutage: b
   'it takes effect, but no attempt gets a response': { hasEffect: true, isOutage: true },
 };
 
+/** Errors that come from a mistake in a fake. They must not pass for failures of the provider. */
+const MISTAKES: readonly unknown[] = ['TypeError', 'ReferenceError', 'AssertionError'];
+
 interface OpenCall {
-  readonly timeoutMs: number;
+  /** The virtual time at which the attempt times out. */
+  readonly timeoutAtMs: number;
   resolve(output: unknown): void;
   reject(error: unknown): void;
 }
 
+export interface CallHost {
+  readonly agenda: Agenda;
+  readonly play: Play<unknown>;
+  readonly trace: string[];
+  now(): number;
+}
+
 export class Calls {
+  #mistake: ScenarioFailure | null = null;
+  /** The fakes that have not settled, each with the signal of its attempt. */
+  readonly #running = new Set<{ readonly name: string; readonly signal: AbortSignal }>();
   /** The attempts that wait for their response. */
   readonly #open = new Set<OpenCall>();
   /** For each idempotency key in an outage, the number of attempts that have yet to fail. */
   readonly #outages = new Map<string, number>();
-  readonly #agenda: Agenda;
-  readonly #play: Play<unknown>;
+  readonly #host: CallHost;
 
-  constructor(agenda: Agenda, play: Play<unknown>) {
-    this.#agenda = agenda;
-    this.#play = play;
+  constructor(host: CallHost) {
+    this.#host = host;
   }
 
   get hasOutage(): boolean {
     return this.#outages.size > 0;
   }
 
-  /** The time within which all open calls time out; 0 if there are none. */
-  get timeoutMs(): number {
-    return Math.max(0, ...[...this.#open].map(({ timeoutMs }) => timeoutMs));
+  /** The first mistake of a fake. Read it only while the node is idle. */
+  get failure(): ScenarioFailure | null {
+    const stuck = [...this.#running].find(({ signal }) => hasTimedOut(signal));
+    if (stuck === undefined) return this.#mistake;
+    return {
+      summary: `The fake '${stuck.name}' has not returned. It must not wait for real timers or I/O`,
+    };
+  }
+
+  /** For each open call, the time until it times out. */
+  get timeoutsMs(): readonly number[] {
+    return [...this.#open].map(({ timeoutAtMs }) => timeoutAtMs - this.#host.now());
   }
 
   get fingerprint(): unknown {
-    return this.#outages;
+    return [this.#outages, this.timeoutsMs.map(coarse)];
   }
 
   /** Drops the callers after a crash. Their requests may still reach the provider. */
   abandon(): void {
     this.#open.clear();
+    this.#running.clear();
   }
 
   call(step: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
-    const { key, signal } = args;
+    const { key, signal, input, attempt, progress } = args;
     const failures = this.#outages.get(key);
     if (failures !== undefined) {
       this.#setOutage(key, failures - 1);
@@ -62,14 +85,22 @@ export class Calls {
         if (this.#open.delete(call)) settle(value);
       };
       const call = {
-        timeoutMs: step.timeoutMs,
+        timeoutAtMs: this.#host.now() + step.timeoutMs,
         resolve: closing(resolve),
         reject: closing(reject),
       };
       this.#open.add(call);
-      signal.addEventListener('abort', () => call.reject(signal.reason));
-      this.#agenda.next.push({
-        name: `${step.name} is called with the key ${key}`,
+      signal.addEventListener('abort', () => {
+        if (this.#open.has(call) && hasTimedOut(signal)) {
+          this.#host.trace.push(`    attempt ${attempt} of ${step.name} times out`);
+        }
+        call.reject(signal.reason);
+      });
+      const text = input === undefined ? '' : `(${formatValue(input)})`;
+      const count = attempt === 1 ? '' : ` (attempt ${attempt})`;
+      this.#host.agenda.next.push({
+        name: `${step.name}${text} is called with the key ${key}${count}`,
+        data: [input, progress],
         faults: () => (this.#open.has(call) ? Object.keys(FAULTS) : []),
         run: (fault) => this.#request(step, args, call, fault),
       });
@@ -82,19 +113,33 @@ export class Calls {
       const retries = Math.min(step.retries, EXPLORE.maxOutageRetries);
       this.#setOutage(args.key, retries + 1 - args.attempt);
     }
+    const running = { name: step.name, signal: args.signal };
+    if (this.#open.has(call)) this.#running.add(running);
     // By default the response comes before the moves that the fake adds, such as a webhook.
-    const position = this.#agenda.next.length;
-    const respond = (text: string, run: () => void) => {
-      const move = { name: `${step.name} ${text}`, run, isObsolete: () => !this.#open.has(call) };
-      if (fault === undefined) this.#agenda.next.splice(position, 0, move);
+    const position = this.#host.agenda.next.length;
+    const respond = (text: string, data: unknown, run: () => void) => {
+      const isObsolete = () => !this.#open.has(call);
+      const move = { name: `${step.name} ${text}`, data: [args.key, data], run, isObsolete };
+      this.#running.delete(running);
+      if (fault === undefined) this.#host.agenda.next.splice(position, 0, move);
       else call.reject(noResponse());
     };
-    new Promise((resolve) => resolve(hasEffect ? step.fake(args, this.#play) : undefined)).then(
+    new Promise((resolve) =>
+      resolve(hasEffect ? step.fake(args, this.#host.play) : undefined),
+    ).then(
       (output) => {
-        const text = output === undefined ? 'returns' : `returns ${serialize(output)}`;
-        respond(text, () => call.resolve(output));
+        const text = output === undefined ? 'returns' : `returns ${formatValue(output)}`;
+        respond(text, output, () => call.resolve(output));
       },
-      (error) => respond(`throws "${formatError(error)}"`, () => call.reject(error)),
+      (cause) => {
+        if (MISTAKES.includes(fieldsOf(cause).name)) {
+          this.#mistake ??= {
+            summary: `The fake '${step.name}' threw: ${formatError(cause)}`,
+            cause,
+          };
+        }
+        respond(`throws "${formatError(cause)}"`, cause, () => call.reject(cause));
+      },
     );
   }
 
@@ -102,6 +147,10 @@ export class Calls {
     if (failures > 0) this.#outages.set(key, failures);
     else this.#outages.delete(key);
   }
+}
+
+function hasTimedOut({ reason }: AbortSignal): boolean {
+  return fieldsOf(reason).reason === 'timeout';
 }
 
 function noResponse(): Error {

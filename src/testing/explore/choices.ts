@@ -90,9 +90,13 @@ export class Choices {
   }
 }
 
-export function notDeterministic(trace: readonly string[]): ExploreError {
+/** `difference` is the first line in which the two runs differ, from each of them. */
+export function notDeterministic(
+  trace: readonly string[],
+  difference: readonly string[] = [],
+): ExploreError {
   const summary = 'The scenario is not deterministic: two runs with the same faults differ';
-  return new ExploreError('not_deterministic', summary, { trace });
+  return new ExploreError('not_deterministic', [summary, ...difference].join('\n'), { trace });
 }
 
 export function fault(label: string): Alternative {

@@ -9,7 +9,7 @@ const ADVICE = {
     not_deterministic:
       'Keep all that the fakes remember in `world`, use now(self) for the date, and avoid random values, real timers and I/O.',
     stale_replay: 'The machines or the scenario have changed: search again without `replay`.',
-    scenario_failed: 'A function of the scenario threw: its error is the cause.',
+    scenario_failed: 'Fix the function of the scenario that the message names.',
   },
   retryable: [],
 } as const;
@@ -19,6 +19,7 @@ export type ExploreErrorReason = keyof typeof ADVICE.hints;
 interface Details {
   readonly invariant?: string;
   readonly trace?: readonly string[];
+  readonly ending?: readonly string[];
   readonly replay?: string;
   readonly cause?: unknown;
 }
@@ -33,10 +34,11 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
   readonly #trace: readonly string[];
 
   constructor(reason: ExploreErrorReason, summary: string, details: Details = {}) {
-    const { invariant = null, trace = [], replay = null } = details;
+    const { invariant = null, trace = [], ending = [], replay = null } = details;
     const footer = replay === null ? [] : [`Repeat this run with { replay: '${replay}' }`];
-    const parts = [summary, ...(trace.length > 0 ? [trace.join('\n')] : []), ...footer];
-    super(parts.join('\n\n'), reason, ADVICE, details);
+    const data = ending.length > 0 ? ['At the end:', ...ending] : [];
+    const parts = [[summary], trace, data, footer].filter((lines) => lines.length > 0);
+    super(parts.map((lines) => lines.join('\n')).join('\n\n'), reason, ADVICE, details);
     this.invariant = invariant;
     this.replay = replay;
     this.#trace = trace;

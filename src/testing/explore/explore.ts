@@ -14,6 +14,7 @@ import type { ExploreOptions, ExploreResult, Scenario, UntypedScenario } from '.
  *
  * @throws ExploreError with a trace for a violated invariant, and for a search that cannot finish
  * @throws SimulationError `invalid_argument`
+ * @throws the reason of an aborted `signal`
  */
 export function explore<TKinds extends AnyKind, TWorld = undefined>(
   scenario: Scenario<TKinds, TWorld>,
@@ -32,7 +33,9 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   let runs = 0;
   // Both arrays grow while they are iterated.
   for (const [level, plans] of levels.entries()) {
-    for (const plan of plans) {
+    for (const [done, plan] of plans.entries()) {
+      options.signal?.throwIfAborted();
+      options.onProgress?.({ faults: level, runs, waiting: plans.length - done });
       if (runs === maxRuns) throw incomplete(maxRuns, level);
       runs += 1;
       for (const fork of await runner.run(plan, seen)) {
@@ -48,6 +51,8 @@ class Runner {
   readonly #scenario: UntypedScenario;
   readonly #maxFaults: number;
   readonly #faked: FakedKinds;
+  /** The changes of entities that runs have shown so far, as lines of their traces. */
+  readonly #changes = new Set<string>();
   #current: Run | null = null;
 
   constructor(scenario: UntypedScenario, maxFaults: number) {
@@ -65,17 +70,21 @@ class Runner {
 
   /**
    * Executes a plan, and returns the plans that continue it. Each run checks that it repeats the
-   * run from which it was forked. The first run and a failed one are also executed twice.
+   * run from which it was forked. A run is also executed twice if it fails, or if it is the first
+   * to show some transition, whose code may use random values.
    */
   async run(plan: Plan, seen: Set<string> | null): Promise<readonly Plan[]> {
     const { run, error } = await this.#execute(plan, seen);
-    if (error !== null || plan === NO_FAULTS) {
-      const again = await this.#execute(plan, null);
+    const known = this.#changes.size;
+    for (const line of run.trace) if (line.startsWith('    ')) this.#changes.add(line);
+    if (error !== null || plan === NO_FAULTS || this.#changes.size > known) {
+      const again = await this.#execute(plan, seen);
       const isSame =
         again.run.choices.digest === run.choices.digest && again.error?.message === error?.message;
-      if (!isSame) throw notDeterministic(run.trace);
+      if (!isSame) throw notDeterministic(run.trace, differenceOf(run, again.run));
     }
     if (error !== null) throw error;
+    for (const state of run.visited) seen?.add(state);
     return run.choices.forks;
   }
 
@@ -91,6 +100,12 @@ class Runner {
       throw error;
     }
   }
+}
+
+function differenceOf(first: Run, second: Run): readonly string[] {
+  const [a = [], b = []] = [first, second].map((run) => [...run.trace, ...run.ending]);
+  const at = a.findIndex((line, index) => line !== b[index]);
+  return at === -1 ? [] : [`  one run:   ${a[at]?.trim()}`, `  the other: ${b[at]?.trim() ?? ''}`];
 }
 
 function incomplete(maxRuns: number, level: number): ExploreError {

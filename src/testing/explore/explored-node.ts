@@ -24,6 +24,8 @@ const RESTART_MS = 1_200;
 const WAKE_MS = 20_000;
 /** A shorter wait is simulated event by event, a longer one skipped. */
 const MIN_SKIP_MS = 5_000;
+/** A move that races with a deadline happens this long before it. */
+const RACE_MS = 500;
 
 export interface NodeHost {
   readonly kinds: readonly AnyKind[];
@@ -70,7 +72,12 @@ export class ExploredNode {
   /** The time until the next stored deadline; Infinity if the run ends before it. */
   get idleMs(): number {
     const idleMs = this.#sim.store.idleMs([this.wallMs], WAKE_MS);
-    return idleMs > this.#host.endMs - this.nowMs ? Number.POSITIVE_INFINITY : idleMs;
+    return idleMs > this.leftMs ? Number.POSITIVE_INFINITY : idleMs;
+  }
+
+  /** The time until the run ends; Infinity without `forMs`. */
+  get leftMs(): number {
+    return Math.max(0, this.#host.endMs - this.nowMs);
   }
 
   of(name: string): EntitiesOf<AnyKind> {
@@ -121,25 +128,29 @@ export class ExploredNode {
   }
 
   /**
-   * Lets time pass until the next write. Timers that the store does not know of fire within
-   * `awakeMs`, so that time is not skipped. Returns false if no write is to come.
+   * Lets time pass until the next write, or until `isOver` holds. Timers that the store does not
+   * know of fire within `awakeMs`, so that time is not skipped. Returns false if nothing is to
+   * come.
    */
-  async waitForWrite(awakeMs: number): Promise<boolean> {
+  async waitForWrite(awakeMs: number, isOver: () => boolean): Promise<boolean> {
     const before = this.#writes;
-    const hasWritten = () => this.#writes !== before;
-    const leftMs = Math.max(0, this.#host.endMs - this.nowMs);
-    if (awakeMs > 0) await this.#pass(Math.min(awakeMs + QUIET_MS, leftMs), hasWritten);
-    if (hasWritten()) return true;
+    const isDone = () => this.#writes !== before || isOver();
+    if (awakeMs > 0) await this.#pass(Math.min(awakeMs + QUIET_MS, this.leftMs), isDone);
+    if (isDone()) return true;
     if (!Number.isFinite(this.idleMs)) return false;
     if (this.idleMs > MIN_SKIP_MS) await this.#skip(this.idleMs - 1_000);
-    await this.#pass(WAKE_MS, hasWritten);
+    await this.#pass(WAKE_MS, isDone);
     return true;
   }
 
-  /** Skips to a few seconds before the next deadline. */
-  async approachDeadline(): Promise<void> {
-    await this.#skip(this.idleMs - MIN_SKIP_MS);
-    await this.#pass(1_000);
+  /**
+   * Lets time pass until just before a deadline. A skip makes the node lose its lease, which aborts
+   * open calls, so `maySkip` must be false while there are any.
+   */
+  async approach(deadlineInMs: number, maySkip: boolean): Promise<void> {
+    const atMs = this.nowMs + deadlineInMs - RACE_MS;
+    if (maySkip && deadlineInMs > MIN_SKIP_MS) await this.#skip(deadlineInMs - MIN_SKIP_MS);
+    await this.#pass(atMs - this.nowMs);
   }
 
   /** Inserts messages into the inbox, and waits until the node has polled it. */

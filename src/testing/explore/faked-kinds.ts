@@ -6,9 +6,17 @@ import { askedBy } from '../../durable/machine/other-entities.ts';
 import { rulesOf, step } from '../../durable/machine/step.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
 import { EXPLORE, STEPS } from '../../limits.ts';
-import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../xstate/machines.ts';
+import {
+  coreOf,
+  invokedBy,
+  isMachine,
+  logicIn,
+  replaces,
+  statesOf,
+} from '../../xstate/machines.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { ExploreError } from './explore-error.ts';
+import { formatError } from './format.ts';
 import type { Fake, UntypedScenario } from './scenario.ts';
 
 export interface FakedStep extends Pick<StepRules, 'retries' | 'timeoutMs'> {
@@ -35,7 +43,13 @@ export class FakedKinds {
     const history = { keepMs: Number.POSITIVE_INFINITY };
     this.kinds = kinds.map((kind) => {
       this.#copies.clear();
-      return kindWith(kind, { machine: this.#replace(kind.machine, [kind.name]), history });
+      const machine = this.#replace(kind.machine, [kind.name]);
+      try {
+        return kindWith(kind, { machine, history });
+      } catch (error) {
+        assertSpawnsByName(formatError(error));
+        throw error;
+      }
     });
     const unused = Object.keys(steps).find((name) => !this.#faked.has(name));
     if (unused === undefined) return;
@@ -66,6 +80,10 @@ export class FakedKinds {
       const summary = `'${path[0]}' nests more than ${EXPLORE.maxMachineDepth} different machines`;
       throw new ExploreError('incomplete', summary);
     }
+    if (replaces(machine, 'transition') || replaces(machine, 'getInitialSnapshot')) {
+      const reason = `'${path.join('/')}' wraps its machine, and the search would bypass the wrapper`;
+      throw new SimulationError('invalid_argument', reason);
+    }
     // `provide` builds new state nodes and implementations, so the user's machine stays unchanged.
     const copy = machine.provide({});
     this.#copies.set(machine, copy);
@@ -87,6 +105,17 @@ export class FakedKinds {
     }
     return copy;
   }
+}
+
+/**
+ * Throws if the text has the engine's error for `spawn(logic)`. The engine refuses that call in a
+ * search, because a fake has replaced the logic in `setup`.
+ */
+export function assertSpawnsByName(text: string): void {
+  if (!text.includes('spawns logic that is not in setup')) return;
+  const summary =
+    "A machine spawns logic by reference, which no fake can replace: use spawn('name')";
+  throw new ExploreError('missing_fake', summary);
 }
 
 /** A promise behaves like a step without retries: only a crash repeats it, under the same key. */

@@ -2,7 +2,9 @@
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
+import { cut } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
+import { EXPLORE } from '../../limits.ts';
 import { afterIn, isAfter } from '../../xstate/ids.ts';
 import { INIT_EVENT } from '../../xstate/logic.ts';
 
@@ -14,13 +16,22 @@ export function serialize(value: unknown): string {
   return text.replace(/\n\s+(?:at |\.\.\. )[^\n{]*/g, '');
 }
 
+/** A value on one line of a trace. */
+export function formatValue(value: unknown): string {
+  return cut(serialize(value), EXPLORE.maxValueLength);
+}
+
+/** Rounds a time, for comparing states. */
+export function coarse(ms: number): number {
+  return Math.round(ms / EXPLORE.timeGrainMs);
+}
+
 export function hashOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32);
 }
 
 export function formatError(error: unknown): string {
-  const { reason, message = error } = fieldsOf(error);
-  return typeof reason === 'string' ? reason : String(message);
+  return String(fieldsOf(error).message ?? error);
 }
 
 const UNITS = [

@@ -5,6 +5,7 @@
 import type { AnyKind } from '../../durable/kind.ts';
 import { isFeedKind } from '../../durable/record/step-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
+import { fieldsOf } from '../../fields.ts';
 import { EXPLORE } from '../../limits.ts';
 import { Actions } from './actions.ts';
 import { Agenda, type Move } from './agenda.ts';
@@ -12,15 +13,16 @@ import { Calls } from './calls.ts';
 import { type Alternative, Choices, fault, type Plan, tokenOf } from './choices.ts';
 import { ExploreError, type ExploreErrorReason } from './explore-error.ts';
 import { ExploredNode } from './explored-node.ts';
-import { formatDuration, formatError, hashOf, serialize } from './format.ts';
+import { assertSpawnsByName } from './faked-kinds.ts';
+import { coarse, formatDuration, formatError, formatValue, hashOf, serialize } from './format.ts';
 import { Messages } from './messages.ts';
 import type { Play, UntypedScenario } from './scenario.ts';
-import { coarse, StoredEntities } from './stored-entities.ts';
+import { StoredEntities } from './stored-entities.ts';
 
 const DELAYED = 'it is delayed';
 const STAYS_HALTED = 'no entity stays halted';
 /** A deadline that is nearer than this gets no separate race. */
-const MIN_RACE_MS = 30_000;
+const MIN_RACE_MS = 1_500;
 
 const CRASHES = [false, true].flatMap((isLong) =>
   (['before', 'after'] as const).map((when) => ({ ...fault(`${when} ${isLong}`), when, isLong })),
@@ -43,6 +45,11 @@ export class Run {
   readonly choices: Choices;
   readonly calls: Calls;
   readonly trace: string[] = [];
+  /**
+   * The fingerprints of the run's states. They count as seen only after the run: times are rounded,
+   * so a loop with a short delay would otherwise stop the run before a later deadline.
+   */
+  readonly visited: string[] = [];
   readonly #scenario: UntypedScenario;
   readonly #plan: Plan;
   readonly #agenda = new Agenda();
@@ -52,7 +59,10 @@ export class Run {
   readonly #node: ExploredNode;
   readonly #play: Play<unknown>;
   #phase: 'setup' | 'moving' | 'waiting' = 'setup';
-  #operatorRetries = 0;
+  /** How often the operator has retried each entity. */
+  readonly #operatorRetries = new Map<string, number>();
+  /** A hash of all that the current move can read, and so can capture in a new action. */
+  #inputs = '';
   /** The kinds to which entities have sent messages. */
   readonly #receivers = new Set<string>();
 
@@ -79,11 +89,18 @@ export class Run {
       world: scenario.world?.(),
       of: ({ name }) => this.#node.of(name) as never,
       state: ({ name }, key) => this.#node.of(name) && (stored.state(name, key) as never),
-      will: (name, act) => void agenda.next.push(this.#actions.move(name, act)),
-      may: (name, act) => void agenda.optional.push(this.#actions.move(name, act)),
-      maybe: (name) => choices.choose([fault(name)]) !== undefined && trace.push(`! ${name}`) > 0,
+      will: (name, act) => void agenda.next.push(this.#actions.move(name, act, this.#inputs)),
+      may: (name, act) => void agenda.optional.push(this.#actions.move(name, act, this.#inputs)),
+      maybe: (name) => this.#maybe(name),
     };
-    this.calls = new Calls(agenda, this.#play);
+    this.calls = new Calls({ agenda, trace, play: this.#play, now: () => this.#node.nowMs });
+  }
+
+  /** The data of the world and the entities, which the trace does not show. */
+  get ending(): readonly string[] {
+    const { world } = this.#play;
+    const lines = world === undefined ? [] : [`world: ${formatValue(world)}`];
+    return [...lines, ...this.#stored.summary].map((line) => `  ${this.#stored.normalize(line)}`);
   }
 
   normalizeKey(key: string): string {
@@ -91,13 +108,11 @@ export class Run {
   }
 
   /**
-   * Runs to the end, or to a state in `seen`. It adds its own states only afterwards: times are
-   * rounded, so a loop with a short delay would stop the run before a later deadline.
+   * Runs to the end, or to a state in `seen`.
    *
    * @throws ExploreError
    */
-  async execute(seen: Set<string> | null): Promise<void> {
-    const visited: string[] = [];
+  async execute(seen: ReadonlySet<string> | null): Promise<void> {
     try {
       await this.#setUp();
       for (let moves = 0; moves < EXPLORE.maxMoves; moves += 1) {
@@ -108,15 +123,15 @@ export class Run {
         this.#check(this.#scenario.always);
         // The state omits the inbox, in which messages wait while their receiver is halted.
         if (this.choices.isPastPlan && seen?.has(state) && !this.#halted()) return;
-        visited.push(state);
+        this.visited.push(state);
         if (await this.#takeTurn()) continue;
         this.choices.assertFollowed(true, this.trace);
         this.#check({ [STAYS_HALTED]: () => this.#halted() === undefined });
+        this.#assertActionsSettled();
         return this.#check(this.#scenario.atEnd);
       }
       throw this.#endless(`${EXPLORE.maxMoves} moves. If a machine never stops, set \`forMs\``);
     } finally {
-      for (const state of visited) seen?.add(state);
       this.#node.stop();
     }
   }
@@ -126,6 +141,7 @@ export class Run {
     try {
       await this.#node.settle(this.#scenario.start(this.#play));
     } catch (cause) {
+      assertSpawnsByName(formatError(fieldsOf(cause).cause));
       throw this.#error('scenario_failed', `\`start\` failed: ${formatError(cause)}`, { cause });
     }
     this.#phase = 'moving';
@@ -137,9 +153,24 @@ export class Run {
     // `of` throws for a kind that the scenario lacks, whose messages would wait unnoticed.
     for (const kind of this.#receivers) this.#node.of(kind);
     this.#agenda.remove((move) => move.isObsolete?.());
-    if (this.#actions.failure === null) return;
-    const { name, cause } = this.#actions.failure;
-    throw this.#error('scenario_failed', `"${name}" threw: ${formatError(cause)}`, { cause });
+    assertSpawnsByName(this.trace.join());
+    const failure = this.#actions.failure ?? this.calls.failure;
+    if (failure) throw this.#error('scenario_failed', failure.summary, { cause: failure.cause });
+  }
+
+  /** The rest of an unfinished action would go untested, and the search would still pass. */
+  #assertActionsSettled(): void {
+    const [name] = this.#actions.running;
+    if (name === undefined || this.#node.leftMs === 0) return;
+    const summary = `"${name}" never finishes. An action must not wait for real timers or I/O`;
+    throw this.#error('scenario_failed', summary);
+  }
+
+  #maybe(name: string): boolean {
+    if (this.choices.choose([fault(name)]) === undefined) return false;
+    this.trace.push(`! ${name}`);
+    this.#inputs = hashOf(this.#inputs + name);
+    return true;
   }
 
   async #write(request: WriteRequest, store: StoreSession['write']): Promise<boolean> {
@@ -170,17 +201,20 @@ export class Run {
     const { next, late } = this.#agenda;
     const turn = this.choices.choose(this.#alternatives());
     if (turn?.isRace) {
-      this.trace.push(`  ${formatDuration(this.#node.idleMs)} later, just before a deadline`);
-      await this.#node.approachDeadline();
+      this.trace.push(`  ${formatDuration(this.#deadlineInMs)} later, just before a deadline`);
+      await this.#node.approach(this.#deadlineInMs, this.calls.timeoutsMs.length === 0);
       await this.#runUntilIdle();
     }
     const prompt = turn?.move ?? next[0];
     if (prompt === undefined && (await this.#passTime())) return true;
-    const move = prompt ?? late[0] ?? this.#operatorRetry();
+    // The operator comes first, since a late move before the retry is among the alternatives.
+    const move = prompt ?? this.#operatorRetry() ?? late[0];
     if (move === undefined) return false;
     const name = late.includes(move) ? `late: ${move.name}` : move.name;
     this.trace.push(`${turn?.isFault ? '!' : ' '} ${name}${turn?.fault ? `: ${turn.fault}` : ''}`);
     this.#agenda.remove((each) => each === move);
+    const stored = this.#stored.fingerprint(this.#node.wallMs);
+    this.#inputs = this.#hash([move.name, move.data, this.#play.world, stored]);
     if (turn?.fault === DELAYED) this.#agenda.late.push(move);
     else await move.run(turn?.fault);
     return true;
@@ -196,10 +230,14 @@ export class Run {
       const faults = [...(move.faults?.() ?? []), DELAYED];
       return [...faults.map((each) => ({ ...fault(each), move, fault: each })), ...anyTime];
     }
-    const { idleMs } = this.#node;
-    if (this.calls.timeoutMs > 0 || idleMs < MIN_RACE_MS || !Number.isFinite(idleMs))
-      return anyTime;
+    const inMs = this.#deadlineInMs;
+    if (inMs < MIN_RACE_MS || inMs >= this.#node.leftMs) return anyTime;
     return [...anyTime, ...anyTime.map((turn) => ({ ...turn, isRace: true }))];
+  }
+
+  /** The time until the next stored deadline, or the next timeout of a call. */
+  get #deadlineInMs(): number {
+    return Math.min(this.#node.idleMs, ...this.calls.timeoutsMs);
   }
 
   /** Waits for the next timer, and through the retries of an outage. False if there is no timer. */
@@ -209,7 +247,11 @@ export class Run {
     this.#phase = 'waiting';
     while (waits < EXPLORE.maxMoves) {
       const queueMs = this.#stored.hasQueuedStep ? EXPLORE.maxQueueMs : 0;
-      if (!(await this.#node.waitForWrite(Math.max(this.calls.timeoutMs, queueMs)))) break;
+      const actions = this.#actions.running.length;
+      const actionMs = actions > 0 ? EXPLORE.maxActionMs : 0;
+      const awakeMs = Math.max(queueMs, actionMs, ...this.calls.timeoutsMs);
+      const hasActionSettled = () => this.#actions.running.length < actions;
+      if (!(await this.#node.waitForWrite(awakeMs, hasActionSettled))) break;
       waits += 1;
       await this.#runUntilIdle();
       if (!this.calls.hasOutage || this.trace.length > lines || this.#agenda.next.length > 0) break;
@@ -229,9 +271,11 @@ export class Run {
 
   #operatorRetry(): Move | undefined {
     const halted = this.#halted();
-    if (halted === undefined || this.#operatorRetries === EXPLORE.maxOperatorRetries) return;
-    this.#operatorRetries += 1;
+    if (halted === undefined) return;
     const { kind, key } = halted;
+    const retries = this.#operatorRetries.get(`${kind}/${key}`) ?? 0;
+    if (retries === EXPLORE.maxOperatorRetries) return;
+    this.#operatorRetries.set(`${kind}/${key}`, retries + 1);
     const retry = () => this.#node.of(kind).retry(key);
     return this.#actions.move(`an operator retries ${kind}/${key}`, retry);
   }
@@ -243,7 +287,11 @@ export class Run {
       [this.#play.world, this.#stored.fingerprint(this.#node.wallMs)],
       parts.map(({ fingerprint }) => fingerprint),
     ];
-    return hashOf(this.#stored.normalize(serialize(state)));
+    return this.#hash(state);
+  }
+
+  #hash(value: unknown): string {
+    return hashOf(this.#stored.normalize(serialize(value)));
   }
 
   #check(invariants: UntypedScenario['always'] = {}): void {
@@ -252,14 +300,20 @@ export class Run {
       try {
         result = holds(this.#play);
       } catch (cause) {
+        if (fieldsOf(cause).name === 'AssertionError') throw this.#violation(invariant, cause);
         const summary = `The invariant "${invariant}" threw: ${formatError(cause)}`;
         throw this.#error('scenario_failed', summary, { cause });
       }
       if (result === true) continue;
-      if (result === false) throw this.#error('violation', `Violated: ${invariant}`, { invariant });
-      const summary = `The invariant "${invariant}" returned ${serialize(result)}, not a boolean`;
+      if (result === false) throw this.#violation(invariant);
+      const summary = `The invariant "${invariant}" returned ${serialize(result)}, not a boolean. After assertions, return true`;
       throw this.#error('scenario_failed', summary);
     }
+  }
+
+  #violation(invariant: string, cause?: unknown): ExploreError {
+    const summary = `Violated: ${invariant}${cause ? `\n${formatError(cause)}` : ''}`;
+    return this.#error('violation', summary, { invariant, cause, ending: this.ending });
   }
 
   #endless(bound: string): ExploreError {

@@ -80,12 +80,25 @@ export interface ExploreOptions {
   readonly replay?: string;
   /** Whether a run stops in a state that an earlier run has reached. Default: true. */
   readonly prune?: boolean;
+  /** Ends the search, which then rejects. Pass the signal of the test, so that its timeout does. */
+  readonly signal?: AbortSignal;
+  /**
+   * Called before each run. The search is complete for fewer `faults` than the current number, and
+   * at least `waiting` runs with that number are still to come.
+   */
+  readonly onProgress?: (progress: { faults: number; runs: number; waiting: number }) => void;
 }
 
 export interface ExploreResult {
   readonly runs: number;
   /** The states that no run has entered, such as `orders.refunding`. */
   readonly unreached: readonly string[];
+}
+
+/** A mistake in a function of the scenario, as opposed to a bug in a machine. */
+export interface ScenarioFailure {
+  readonly summary: string;
+  readonly cause?: unknown;
 }
 
 export type Fake = (args: StepArgs<unknown>, play: Play<unknown>) => unknown;

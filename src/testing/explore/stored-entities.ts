@@ -1,15 +1,14 @@
 /** Follows the writes of a run, and so knows each entity's stored state without waking it. */
-import type { StateValue } from 'xstate';
+import type { AnyEventObject, StateValue } from 'xstate';
 import { withMatches } from '../../actors/refs/matches.ts';
 import { RecordForm } from '../../durable/executor/record-form.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../durable/record/envelope.ts';
 import { readEntry } from '../../durable/record/step-entry.ts';
-import type { WriteRequest } from '../../durable/store/entity-store.ts';
+import type { StoredReceipt, WriteRequest } from '../../durable/store/entity-store.ts';
 import { InertReferences } from '../../durable/versions/inert-references.ts';
-import { EXPLORE } from '../../limits.ts';
-import { formatEvent, formatState, serialize } from './format.ts';
+import { coarse, formatEvent, formatState, formatValue } from './format.ts';
 
 const envelopes = new EnvelopeCodec();
 const form = new RecordForm(new InertReferences().codec);
@@ -22,8 +21,8 @@ interface Stored {
   readonly write: WriteRequest;
   /** Null for a deleted entity. */
   readonly record: EntityRecord | null;
-  /** The idempotency keys of the events that the entity has processed. */
-  readonly receipts: readonly string[];
+  /** The idempotency keys of the events that the entity has processed, with their expiry. */
+  readonly receipts: readonly StoredReceipt[];
 }
 
 export class StoredEntities {
@@ -36,13 +35,13 @@ export class StoredEntities {
     const id = `${write.kind}/${write.key}`;
     const before = this.#entities.get(id);
     const record = write.body && form.read(envelopes.read(write.body).record);
-    const receipts = [...(before?.receipts ?? []), ...write.once.map((receipt) => receipt.id)];
+    const receipts = [...(before?.receipts ?? []), ...write.once];
     this.#entities.set(id, { write, record, receipts });
     if (record && !this.#generations.has(record.life)) {
       this.#generations.set(record.life, before ? `/${this.#generations.size}` : '');
     }
     const changes = changesOf(write, before?.write, before?.record ?? null, record);
-    return changes.map((change) => `    ${id}${change}`);
+    return changes.map((change) => `    ${id}${this.normalize(change)}`);
   }
 
   state(kind: string, key: string): unknown {
@@ -53,6 +52,16 @@ export class StoredEntities {
       ...form.state(record.root),
       revision,
       ...(halted !== null && { halted }),
+    });
+  }
+
+  /** A line for each entity, with its state and context. */
+  get summary(): string[] {
+    return [...this.#entities].flatMap(([id, { record }]) => {
+      if (record === null) return [];
+      const { value, context } = record.root;
+      const parts = [formatState(value as StateValue), formatValue(context)];
+      return `${id}: ${parts.filter((part) => part !== '' && part !== '{}').join(', ')}`;
     });
   }
 
@@ -79,17 +88,15 @@ export class StoredEntities {
       if (record === null) return id;
       const { root, delays, deferred, effects, asks, counter } = record;
       return [
-        [id, write.columns.halted !== null, counter, receipts, effects, withoutTimes(root)],
+        [id, write.columns.halted !== null, counter, effects, withoutTimes(root)],
+        (write.due ?? 0) > now && coarse((write.due ?? 0) - now),
+        receipts.map(({ id, until }) => [id, coarse(until - now)]),
         delays.map(({ due, ...delay }) => [delay, coarse(due - now)]),
         deferred?.waiting.map(({ event, once }) => [event, once]),
         asks.filter(({ answer }) => answer === null).map(({ back }) => back?.id),
       ];
     });
   }
-}
-
-export function coarse(ms: number): number {
-  return Math.round(ms / EXPLORE.timeGrainMs);
 }
 
 function withoutTimes({ step, children = {}, ...actor }: StoredActor): unknown {
@@ -106,15 +113,21 @@ function changesOf(
   const transitions = history.map(({ body }) => {
     const { event, from, to } = readEntry(key, body);
     const [source, target] = [formatState(from ?? undefined), formatState(to)];
-    return `: ${formatEvent(event.type)}${source === target ? '' : ` -> ${target}`}`;
+    const { type, replyTo: _, ...payload } = event as AnyEventObject;
+    const hasPayload = !type.startsWith('xstate.') && Object.keys(payload).length > 0;
+    const data = hasPayload ? `, with ${formatValue(payload)}` : '';
+    return `: ${formatEvent(type)}${source === target ? '' : ` -> ${target}`}${data}`;
   });
   const known = new Set(factsOf(before));
   const hasHalted = columns.halted !== null && !previous?.columns.halted;
   return [
     ...transitions,
     ...factsOf(after).filter((fact) => !known.has(fact)),
-    ...refused.map(({ reason }) => ` refuses an event, which becomes a dead letter: ${reason}`),
-    ...(hasHalted ? [' halts'] : []),
+    ...refused.map(({ reason, error }) => {
+      const why = reason === 'threw' ? `the machine threw "${error}"` : reason;
+      return ` refuses an event, which becomes a dead letter: ${why}`;
+    }),
+    ...(hasHalted ? [` halts: ${columns.halted?.split('\n')[0]}`] : []),
     ...(before && !after ? [' is deleted'] : []),
   ];
 }
@@ -127,7 +140,7 @@ function factsOf(record: EntityRecord | null): string[] {
       const name = `${path}/${src}`;
       return [
         ...(value === undefined ? [] : [`${name} is ${formatState(value as StateValue)}`]),
-        ...(step?.progress === undefined ? [] : [`${name} reports ${serialize(step.progress)}`]),
+        ...(step?.progress === undefined ? [] : [`${name} reports ${formatValue(step.progress)}`]),
         ...below(snapshot, name),
       ];
     });

@@ -58,6 +58,36 @@ test.each(['r-0.000000', 'r-999.000000'])('refuses the stale token %s', async (r
   await expect(explore(cart, { replay })).rejects.toMatchObject({ reason: 'stale_replay' });
 });
 
+test('a failed assertion is a violation, whose message has the data of the run', async () => {
+  const search = explore(
+    {
+      kinds: [carts],
+      world: () => ({ quotes: 0 }),
+      steps: { quote: (_, { world }) => ++world.quotes },
+      start: ({ of }) => of(carts).create('c'),
+      atEnd: { free: ({ world }) => expect(world.quotes).toBe(0) === undefined },
+    },
+    NONE,
+  );
+  const error = await search.catch((reason) => reason);
+  expect(error).toMatchObject({ invariant: 'free', cause: { actual: 1 } });
+  expect(error.trace).toContain("  quote({ item: 'tea' }) is called with the key carts/c#1");
+  expect(error.message).toContain('  world: { quotes: 1 }\n  carts/c: priced, { cents: 1 }\n');
+});
+
+test('reports its progress, and ends when its signal is aborted', async () => {
+  const controller = new AbortController();
+  const reports: unknown[] = [];
+  const onProgress = (progress: unknown) => {
+    if (reports.push(progress) === 2) controller.abort('enough');
+  };
+  await expect(explore(cart, { onProgress, signal: controller.signal })).rejects.toBe('enough');
+  expect(reports).toEqual([
+    { faults: 0, runs: 0, waiting: 1 },
+    { faults: 1, runs: 1, waiting: 10 },
+  ]);
+});
+
 test('a search that reaches maxRuns fails', async () => {
   await expect(explore(cart, { maxRuns: 2 })).rejects.toMatchObject({
     reason: 'incomplete',
@@ -79,7 +109,7 @@ test('a machine that never stops needs forMs', { tags: 'slow' }, async () => {
   await expect(explore(scenario, NONE)).rejects.toMatchObject({ reason: 'incomplete' });
   const atEnd = { 'ends early': () => false };
   await expect(explore({ ...scenario, forMs: 5_500, atEnd }, NONE)).rejects.toMatchObject({
-    message: expect.stringMatching(/^(?:[^>]*-> t.ck){6}\n\nRepeat/),
+    message: expect.stringMatching(/^(?:[^>]*-> t.ck){6}\n\nAt the end/),
   });
 });
 
@@ -87,7 +117,7 @@ test('an entity that halts again after each retry is a violation', async () => {
   const fail = () => Promise.reject(Object.assign(new Error('no'), { retryable: false }));
   await expect(explore({ ...cart, steps: { quote: fail } }, NONE)).rejects.toMatchObject({
     invariant: 'no entity stays halted',
-    trace: expect.arrayContaining(['    carts/c halts', '  an operator retries carts/c']),
+    trace: expect.arrayContaining(['    carts/c halts: no', '  an operator retries carts/c']),
   });
 });
 
@@ -157,7 +187,10 @@ test('refuses a message to a kind that the scenario lacks', async () => {
 test('reports a fake that remembers something outside the world', async () => {
   let calls = 0;
   const steps = { quote: () => ++calls };
-  await expect(explore({ ...cart, steps })).rejects.toMatchObject({ reason: 'not_deterministic' });
+  await expect(explore({ ...cart, steps })).rejects.toMatchObject({
+    reason: 'not_deterministic',
+    message: expect.stringContaining('one run:   quote returns 1\n  the other: quote returns 2'),
+  });
 });
 
 test('reports a scenario that changes only in a later run', async () => {

@@ -29,19 +29,29 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
   ['reminder', 'ignores its key', 'one mail', '! the process crashes before a write'],
 ];
 
-describe.each([
-  { prune: true, tags: 'slow' },
-  { prune: false, tags: 'full' },
-])('with prune: $prune', ({ prune, tags }) => {
-  test.for(BUGS)('finds that the %s %s', { tags }, async ([name, bug, invariant, line]) => {
-    // The cancellation overtakes a late booking only if the retry goes wrong as well.
-    const faults = bug.startsWith('has a hotel') ? 2 : 1;
-    await expect(SCENARIOS[name](bug, { prune, faults })).rejects.toMatchObject({
-      reason: 'violation',
-      invariant,
-      message: expect.stringContaining(line),
+/** Every run of the gate has these, which need different faults. */
+const IN_GATE = [
+  'does not defer an early webhook',
+  'does not deduplicate the webhook',
+  'lets two senders race',
+  'does not undo a failed booking',
+  'reports a page before copying it',
+  'ignores its key',
+];
+
+describe.each([true, false])('with prune: %s', (prune) => {
+  for (const [name, bug, invariant, line] of BUGS) {
+    const tags = prune && IN_GATE.includes(bug) ? 'slow' : 'full';
+    test(`finds that the ${name} ${bug}`, { tags }, async () => {
+      // The cancellation overtakes a late booking only if the retry goes wrong as well.
+      const faults = bug.startsWith('has a hotel') ? 2 : 1;
+      await expect(SCENARIOS[name](bug, { prune, faults })).rejects.toMatchObject({
+        reason: 'violation',
+        invariant,
+        message: expect.stringContaining(line),
+      });
     });
-  });
+  }
 
   test.for([
     ['order', []],
@@ -50,7 +60,7 @@ describe.each([
     ['trip', []],
     ['importing', []],
     ['reminder', []],
-  ] as const)('passes the correct %s', { tags }, async ([name, unreached]) => {
+  ] as const)('passes the correct %s', { tags: 'full' }, async ([name, unreached]) => {
     expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
   });
 });

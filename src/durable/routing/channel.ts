@@ -1,7 +1,8 @@
 /**
- * A channel: the ordered queue of this node's requests to one entity. The requests are in flight to
- * at most one node at a time. When the entity moves, the channel waits until each request in flight
- * has been answered or redirected, and only then sends to the new owner.
+ * A channel: the ordered queue of this node's requests to one entity. The requests are sent to one
+ * node at a time. After a redirect, the channel waits until each request in flight has been
+ * answered or redirected, and only then sends them again. It stops waiting if it learns that the
+ * shard has a new owner (see `routed`).
  */
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
@@ -14,14 +15,15 @@ import type { EntityAnswer, EntityRequest } from './frames.ts';
 const FIRST_RETRY_MS = 5;
 const MAX_RETRY_MS = 80;
 /**
- * An event that was in flight during this many node crashes is suspected of causing them. A node
- * sends suspect events one at a time. If yet another node crashes on one, that event's call fails.
+ * An event that was in flight during this many node crashes is suspected of causing them. The
+ * calling node then sends it only while no other suspect event is in flight. After one more crash,
+ * the call fails with the reason `crashed`.
  */
 const DEATHS_OF_SUSPECT = 2;
 /**
- * The failure reasons that an entity's owner may give before it has checked whether the event is
- * already stored. So with these reasons, an earlier send of the same request may have been
- * delivered, whatever the owner reports.
+ * The failure reasons that an entity's owner may give without having checked whether the event is
+ * already stored. With these reasons, its claim that the event was not delivered is unreliable: an
+ * earlier send of the same request may have stored it.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -31,7 +33,7 @@ interface Target {
   readonly uid: string | undefined;
   /**
    * The shard's epoch (fencing token) at the time of sending. It is 0 if the shard's owner was
-   * unknown, so that the node was picked at random.
+   * unknown, in which case the request went to a random node.
    */
   readonly epoch: number;
 }
@@ -43,8 +45,8 @@ export interface Exchange {
   /** The deadline of the request, in `clock.now()` time. */
   readonly until: number;
   /**
-   * Called with the reply. `hasCopy` is true if an earlier send of the same request may still reach
-   * its node.
+   * Called with the reply. `hasCopy` is true if the request was also sent earlier without a reply,
+   * so that a node may still process that duplicate.
    */
   answered(answer: EntityAnswer, hasCopy: boolean): void;
   /**
@@ -68,9 +70,14 @@ interface Pending {
   isUnderWay: boolean;
   /** How many times the request has been sent. */
   departures: number;
-  /** True if the request went to a node that did not reply, but may still be running. */
+  /**
+   * True if an earlier send got no reply, and its node may still process that copy of the request.
+   */
   hasCopy: boolean;
-  /** Whether the event was delivered, according to the nodes that received the request. */
+  /**
+   * Whether the event was stored (`no`, `maybe` or `yes`), as far as the receiving nodes have
+   * reported. Sends without a reply are not reflected here; `deliveredOf` adds them.
+   */
   delivered: Delivered;
   cause: unknown;
   /** The process to which the request was last sent; null before the first send. */
@@ -179,8 +186,9 @@ export class Channel {
   }
 
   /**
-   * Resends requests if the shard has a new owner. There is no need to wait for the former owner,
-   * which may be unresponsive: fencing rejects its writes.
+   * Called when shard owners have become known. If the entity's shard has a new owner, it resends
+   * the requests in flight without waiting for the former owner, which may be unresponsive. That is
+   * safe, because fencing rejects the former owner's writes.
    */
   routed(): void {
     const owner = this.isIdle ? undefined : this.#owner();
@@ -213,14 +221,15 @@ export class Channel {
     const present = this.#underWay > 0 ? this.#node : null;
     const node = this.#owner() ?? present ?? this.#guess();
     if (node === undefined) return this.#isUnserved() ? undefined : this.#pumpLater();
-    // The entity has moved. Wait until the requests in flight to its former node have come back.
+    // If the entity has moved, wait for the replies to the requests in flight to its former node.
     if (this.#underWay > 0 && this.#node !== node) return;
     if (this.#isMoving) {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Start a new series of request numbers whenever nothing is in flight. The receiving
-    // node may have restarted, and would then not know the old numbers.
+    // Requests are numbered, so that the receiver can check their order. Restart the numbering in a
+    // new series whenever nothing is in flight. The receiver may have restarted in the meantime,
+    // and would reject a series that does not begin at 0.
     if (this.#underWay === 0) {
       this.#series += 1;
       this.#index = 0;
@@ -257,8 +266,8 @@ export class Channel {
       epoch: mesh.routes.epochOf(kind, shard),
       sequence: { channel: number, series: this.#series, index: this.#index },
       request: exchange.request,
-      // Round to an integer. With a fraction, V8 would change the hidden class of all request
-      // objects.
+      // Round to an integer, for speed. A single fraction would make V8 store this field as a
+      // float, which changes the hidden class of all such objects.
       timeoutMs: Math.max(1, Math.ceil(exchange.until - clock.now())),
       isRepeated: deliveredOf(pending) !== 'no',
     };
@@ -266,9 +275,9 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A process that replies has not crashed, so remove it from the request's `losses`, the
-          // list of suspected crashes. It got there only because the entity had moved away from it,
-          // or because its connection had been interrupted.
+          // A process that replies has not crashed, so remove it from `losses`, the request's list
+          // of suspected crashes. It was listed only because the shard had moved to another node,
+          // or because the link had been interrupted.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -303,12 +312,13 @@ export class Channel {
       if (answer.mayHaveRun && pending.delivered === 'no') pending.delivered = 'maybe';
     }
     if (!pending.isUnderWay) return;
-    // This is the reply to an earlier send, and the request has been sent again since. Ignore it
-    // unless it is a success: a failure at the entity's former owner says nothing about what the
-    // new owner does with the request.
+    // If the request has been sent again since the send that this reply belongs to, accept only a
+    // success. A failure at the entity's former owner says nothing about what the new owner does
+    // with the request.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
-      // No reply will come, but the node may still be running and process the request later.
+      // Null means that no reply will come. The node may still be running, though, and may process
+      // the request later.
       if (answer === null) pending.hasCopy = true;
       this.#return(pending);
       if (answer === null) this.#lost(pending);
@@ -323,9 +333,9 @@ export class Channel {
   }
 
   /**
-   * Records that this node has lost contact with the process to which the request was sent. If the
-   * event was in flight during too many such crashes, its call fails. Otherwise an event that
-   * crashes its owner would crash every node, one after another.
+   * Records that this node has lost contact with the process to which the request was sent, which
+   * may mean that the request's event crashed it. After too many probable crashes, the call fails.
+   * Without that limit, the retries of such an event would crash every node, one after another.
    */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
@@ -382,10 +392,11 @@ export class Channel {
 }
 
 /**
- * Counts the lost processes that probably crashed. A network partition can make this node lose all
- * its peers although none has crashed. So the first loss always counts, but a later one counts only
- * if the cluster had recovered in between. The signs of recovery are a newer owner of the shard, or
- * a new process on a node that was lost before.
+ * Estimates how many of the processes that this node lost contact with have really crashed. In a
+ * network partition, this node can lose one peer after another although none has crashed. So the
+ * first loss always counts, but a later one counts only with evidence that this node was not simply
+ * cut off. Either it had learned of a newer owner of the shard since the earlier losses, or it had
+ * reached a new process on a node that it had lost before.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -401,8 +412,9 @@ function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {
 }
 
 /**
- * Corrects `delivered` in a failure. The replying node cannot know whether an earlier send of the
- * request reached another node.
+ * Corrects a failure reply that may understate whether the event was delivered. The replying node
+ * knows only about its own copy of the request. The argument `delivered` also covers earlier sends,
+ * which may have reached another node.
  */
 function withDeliveryStatus(
   answer: EntityAnswer,

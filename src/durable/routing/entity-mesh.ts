@@ -67,11 +67,9 @@ interface Waiting {
 export class Response {
   readonly association: Association;
   readonly #node: ActorNode;
-  /**
-   * The number of the endpoint on the calling node that waits for the reply. `#request` is the
-   * number that this endpoint gave to the request.
-   */
+  /** The number of the endpoint on the calling node that waits for the reply. */
   readonly #endpoint: number;
+  /** The number that the calling node gave to the request. */
   readonly #request: number;
 
   constructor(node: ActorNode, association: Association, endpoint: number, request: number) {
@@ -103,7 +101,10 @@ export class Response {
     }
   }
 
-  /** Sends a progress notice. Releases that predate notices ignore the frame. */
+  /**
+   * Tells the caller how far its pending request has got: whether the event is stored
+   * (`delivered`), and what the request waits for (`cause`). Earlier releases ignore this frame.
+   */
   notify(delivered: Delivered, cause: unknown): void {
     const wire = [FRAME.notice, this.#request, delivered, cause];
     this.#node.retryQueue.deliver(this.association, this.#endpoint, wire, wire.slice(0, -1));
@@ -267,7 +268,10 @@ export class EntityMesh implements EndpointHandler {
     this.routes.delete(endpoint);
   }
 
-  /** Retries the pending requests, and exchanges shard ownership with the peer again. */
+  /**
+   * Called when messages to or from the peer may have been lost, as after a new link. Retries the
+   * pending requests, and exchanges shard ownership with the peer again.
+   */
   resync(association: Association): void {
     this.#retryPending(association);
     if (association.nodeId !== this.self) this.#host.nodeUp(association.nodeId);
@@ -334,9 +338,9 @@ function unknownRequest(): EntityAnswer {
 }
 
 /**
- * Sends an ownership message to a guest (a client without entities), together with the owner's node
- * id. The message names only a lease id, which a guest without a link to the owner could not map to
- * a node.
+ * Sends an ownership message to a guest (a client without entities), and adds the id of the node
+ * that owns the shards. The message itself names the owner only by its lease id. A guest learns a
+ * node's lease id from that node, so it could not identify an owner to which it has no link.
  */
 function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);

@@ -12,7 +12,10 @@ import { pause } from '../support/timers.ts';
 import { isRetryable } from './channel.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
-/** Backoff after a failed request. While a store cannot be opened, each request fails at once. */
+/**
+ * Backoff after a failed request. Without it, the long poll would spin while the store cannot be
+ * opened, because each request then fails at once.
+ */
 const RETRY_MS = 500;
 
 export interface StateSink {
@@ -25,7 +28,10 @@ export interface StateSink {
 }
 
 export interface ShownSink {
-  /** Receives a state. `isNew` is false if only the pending delays have changed. */
+  /**
+   * Receives a state. `isNew` is false if the snapshot is the same as before, and only the list of
+   * the machine's pending timers (`shown.delays`) has changed.
+   */
   next(shown: ShownState, isNew: boolean): void;
   error(error: unknown): void;
 }
@@ -71,9 +77,9 @@ export class Followers {
   }
 
   /**
-   * Emits the stored states of a key, including "no entity", and continues if the entity is deleted
-   * and created again. Returns an unsubscribe function, whose result is whether the sink was still
-   * subscribed.
+   * Emits the stored states of a key. Unlike `add`, it also emits while the key has no entity
+   * (`state` is then undefined), and continues if the entity is deleted and created again. Returns
+   * an unsubscribe function, whose result is whether the sink was still subscribed.
    */
   watch(kind: string, key: string, sink: ShownSink): () => boolean {
     const id = `${kind}/${key}`;
@@ -158,9 +164,9 @@ class Follower {
   }
 
   /**
-   * Gives newly subscribed sinks their first state. If a read confirms that the cached state is
-   * current, they get that. Otherwise the long poll is restarted, to fetch the current state. Sinks
-   * that subscribe during the read need a read of their own.
+   * Gives new subscribers (`#joiners`) their first state. It reads the entity, and passes them the
+   * cached state if that is still current. Otherwise it restarts the long poll, which fetches the
+   * current state. For those who subscribe during the read, it reads again.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -217,8 +223,9 @@ class Follower {
 }
 
 /**
- * Whether the entity shown in `last` has since been deleted, and perhaps created again. A node of
- * storage format 1 reports no generation id, so a missing id counts as unchanged.
+ * Whether the entity of the previous state `last` has since been deleted, and perhaps created
+ * again. If either state has no generation id, because a node of storage format 1 sent it, only a
+ * deletion is detected.
  */
 function isOtherGeneration(shown: ShownState, last: ShownState): boolean {
   return (
@@ -236,8 +243,9 @@ function isSameState(one: ShownState, other: ShownState): boolean {
 }
 
 /**
- * Deep equality that respects the order of Sets, Maps and object keys, which may model a queue.
- * `isDeepStrictEqual` ignores that order, and treats two invalid dates as different.
+ * Deep equality in which the order of Sets, Maps and object keys matters, since a machine may use
+ * one as a queue. `isDeepStrictEqual` alone would ignore that order. It would also treat two
+ * invalid dates as different, while they are equal here.
  */
 function isSameInOrder(one: unknown, other: unknown): boolean {
   const [parts, others] = [partsOf(one), partsOf(other)];

@@ -31,8 +31,8 @@ export const FRAME = {
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
 /**
- * A tag (the id of a write) that no stored state has. A `next` request with it therefore returns
- * the current state at once.
+ * A tag (the id of a write) that no stored state has. A `next` request waits for a state whose tag
+ * differs from the given one, so with this tag it returns the current state at once.
  */
 export const NO_TAG = -1;
 
@@ -41,7 +41,10 @@ export type EntityRequest =
   | {
       readonly type: 'ask';
       readonly event: unknown;
-      /** The deduplication id, which stays the same across retries. */
+      /**
+       * The id by which the entity recognizes a duplicate. It is derived from the idempotency key
+       * if the call has one, and stays the same across retries.
+       */
       readonly id: string;
       /**
        * The id of the call, which stays the same across retries. Two calls with the same
@@ -55,8 +58,9 @@ export type EntityRequest =
        */
       readonly acknowledged: readonly string[];
       /**
-       * True if the event comes from an entity on a node of storage format 1. Such a node keeps the
-       * event in the sending entity's record, and retries until the event is delivered.
+       * True if the sender is an entity on a node of the older storage format 1. Such a node does
+       * not use the inbox: it stores the event in the sending entity's record, and retries until
+       * the event is delivered.
        */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
@@ -90,14 +94,15 @@ export interface QueryRequest {
 }
 
 /**
- * One chunk of a batch of messages that is relayed from another store. A request without bytes only
- * asks for the id of the receiving store.
+ * Carries messages from the inbox of one store to a kind that lives in another store. They travel
+ * as an encoded batch, split into chunks, and each request holds one chunk. A request without bytes
+ * only asks for the id of the receiving store.
  */
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * Identifies the database that built the batch: the batch's `origin` if it has one, and otherwise
-   * the id of the sending store.
+   * Identifies the database that built the batch, so that the receiver can track the batch numbers
+   * of each sender. It is `RelayBatch.origin` if that is set, and otherwise the sending store's id.
    */
   readonly source: string;
   /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
@@ -127,8 +132,8 @@ export interface RequestFrame {
   readonly kind: string;
   readonly key: string;
   /**
-   * The highest epoch (fencing token) of the entity's shard that the caller knows. From it, the
-   * receiver can tell that its own shard map is outdated.
+   * The highest epoch (fencing token) of the entity's shard that the caller knows. If the receiver
+   * knows only a lower epoch, it has missed a change of the shard's owner.
    */
   readonly epoch: number;
   readonly sequence: Sequence;
@@ -145,8 +150,9 @@ export type EntityAnswer =
       readonly type: 'answer';
       readonly value: unknown;
       /**
-       * True if the value is the result of a read, such as a query, rather than a stored reply.
-       * This flag is not sent on the wire.
+       * True if the value is the result of a read, such as a query, rather than a machine's reply
+       * to an event. The replying node uses the flag to choose the error for a value that is too
+       * large to send. It is not sent on the wire.
        */
       readonly isResult?: boolean;
       /**
@@ -164,7 +170,10 @@ export type EntityAnswer =
       readonly type: 'moved';
       readonly node: string | null;
       readonly epoch: number;
-      /** True if the replying node may have stored the event in its last write. */
+      /**
+       * True if the event may have been stored before the entity moved. The caller must then no
+       * longer report the event as certainly undelivered.
+       */
       readonly mayHaveRun?: boolean | undefined;
     }
   | {
@@ -175,9 +184,9 @@ export type EntityAnswer =
     };
 
 /**
- * Whether the sender will send this request again after this failure reply. Only nodes of storage
- * format 1 do that, for a message from one entity to another (`isStored`). They retry if an
- * operator could fix the cause of the failure.
+ * Whether the sender will send this request again after this failure reply. Only a node of the
+ * older storage format 1 does so, and only for a message from one entity to another (`isStored`).
+ * It retries after any failure whose cause an operator could fix.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;
@@ -186,7 +195,8 @@ export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolea
 
 /**
  * Converts a failed reply to the error that the caller gets. `entity` is `kind/key`. For a call
- * that sends no event, `subject` names the call in the error message.
+ * that sends no event, `subject` is how the error message refers to the call, such as "The call
+ * list() for orders".
  */
 export function errorOf(
   entity: string,

@@ -13,13 +13,13 @@ import { pause } from '../support/timers.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
 
 /**
- * The delay before a request is repeated, in cases where an immediate retry would only get the same
- * reply.
+ * The delay before the next poll if the entity was not found or no node serves its kind. An
+ * immediate retry would only get the same reply.
  */
 const RETRY_MS = 250;
 /**
- * How long to wait for a missing entity if its owner runs an earlier release. The request to create
- * the entity may still be in the inbox, and such an owner does not report that.
+ * How long to wait for a missing entity to appear if its owner runs an earlier release. Such an
+ * owner reports the entity as missing even while the request to create it waits in the inbox.
  */
 const INBOX_MS = 5_000;
 /**
@@ -52,15 +52,15 @@ export function resultSubject(entity: string): string {
 export class ResultCall {
   readonly #route: ResultRoute;
   /**
-   * The generation id of the entity that the call waits for, which changes if the entity is deleted
-   * and created again. Undefined until an owner has found the entity.
+   * The generation id of the entity that the call waits for; undefined until an owner has found the
+   * entity. If the owner later reports another id, the entity was deleted and created again.
    */
   #generation: unknown;
   #hasOwnerAnswered = false;
   /**
-   * The id of the write that stored the last state seen. This field and `#missingSince` are used
-   * only if the owner runs an earlier release, which replies with each new state instead of waiting
-   * for the result.
+   * The tag (write id) of the last state that the owner has sent, so that the next poll waits for a
+   * different state. Only an owner on an earlier release sends states; a current one waits for the
+   * result itself. `#missingSince` also serves only such earlier owners.
    */
   #tag: number | null = NO_TAG;
   #missingSince: number | null = null;
@@ -127,7 +127,8 @@ export class ResultCall {
 
   #isSameGeneration(generation: unknown): boolean {
     this.#hasOwnerAnswered = true;
-    // An owner of storage format 1 reports no generation id, so null matches any.
+    // Remember the first generation id that an owner reports. An owner of storage format 1 reports
+    // null instead of an id, which counts as the same generation.
     this.#generation ??= generation ?? null;
     return generation === null || generation === this.#generation;
   }

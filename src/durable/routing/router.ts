@@ -282,9 +282,9 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Sends an admin command, in order with this node's events for the key. Resolves to the command's
-   * result, or to undefined if the entity's node runs an earlier release (storage format 1).
-   * Rejects with EntityError.
+   * Sends an admin command, which never overtakes events that this node has sent to the entity
+   * before. Resolves to the command's result, or to undefined if the entity's node runs an earlier
+   * release (storage format 1). Rejects with EntityError.
    */
   manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
     return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
@@ -322,7 +322,10 @@ export class Router implements EntityRouter {
     for (const channel of [...this.#channels.values()]) channel.routed();
   }
 
-  /** Resolves when no `send` is pending, or after `limitMs`. Returns null if none is pending. */
+  /**
+   * Waits until no `send` is pending, for at most `limitMs`. Returns null instead of a promise if
+   * there is nothing to wait for.
+   */
   sent(limitMs: number): Promise<void> | null {
     if (this.#sends === 0) return null;
     this.#sent = new Deferred();
@@ -341,7 +344,10 @@ export class Router implements EntityRouter {
     this.#rest();
   }
 
-  /** Lets the process exit once the node is stopped and no request is pending. */
+  /**
+   * Stops the timer for request deadlines once the node is stopped and no request is pending, so
+   * that the timer does not keep the process alive.
+   */
   #rest(): void {
     if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
   }
@@ -443,8 +449,8 @@ export class Router implements EntityRouter {
    * failing, and on a shared channel that would hold up the writes.
    */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
-    // The channel's name is `lane/kind/key`. It is unambiguous, because only the last part can
-    // contain a slash.
+    // A channel is named like `events/orders/o-1` or `read/orders/o-1`. The name is unambiguous,
+    // because only its last part, the key, can contain a slash.
     const lane = READS.includes(type) ? type : 'events';
     // Each query gets its own channel, so that a slow one does not block the others.
     const name = `${lane}/${kind}/${type === 'query' ? this.#nextId() : key}`;

@@ -105,8 +105,9 @@ export class Routes {
   }
 
   /**
-   * Updates the routes from an ownership message. `owner` is the lease holder's node, if the sender
-   * named it. Returns the node that has gained shards according to the message, or null if there is
+   * Updates the routes from an ownership message, which names the owner of shards by its lease id.
+   * `owner` is the node that holds that lease, if the sender has supplied it, as it does for
+   * guests. Returns the node that has gained shards according to the message, or null if there is
    * none.
    */
   received(message: unknown, from: string, owner?: string): string | null {
@@ -119,7 +120,9 @@ export class Routes {
     return node;
   }
 
-  /** Yields each known owner with its shards, once per kind. */
+  /**
+   * Yields each known owner with its shards. An owner of several kinds is yielded once for each.
+   */
   *owners(): Iterable<readonly [node: string, shards: readonly ShardClaim[]]> {
     for (const [kind, routes] of this.#routes) {
       const claims = new Map<string, ShardClaim[]>();
@@ -141,9 +144,9 @@ export class Routes {
 
   /**
    * Applies a redirect. The node `asked` has replied that it does not own the shard, and `named` is
-   * the real owner if `asked` knows it. If the cached route leads to `asked` or to a disconnected
-   * node, it is replaced even if the new epoch is lower. That is needed because epochs decrease
-   * when a store loses commits.
+   * the real owner if `asked` knows it. Normally a route is replaced only by one whose epoch is at
+   * least as high. But a route to `asked` or to a disconnected node is replaced whatever its epoch,
+   * because epochs can decrease when a store loses commits.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;
@@ -173,7 +176,10 @@ export class Routes {
     return this.#routes.get(kind)?.get(shard)?.epoch ?? 0;
   }
 
-  /** Picks a node for a query, preferring this one. Nodes of format 1 do not support queries. */
+  /**
+   * Picks a node for a query, preferring this one. It avoids nodes of the older storage format 1,
+   * which do not support queries, and which it recognizes by their null store id.
+   */
   answererOf(kind: string, chance: number): string | undefined {
     const able = this.nodes.filter((node) => this.#endpoints.get(node)?.kinds.get(kind));
     if (able.length === 0) return this.guess(kind, chance);

@@ -89,8 +89,8 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to other nodes. If the message gives shards to another
-   * `EntityServer` of this process, that server receives it as well.
+   * Sends an ownership message to other nodes. If the message names the lease of another
+   * `EntityServer` in this process as the new owner of shards, that server receives it as well.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -122,8 +122,9 @@ export class EntityServer {
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
   /**
-   * `#queued` counts the unanswered requests in entity queues. `#open` counts the subset whose
-   * event is already stored, and which only wait for the machine's reply.
+   * The number of unanswered requests in the queues of entities. `#open` counts those of them whose
+   * event is already stored, and which only wait for the machine's reply. Only the rest count
+   * towards the overload limit.
    */
   #queued = 0;
   #open = 0;
@@ -473,8 +474,8 @@ export class EntityServer {
   #hide(kind: string): void {
     const { inventory } = this.#nodeRun.node;
     const machine = `entity:${kind}`;
-    // If the application has meanwhile moved the kind to another store, the inventory's entry
-    // belongs to that store's server, so keep it.
+    // Remove the kind from the node's inventory of running machines only if this server listed it
+    // there. If the application has moved the kind to another store, the entry is that store's.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);
@@ -554,8 +555,8 @@ export class EntityServer {
 }
 
 /**
- * Sends the cause of a temporary failure to the caller as a notice. The caller retries, and reports
- * the cause if the request times out.
+ * Sends the cause of a temporary failure to the caller, ahead of the reply that makes it retry. The
+ * caller keeps the cause, and puts it into its error if the request finally times out.
  */
 function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;

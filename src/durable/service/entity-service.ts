@@ -61,8 +61,8 @@ export class EntityService {
   readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
   /**
-   * Callbacks that resume the start of a kind, once this node has joined the other nodes of its
-   * store.
+   * The starts of kinds that wait because this node has no connection to the other nodes of its
+   * store (see `#isHeldBack`). Each callback resumes one start.
    */
   readonly #heldBack: (() => void)[] = [];
 
@@ -165,9 +165,9 @@ export class EntityService {
 
   /**
    * True while this node has no connection to the other nodes that use its store. It then takes no
-   * shards, because events from those nodes could not reach it. It takes no lease either. If one of
-   * those nodes had the same node id, this node would mistake it for its dead predecessor and end
-   * its lease.
+   * shards, because events from those nodes could not reach it. It does not even take a lease,
+   * because one of those nodes might have the same node id. This node would mistake that node's
+   * lease for one left over from its own previous run, and would end it.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -223,9 +223,9 @@ export class EntityService {
   }
 
   /**
-   * Returns the `stop` function for the object that `entities` returns. If the kind has been
-   * stopped since this function was created, it only waits for that stop. So an old object never
-   * stops a kind that has been served again.
+   * Creates the `stop` method of the object that `entities` returns. If the kind was already
+   * stopped after that object was created, the method only waits for that stop. So an old object
+   * cannot stop a kind that the application has started again.
    */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
@@ -233,9 +233,9 @@ export class EntityService {
   }
 
   /**
-   * Posts an event through the `Poster`. An error normally rejects the promise. If `tx` is a SQLite
-   * database, the error is thrown instead, because a synchronous transaction could commit before it
-   * saw a rejection.
+   * Posts an event through the `Poster`. An error normally rejects the promise. If the
+   * application's transaction (`options.tx`) is a SQLite database, the error is thrown instead.
+   * Such a transaction is synchronous, so it could commit before the application saw a rejection.
    */
   post(
     type: EventMessage['type'],

@@ -148,9 +148,9 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // Check in the background whether the kind has left entities behind in the store of
-      // `Cluster.start`. A failure of that store is ignored here, because node discovery uses the
-      // same store and reports it.
+      // If the kind has its own store, warn if the store of `Cluster.start` still has entities of
+      // the kind, since they no longer run. A failure of this background check is ignored, because
+      // node discovery uses the same store and reports its failures.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -187,7 +187,8 @@ export class EntitySession {
     const store = this.#wanted.get(kind)?.store;
     this.#wanted.delete(kind);
     if (store === undefined) return;
-    // Look the server up now: the kind may move to another store while this stop is queued.
+    // Look the server up now. By the time this stop runs, the application may serve the kind from
+    // another store, and a lookup would then find the wrong server.
     const server = this.#serving.get(kind);
     const before = this.#stops.get(store) ?? Promise.resolve();
     this.#leaving.add(kind);
@@ -257,15 +258,15 @@ export class EntitySession {
   }
 
   async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {
-    // The server may already be stopped, because stopping another kind of the same store can stop
-    // it. Nothing is then left to do.
+    // If the application stops all kinds of a store at once, the first of these stops already stops
+    // their shared server. The others then have nothing left to do.
     if (server === undefined || !this.#opened.has(server)) return;
     const isLast = [...this.#wanted.values()].every((wanted) => wanted.store !== store);
     if (isLast) await server.leave();
     else await server.withdraw(kind);
     for (const [name, of] of this.#serving) {
-      // Remove only this server's entries, since the application may have moved the kind to another
-      // store meanwhile.
+      // Keep a kind that now maps to another server: the application has moved it to another store
+      // during the hand-over above.
       if (of === server && (isLast || name === kind)) this.#serving.delete(name);
     }
     this.#announce();

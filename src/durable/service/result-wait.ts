@@ -21,13 +21,13 @@ export interface ResultWait {
   readonly key: string;
   readonly limitMs: number;
   /**
-   * Called if the entity exists and has not ended. `generation` is its id, by which the caller
-   * detects that the entity was deleted and created again.
+   * Called if the entity exists and has not ended. The calling node is sent `generation`, the
+   * entity's generation id, so that it can detect if the entity is deleted and created again.
    */
   found(generation: string | null): void;
 }
 
-/** A reply without a value, which makes the caller repeat the request. */
+/** A reply without a value. It means "no result yet", and makes the calling node poll again. */
 const AGAIN: Outcome = { type: 'answer', value: undefined };
 
 /**
@@ -48,15 +48,15 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.generation);
   }
   if (outcome !== null) watch.cancel();
-  // Prefer the state that `watch` has seen to the outcome of the reads above. If the entity
-  // finished and was deleted during those reads, they found nothing.
+  // If `watch` has seen the entity end, that result takes precedence over `outcome`. The entity may
+  // have finished and been deleted during the reads above, which then reported it as missing.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }
 
 /**
- * Whether the entity may have finished or halted. It checks only the status column, which is
- * cheaper than decoding the record.
+ * A quick filter that avoids decoding the record: false if the status column shows that the entity
+ * is still active. After true, the caller must decode the record to see whether it has ended.
  */
 function mayHaveEnded({ row }: StoredEntity): boolean {
   return row?.columns.status !== 'active';
@@ -71,15 +71,18 @@ function endIn(shown: ShownState | Outcome): Outcome | null {
   return failed(shown.isUnreadable ? 'unreadable' : 'halted', 'no', new Error(halted));
 }
 
-/** The outcome for a key without a record. Null if the entity may be about to be created. */
+/**
+ * Decides how to answer `result()` for a key that has no record. Returns null if the call should
+ * keep waiting, because the entity may be about to be created.
+ */
 async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Outcome | null> {
   const { table, store } = host;
   const { key } = call;
   const kind = table.kindOf(call.kind);
   if (kind === undefined) return MOVED;
   try {
-    // The entity may have been created in an application's transaction. Until its first write, it
-    // then exists only as a row of the inbox.
+    // Check the inbox before reporting the entity as missing. An entity that was created in an
+    // application's transaction exists only as an inbox row until its first write.
     const { body, inbox } = await store.read({ ...readOf(kind.name, key), inbox: 1 });
     if (body !== null) return AGAIN;
     if (inbox.length > 0) table.notify(kind.name, key);

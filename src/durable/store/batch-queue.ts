@@ -17,8 +17,9 @@ export interface BatchQueueOptions<Item, Answer> {
    */
   readonly earlyBatch?: number;
   /**
-   * Runs one statement, and resolves to one result per item, in order. An error other than a
-   * `ClusterError` must mean that nothing was changed, because the items are then sent again.
+   * Runs one statement, and resolves to one result per item, in order. If it rejects with anything
+   * but a `ClusterError`, the queue assumes that the database refused an item, and sends the items
+   * again in smaller batches. So it may reject in that way only if nothing was changed.
    */
   readonly run: (items: readonly Item[]) => Promise<readonly Answer[]>;
   readonly bytesOf: (item: Item) => number;
@@ -239,9 +240,9 @@ export class BatchQueue<Item, Answer> {
   }
 
   /**
-   * Rejects the items that have waited too long behind a failed statement. The likely cause is a
-   * locked table or an unavailable server, so the next statement would make them wait as long
-   * again.
+   * After a statement has failed, rejects the queued items that have already waited longer than the
+   * statement timeout. The failure is probably due to a locked table or an unavailable server, so
+   * sending them would only make their callers wait for a second timeout.
    */
   #dropLate(lane: Lane<Item, Answer>): void {
     const oldest = this.#options.clock.now() - DURABLE.statementTimeoutMs;

@@ -41,19 +41,19 @@ export function randomId(random: Random): number {
   return id || 1;
 }
 
-/** An entity kind that a lease holder serves, and the version at which it serves it. */
+/** An entity kind that the holder of a lease serves, with the version of its machine. */
 export interface Served {
   readonly kind: string;
   /**
-   * One number that encodes both the machine version and the node's storage format (see
-   * `ownership/ranks.ts`). It can be any finite number, and the store must return it without
-   * rounding.
+   * The machine version, scaled in a way that also shows the node's storage format. A node of
+   * format 1 stores version 3 as 3, and a later node as 3 * 2^60 or 3 / 2^60 (see
+   * `ownership/ranks.ts`). The store must accept any finite number, and return it without rounding.
    */
   readonly version: number;
   /**
-   * The duration of the lease, in ms. It is repeated in the entry of each kind, because these
-   * entries are stored as JSON and so need no new column. Earlier releases neither read nor write
-   * the field.
+   * The duration of the lease, in ms. It belongs to the whole lease, but is repeated for each kind:
+   * the list of kinds is stored as JSON, so a field here needs no new column. Earlier releases
+   * neither read nor write the field.
    */
   readonly leaseMs?: number;
 }
@@ -74,8 +74,8 @@ export interface Renewal {
    */
   readonly isMine: boolean;
   /**
-   * All active leases of the cluster. The lease that was just renewed may show its previous renewal
-   * count.
+   * All active leases of the cluster. They may be read from a snapshot taken before the renewal, so
+   * the renewed lease may still show its previous renewal count.
    */
   readonly lives: readonly LeaseRow[];
 }
@@ -126,7 +126,10 @@ export interface ReadResult {
    * cached copy of the entity.
    */
   readonly isMine: boolean;
-  /** True once a node of storage format 2 has owned the shard, as in `ShardRow`. */
+  /**
+   * True once a node of storage format 2 has owned the shard, which bars nodes of the older format
+   * 1 from owning it. If false, the caller must call `mark` before it writes.
+   */
   readonly isMarked: boolean;
   /** The compare-and-swap tag of the stored record; null if the store has no record. */
   readonly tag: Tag | null;
@@ -143,9 +146,10 @@ export interface ReadResult {
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
   /**
-   * The entity's first inbox rows in id order. This includes rows that the poll skips (parked
-   * rows), and rows with any value in the `shard` column. The list stops before the row that would
-   * exceed `DURABLE.maxInboxBytes`, but the first row is always returned.
+   * The entity's first inbox rows in id order. They are selected by key, so they include rows that
+   * the inbox poll skips (parked rows), and rows whose `shard` column is unknown or wrong. The list
+   * stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is always
+   * returned.
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -226,8 +230,8 @@ export interface EntityColumns {
 export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
 
 /**
- * All columns of a record. A record of storage format 1 has only the inherited columns: the others
- * are null, and `attempts` is 0.
+ * All columns of a record. A record of the older storage format 1 has only those of
+ * `EntityColumns`: the others are null, and `attempts` is 0.
  */
 export interface RecordColumns extends EntityColumns {
   readonly status: EntityStatus | null;
@@ -236,13 +240,14 @@ export interface RecordColumns extends EntityColumns {
    */
   readonly born: number | null;
   /**
-   * A counter that increases while the entity exists. It starts anew if the key is deleted and
-   * created again.
+   * A counter that increases with each write of the entity. It starts anew if the entity is deleted
+   * and created again.
    */
   readonly revision: number | null;
   /**
    * For crash-loop detection: how many processes have started the entity's unfinished work without
-   * making progress. The count is negative while that work waits for a retry.
+   * making progress. While that work is postponed, as during the backoff of a step, the count is
+   * stored with a minus sign.
    */
   readonly attempts: number;
   /**
@@ -278,10 +283,10 @@ export interface HistoryQuery {
 }
 
 /**
- * A placeholder for the generation (`born`) in a cleanup job that must erase only history
- * (`erasesHistory`). Such a job removes the history of all deleted entities with its key, but only
- * the receipts (stored replies) of its own generation. No entity has this generation, so it matches
- * none of their receipts.
+ * A generation (`born`) that no entity has. A write that cannot erase all of an entity's data
+ * leaves a job for `clean`. That job removes the history of all deleted entities with its key, and
+ * empties the receipts (stored replies) of the generation that it names. A write with
+ * `erasesHistory` must keep the receipts, so its job names this generation.
  */
 export const NO_GENERATION = -1;
 
@@ -293,19 +298,21 @@ export interface WriteRequest extends EntityName {
   readonly was: Tag | null;
   readonly tag: Tag;
   /**
-   * The new record, or null to delete the entity. The row then remains for an hour as a tombstone,
-   * so that a delayed write cannot revive the entity.
+   * The new record, or null to delete the entity. A deleted entity's row remains for an hour as a
+   * tombstone, so that a delayed write cannot revive the entity.
    */
   readonly body: Uint8Array | null;
   /**
-   * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. Special
-   * values, which may be negative, are defined in `record/due-times.ts`.
+   * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. An
+   * entity with unfinished work has a special value in the past instead, which may be negative (see
+   * `record/due-times.ts`).
    */
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
-   * Receipts (stored replies) to write; each replaces any receipt with the same id. They are stored
-   * with the entity's generation, which is `erases` if that is set, and otherwise `columns.born`.
+   * Receipts (stored replies) to write; each replaces any receipt with the same id. Each is
+   * labelled with the entity's generation: `columns.born`, or `erases` if the write erases the
+   * entity.
    */
   readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
@@ -317,11 +324,12 @@ export interface WriteRequest extends EntityName {
   readonly history?: readonly HistoryRow[];
   /**
    * The inbox rows from which this write was computed. If one of them is missing, nothing is
-   * written. A missing row means that the store has lost the commit that inserted it. The message
-   * must then have no effect, because its sender may send it again, or may never send it.
+   * written. A row is missing if the store has lost the commit that inserted it, and with it the
+   * sender's transition. The message must then have no effect: continuing from its older state, the
+   * sender either sends it a second time or does not send it at all.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
-  /** The ids of processed inbox rows, which the write deletes. */
+  /** The ids of the inbox rows whose messages the entity has processed. The write deletes them. */
   readonly ran?: readonly number[];
   /**
    * The refused inbox rows, which the write moves to the dead letters. Each is labelled with the
@@ -329,21 +337,23 @@ export interface WriteRequest extends EntityName {
    */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The idempotency keys of the events that this write has processed. Each has the prefix `=`,
-   * which marks a key chosen by the application. The write deletes the entity's dead letters that
-   * have one of these keys. Otherwise such a dead letter could be resent after its key has expired,
-   * and the event would run twice. Dead letters that this write adds through `refused` are kept.
+   * The idempotency keys of the events that this write has processed. Each has the prefix `=`, as
+   * in `=pay-17`, which marks a key chosen by the application. The write deletes the entity's
+   * earlier dead letters with one of these keys. Otherwise an operator could resend such a dead
+   * letter after the key's receipt has expired, and the event would run twice. Dead letters that
+   * this same write adds through `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
-   * The generation (`born`) of an entity whose data is to be erased. The dead letters and history
-   * of its key are removed. Its receipts lose their stored replies, but keep their ids. The same
-   * applies to earlier entities with this key.
+   * Set to erase the data of a deleted entity; the value is that entity's generation (`born`). The
+   * dead letters and history of its key are removed. Its receipts lose their stored replies, but
+   * keep their ids. The data of earlier entities with this key is erased, too. The receipts in this
+   * request's `once` are stored unchanged.
    *
-   * The write itself removes all dead letters, because afterwards they could not be told apart from
-   * new ones. It erases at most `DURABLE.maxCleaned` history rows and receipts, and `clean` erases
-   * the rest. `clean` spares the receipts of other generations, and the history of a new entity
-   * with the same key. The receipts in this request's `once` are stored unchanged.
+   * The write itself removes all dead letters, because later they could not be told apart from new
+   * ones. But it erases at most `DURABLE.maxCleaned` history rows and receipts, and leaves the rest
+   * to `clean`. By then the key may have a new entity, so `clean` spares that entity's history, and
+   * the receipts of other generations.
    */
   readonly erases?: number;
   /**
@@ -352,14 +362,14 @@ export interface WriteRequest extends EntityName {
    */
   readonly erasesHistory?: boolean | undefined;
   /**
-   * The rows to add to and remove from the field index, so that it matches the new
-   * `columns.fields`.
+   * The rows to add to and remove from `chartmesh_field`, the table in which lists look entities up
+   * by their indexed values. After these changes, the table matches the new `columns.fields`.
    */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write also stores a `SignatureNote`. The note says that this lease writes records
-   * with this machine version and these index names. Notes with the same content are removed if
-   * their leases can no longer write.
+   * If true, the write also stores a `SignatureNote`, which says that this lease writes records
+   * with this machine version and these index names. From such notes, lists learn which versions a
+   * kind's records have. Equal notes of leases that can no longer write are removed.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -377,7 +387,7 @@ export interface DueEntity extends ShardName {
 export interface WaitingKind {
   readonly kind: string;
   readonly isParked: boolean;
-  /** Set while a batch for the kind is being relayed to another store. */
+  /** Set while messages for the kind are on their way to another store (see `pack`). */
   readonly isPacked?: true;
 }
 
@@ -396,17 +406,17 @@ export interface WaitingQuery extends WaitingKind {
   /** The cursor: `next` of the previous page, or null for the first page. */
   readonly after: InboxPosition | null;
   /**
-   * Maximum number of index seeks. Each key costs one seek, and so does skipping a shard that is
-   * not in `shards`.
+   * Maximum number of index lookups for this page. Finding a key takes one lookup, and so does
+   * skipping a shard that is not in `shards`. A page may therefore have fewer keys than `limit`.
    */
   readonly limit: number;
 }
 
 export interface WaitingPage {
   /**
-   * The keys that have messages. `status` is that of the receiving entity, or null if there is
-   * none. Records of storage format 1 have no status, but are reported as `halted` if they have
-   * halted.
+   * The keys that have messages. `status` is that of the receiving entity, or null if the entity
+   * does not exist. A record of storage format 1 stores no status, so it is reported as `halted` if
+   * it has halted, and otherwise as null.
    */
   readonly keys: readonly (InboxPosition & { readonly status: EntityStatus | null })[];
   /** The cursor for the next page; null on the last page. */
@@ -422,8 +432,9 @@ export interface RelayBatch {
    * store has the same id, but numbers its batches independently. So the receiver compares only
    * batch numbers with the same origin.
    *
-   * The origin is stored with the batch. A pending batch therefore keeps its old origin when the
-   * store is moved, and is not delivered twice.
+   * The origin is stored with the batch, so a pending batch keeps it if the store is moved to
+   * another database. With a new origin, the receiver would not recognize the batch as one that it
+   * already has, and would insert its messages twice.
    */
   readonly origin?: string;
   /** The messages. Those for the same key are in the order in which they were sent. */
@@ -474,9 +485,9 @@ export interface SimulationHooks {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * Tells the simulation when the entity's next delay expires, or null if it has none, so that the
-   * simulated clock does not skip past that time. The simulation cannot read the time from the
-   * column `due`, which holds a special value while the entity is running code.
+   * Tells the simulation when the entity's next delay expires (null if it has none), so that the
+   * simulated clock does not skip past that time. The column `due` is not enough for this: while
+   * the entity has unfinished work, it holds a marker for that work instead of the time.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -547,25 +558,26 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
   /**
-   * Takes ownership of the given shards for the lease, and sets their `isMarked`. A shard is
-   * skipped unless it is free and still has the given epoch. Returns the claimed shards with their
-   * new epochs.
+   * Takes ownership of the given shards for the lease, and bars nodes of storage format 1 from
+   * owning them (`isMarked`). A shard is skipped unless it is free and still has the given epoch.
+   * Returns the claimed shards with their new epochs.
    */
   claim(leaseId: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * Transfers shards from their owner to an active lease, and sets their `isMarked`. Returns the
-   * transferred shards with their new epochs.
+   * Transfers shards from their owner to the active lease `to`, and bars nodes of storage format 1
+   * from owning them (`isMarked`). Returns the transferred shards with their new epochs.
    */
   give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * Sets `isMarked` on the lease's shards, so that nodes of storage format 1 can no longer own
-   * them. This is needed for shards that a format 1 node has handed over, since it sets no mark.
+   * Sets `isMarked` on the lease's shards, so that nodes of the older storage format 1 can no
+   * longer own them. `claim` and `give` normally set it, but a shard that a format 1 node has
+   * handed over arrives without it.
    */
   mark(leaseId: LeaseId): Promise<void>;
   /**
-   * Loads a record, or confirms that the caller holds the newest state. The statement is sent after
-   * this call, so it sees every write acknowledged before. Concurrent requests are batched into one
-   * statement, but fail independently.
+   * Loads a record, or confirms that the caller holds the newest state. Concurrent requests are
+   * batched into one statement, but fail independently. A request never joins a statement that is
+   * already running, so it sees every write that was acknowledged before this call.
    */
   read(request: ReadRequest): Promise<ReadResult>;
   /**
@@ -603,11 +615,11 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    * Returns the batch of messages that is being relayed to a kind in another store, or null if
    * there are no messages. It is called on the sending store, and any node may safely retry it.
    *
-   * `arrived` is the number of the last batch that the other store has received. If that is the
-   * current batch, or if there is none, the next inbox rows are first moved into a new batch. A
-   * batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at most
-   * `DURABLE.maxInboxBytes`. Its number is at least `now`, so that numbers keep growing after a
-   * restore.
+   * `arrived` is the number of the last batch that the other store has received. If the current
+   * batch has arrived, or there is no current batch, the next inbox rows are first moved into a new
+   * batch. A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at
+   * most `DURABLE.maxInboxBytes`. Its number is at least the timestamp `now`, so that numbers keep
+   * growing even after the store is restored from a backup.
    *
    * Batches take their rows in key order, because no index orders a kind's rows by age. So that no
    * key starves, batches go in rounds: a round takes only the rows that existed at its start.
@@ -649,7 +661,7 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   list(query: EntityQuery): Promise<readonly EntityRow[]>;
   /**
    * Lists the distinct values of the column `state` for a kind. The list may include states that no
-   * entity is in.
+   * entity is in, because the databases also read the tombstones of deleted entities.
    */
   states(kind: string): Promise<readonly string[]>;
   /** Counts the entities of a kind for operators. It scans a whole index, so cache the result. */
@@ -658,7 +670,7 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    * Removes old rows, at most `DURABLE.maxCleaned` of each type, and returns the number of changed
    * rows. It removes the tombstones of deleted entities after an hour, receipts an hour after they
    * expire, and dead letters after `DURABLE.keepDeadMs`. It also removes expired history, and
-   * finishes the work of writes with `erases`.
+   * erases the data that was too much for the write that deleted an entity (`WriteRequest.erases`).
    *
    * Some node should call this every minute, and again while it returns `DURABLE.maxCleaned` or
    * more.

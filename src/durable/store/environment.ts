@@ -1,16 +1,16 @@
 /**
  * Stores the name of the environment that a cluster's data belongs to. This keeps staging nodes,
- * for example, from running on a copy of production. The name is one row of `chartmesh_history`,
- * whose `kind` is one that no real kind can have. So the name needs no new table, every backup has
- * it, and earlier releases ignore it.
+ * for example, from running on a copy of production. The name is a row of `chartmesh_history` with
+ * the kind `/`, which is not a valid name for a real kind. So the name needs no new table, every
+ * backup has it, and earlier releases ignore it.
  */
 import { StoreSetupError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import type { OpenOptions } from '../../ports.ts';
 
 /**
- * The SQL for the row with the environment's name, given the dialect's expressions for the cluster
- * and for the body.
+ * Builds the SQL statements that read and write the row with the environment's name. `cluster` and
+ * `body` are SQL expressions, in the store's dialect, for the columns of those names.
  */
 export function environmentSql(cluster: string, body: string) {
   const row = `chartmesh_history where cluster = ${cluster} and kind = '/' and key = 'environment'`;
@@ -33,8 +33,9 @@ export interface StoredEnvironment {
 }
 
 /**
- * Checks that the store belongs to this node's `environment`, and stores that name if the store has
- * none. With `adopts`, it overwrites the stored name instead. `store` names the store in errors.
+ * Checks that the store belongs to this node's `environment`, such as `production`, and stores that
+ * name if the store has none. If `adopts` is set, it skips the check and overwrites the stored
+ * name. `store` is the store's name, for error messages.
  *
  * @throws StoreSetupError, StoreError
  */

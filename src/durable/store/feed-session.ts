@@ -39,9 +39,10 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Removes the feed from the column `feeds` in one page of entities, whose keys follow `after`.
-   * The changed rows get `tag` as their compare-and-swap tag, so that no node can write the old
-   * value back. Returns the next `after`, or null on the last page.
+   * Removes the feed's name from the column `feeds` of one page of entities, whose keys follow
+   * `after`. The changed rows get the new compare-and-swap tag `tag`. A node that has cached the
+   * old column then fails its next write, instead of restoring the name. Returns the next `after`,
+   * or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
   /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
@@ -61,24 +62,28 @@ export interface FeedTransaction {
   /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
-   * True if a handler's statement has hit the short lock timeout. That timeout applies to all but
-   * the first transition of a transaction, to avoid deadlocks. The caller must roll the transition
-   * back with `putBack`, and run it in a transaction of its own. Only PostgreSQL sets this field.
+   * True if a handler's statement gave up waiting for a lock. A transaction can handle several
+   * transitions, and to avoid deadlocks, all but the first run with a short lock timeout. The
+   * caller must roll the affected transition back with `putBack`, and run it in a transaction of
+   * its own. Only PostgreSQL sets this field.
    */
   readonly hasConflict?: boolean;
   /**
-   * Takes the feed's lock until the end of the transaction, without waiting. Returns false if
-   * another transaction holds it. Only PostgreSQL has this.
+   * Tries to take a lock on the whole feed until the end of the transaction, and returns false if
+   * another transaction holds it. Consumers use it to take turns after their handlers have
+   * conflicted on row locks (see `hasConflict`). Only PostgreSQL has this method.
    */
   tryLockFeed?(): Promise<boolean>;
   /**
-   * Deletes the transition and returns its body. Returns null if another consumer holds it or has
-   * handled it. The caller must then skip the entity's later transitions, to preserve their order.
+   * Deletes the pending transition from the inbox, and returns its body. Returns null if another
+   * consumer has locked it or already handled it. After null, the caller must skip the entity's
+   * later transitions, to preserve their order.
    */
   take(step: WaitingStep): Promise<Uint8Array | null>;
   /**
-   * Rolls back the latest `take` and all queries since. It stores `note` (the retry state) in the
-   * transition's row, and marks the row as parked, so that only the scan for retries reads it.
+   * Undoes the latest `take` and all queries since, so that the transition is pending again. It
+   * stores `note` (the retry state) in the transition's row, and marks the row as parked: the scan
+   * for new transitions then skips it, and only the scan for retries reads it.
    */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;
@@ -98,7 +103,10 @@ export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | nul
   return at < 0 ? null : { kind: queue.slice(0, at), feed: queue.slice(at + 1) };
 }
 
-/** Measures the lag of each feed queue among these inbox kinds. */
+/**
+ * Measures the lag of each feed with pending transitions. `kinds` holds the values of the inbox
+ * column `kind`: names of feed queues, such as `orders/invoices`, and of kinds, which are skipped.
+ */
 export function lagOfQueues(
   kinds: readonly { readonly kind: string }[],
   measure: (queue: string) => Omit<FeedLag, 'kind' | 'feed'>,

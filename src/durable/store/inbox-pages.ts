@@ -15,8 +15,9 @@ export function firstMessages<Row extends { readonly bytes: number }>(
 }
 
 /**
- * Builds one page of `StoreSession.waiting`. `seekAfter` returns the next entry of the index. No
- * message has an empty key, so a position with an empty key lies before all messages of its shard.
+ * Builds one page of `StoreSession.waiting`. `seekAfter` returns the first position in the inbox
+ * index after the given one. To jump to the start of a shard, the walk seeks after the empty key,
+ * which no message has and which sorts before all others.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,

@@ -42,8 +42,9 @@ export interface TakeDeadRequest {
   readonly key?: string | undefined;
   readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
-   * The highest id to take: `lastId` from the previous call's result, or null for the first call. A
-   * resent message that is refused again gets a higher id, so it is not taken twice.
+   * The highest id to take: `lastId` from the previous call's result, or null for the first call.
+   * The bound keeps a series of calls from resending one message forever: if a resent message is
+   * refused again, its new dead letter has an id above the bound.
    */
   readonly lastId: number | null;
   /** If true, the dead letters are put back into the inbox, in id order. */
@@ -57,9 +58,8 @@ export interface TakeDeadResult {
 }
 
 /**
- * The dead-letter table has no column for the user's idempotency key, which is needed again when
- * the message is resent. So the key is stored under this property of the JSON in the column
- * `event`.
+ * The JSON property that holds a dead letter's idempotency key, inside the column `event`. The key
+ * is needed again when the message is resent, and the dead-letter table has no column for it.
  */
 export const ONCE_FIELD = 'chartmesh_once';
 

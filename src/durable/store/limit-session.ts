@@ -31,8 +31,9 @@ export interface LimitSession {
 }
 
 /**
- * Stand-ins for the operations behind `limit()`, for a custom store that was written for an earlier
- * release and lacks them. Each rejects with an error that says what to add.
+ * Stand-ins for the store operations behind `limit()`. They are used if the application wraps a
+ * store in code written for an earlier release, which does not forward these operations. Each
+ * rejects with an error that says what to add.
  */
 export function missingLimitSession(store: string): LimitSession {
   const problem = 'its sessions lack the operations of limit()';

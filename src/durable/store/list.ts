@@ -24,8 +24,9 @@ export async function listByFind(
     after,
     limit,
   });
-  // `find` can only exclude states. If the page has states that were not asked for, exclude those
-  // too and search again. Each round excludes at least one more state, so this ends.
+  // `find` cannot select the wanted `states`; it can only exclude states (`except`). So if the page
+  // has rows in unwanted states, add those states to `except` and search again. Each round excludes
+  // at least one more state, so the recursion ends.
   const others = rows
     .map(({ state }) => state)
     .filter((state) => states?.includes(state) === false);

@@ -37,9 +37,9 @@ export class DeadLetters {
 
   /**
    * Stores a refused message as a dead letter. Its deduplication id (`once`) is kept only if it is
-   * the application's idempotency key. Nodes of storage format 1 put an internal id there. The
-   * entity has stored its refusal under that id, so a resent message with the id would just be
-   * refused again.
+   * the application's idempotency key: an id that starts with `=`, or any id of a message from
+   * plain SQL (no `body`). Other ids are internal ones from nodes of storage format 1. The entity
+   * has stored its refusal under such an id, so a message resent with it would be refused again.
    */
   add({ kind, key, once, body, event, bytes }: Message, refusal: RefusedRow): void {
     const kept = body === null || once?.startsWith('=') ? once : null;
@@ -94,9 +94,9 @@ export class DeadLetters {
   }
 
   /**
-   * Removes an entity's dead letters whose idempotency key has since been processed. Each of `ids`
-   * is such a key with the prefix `=`. A message inserted with plain SQL has the key without a
-   * prefix.
+   * Removes an entity's dead letters whose idempotency key has since been processed. `ids` holds
+   * the processed keys with the prefix `=`, such as `=pay-17`. A message that was inserted with
+   * plain SQL (it has no `body`) holds only `pay-17`, so the prefix is added for the comparison.
    */
   removeProcessed(kind: string, key: string, ids: readonly string[]): void {
     const hasRun = ({ once, body }: DeadLetter) =>

@@ -57,7 +57,7 @@ export class History {
 
   /**
    * Deletes up to `limit` history rows of a key, and returns how many it deleted. It keeps the rows
-   * of the generation `spared`. (A key gets a new generation when its entity is created again.)
+   * of the generation `spared`, which is a new entity that has been created with the same key.
    */
   erase(kind: string, key: string, spared: number | null, limit: number): number {
     const between = (first: number, last: number, most: number) => {

@@ -39,11 +39,15 @@ export class Inbox {
   );
   /** The latest outgoing batch for each kind that lives in another store. */
   readonly #outgoing = new Map<string, RelayBatch>();
-  /** The number of the latest batch received, by kind and source store. */
+  /**
+   * The number of the latest batch of messages that another store has relayed to this one, by kind
+   * and source store. It is used to ignore a batch that arrives twice.
+   */
   readonly #arrived = new ByKind<string, number>();
   /**
-   * Messages are relayed in rounds, each of which takes only the rows that existed at its start
-   * (see `StoreSession.pack`). This map holds the highest row id of the current round, by kind.
+   * The highest row id that belongs to the current round of relaying, by kind. Messages go to
+   * another store in key order, so new messages for early keys could starve later keys. To prevent
+   * that, each round takes only the rows that existed at its start (see `StoreSession.pack`).
    */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
@@ -85,8 +89,8 @@ export class Inbox {
   }
 
   /**
-   * Marks a feed's transition as failed, so that the regular scan skips it. `note` is its retry
-   * state, which is stored with it.
+   * Parks the inbox row of a transition whose feed handler has failed, so that the scan for new
+   * transitions skips it. `note` is the retry state, which is stored in the row's column `once`.
    */
   hold(kind: string, key: string, id: number, note: string): void {
     const message = this.find(kind, key, id);
@@ -96,7 +100,7 @@ export class Inbox {
     this.#byPosition.add(message);
   }
 
-  /** Removes a message of that entity, and returns it; null when it has no such message. */
+  /** Removes and returns the message with this id. Null if the given entity has no such message. */
   take(kind: string, key: string, id: number): Message | null {
     const message = this.find(kind, key, id);
     if (message === null) return null;

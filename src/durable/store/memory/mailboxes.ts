@@ -33,7 +33,10 @@ export class Mailboxes {
     return taken;
   }
 
-  /** Drops all packets, as a crash of PostgreSQL does with its unlogged table. */
+  /**
+   * Drops all packets that nodes have sent each other through the store. This simulates a crash of
+   * PostgreSQL, which keeps them in an unlogged table and so loses them.
+   */
   clear(): void {
     this.#boxes.clear();
   }

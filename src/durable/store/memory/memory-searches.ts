@@ -28,8 +28,8 @@ import type { Row } from './row.ts';
 export interface SearchedTables {
   /**
    * Returns the rows of a kind, including the tombstones of deleted entities. A search may read
-   * only a limited number of index entries, and in a real database tombstones count towards that
-   * limit.
+   * only a limited number of index entries. A real database counts tombstones towards that limit,
+   * and including them here makes this store behave the same.
    */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
@@ -48,8 +48,9 @@ export class MemorySearches {
   }
 
   /**
-   * Updates the field index, and the notes on which versions and index names the kind's records
-   * have (`SignatureNote`). Call it after the record has been stored.
+   * Updates the index of entities by field value. If `notesShape` is set, it also stores a note
+   * that the kind has records with this machine version and these index names (`SignatureNote`).
+   * Call it after the record has been stored.
    */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) {

@@ -97,8 +97,9 @@ export class MemorySession extends TableSession {
   }
 
   /**
-   * The mailbox for packets that nodes send through the store. If the reply to an exchange is lost,
-   * the incoming packets in that reply are lost, and the outgoing packets are sent again.
+   * The mailbox for packets that nodes send each other through the store (the option `links`). One
+   * exchange both sends and receives packets. If its reply is lost, so are the received packets,
+   * and the node sends its outgoing packets again.
    */
   mailbox(): Mailbox {
     return {
@@ -146,7 +147,8 @@ export class MemorySession extends TableSession {
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
     const statement = { run, limitMs, reply: new Deferred<unknown>() };
-    // If `disconnect` has already rejected the promise, the later reply has no effect.
+    // Settle `reply` when the statement has run. `disconnect` may reject it before that; the
+    // statement still runs, but its result is then ignored.
     if (fate !== null || !this.#server.isReachable()) this.#runWithFault(statement, fate ?? {});
     else if (this.#ready.push(statement) === 1) this.#clock.endOfTurn(() => this.#runReady());
     return statement.reply.promise as Promise<Answer>;

@@ -21,11 +21,12 @@ export interface MemoryStoreOptions {
   /** Returns false to partition the node from the store. Called for each request and each reply. */
   readonly isReachable?: (node: Clock) => boolean;
   /**
-   * The clock of the simulated database server, which runs delayed statements. Without it, a
-   * delayed statement is lost if the clock of its node has stopped.
+   * The clock of the simulated database server, which runs delayed statements. By default they run
+   * on the clock of the node that sent them. That clock stops if the node crashes, so the statement
+   * would never run.
    */
   readonly clock?: Clock;
-  /** Creates the tables of a cluster, so that tests can observe them. */
+  /** Replaces the factory for a cluster's tables, so that tests can observe their statements. */
   readonly createTables?: (() => MemoryTables) | undefined;
 }
 

@@ -240,8 +240,8 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // The page is full, and this row was too late to stay in it. The shard's remaining rows are
-        // later still, so skip them.
+        // The page keeps the `limit` rows that are due first. If the row just added is the one that
+        // drops out, skip the rest of this shard, whose rows are due even later.
         if (page.size > limit && page.pop() === row) break;
       }
     }

@@ -26,8 +26,8 @@ class ReceiptRow {
 }
 
 /**
- * The receipts (stored replies) of events with an idempotency key. In all methods, `entity` is a
- * string made of kind and key.
+ * The receipts (stored replies) of events with an idempotency key. In all methods, `entity` is the
+ * kind and the key, joined by a NUL character.
  */
 export class ReceiptTable {
   /** The receipts by entity, then by idempotency key. */

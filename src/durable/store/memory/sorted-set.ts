@@ -59,7 +59,10 @@ export class SortedSet<Value> {
     return this.#chunks[index]?.[at];
   }
 
-  /** Iterates from the value that `first` finds. The set must not change during the iteration. */
+  /**
+   * Iterates from the first value that satisfies `isReached` (see `first`). The set must not change
+   * during the iteration.
+   */
   *from(isReached: (value: Value) => boolean): Generator<Value> {
     let [index, at] = this.#find(isReached);
     for (let chunk = this.#chunks[index]; chunk !== undefined; chunk = this.#chunks[index]) {
@@ -72,7 +75,10 @@ export class SortedSet<Value> {
     }
   }
 
-  /** Returns up to `limit` values from the one that `first` finds, while `isWanted` holds. */
+  /**
+   * Returns up to `limit` consecutive values. It starts at the first value that satisfies
+   * `isReached` (see `first`), and stops before the first that fails `isWanted`.
+   */
   range(
     isReached: (value: Value) => boolean,
     isWanted: (value: Value) => boolean,
@@ -87,8 +93,8 @@ export class SortedSet<Value> {
   }
 
   /**
-   * Locates the value that `first` finds, as chunk index and offset. If there is no such value, it
-   * returns the end of the last chunk.
+   * Locates the first value that satisfies `isReached`, as chunk index and offset. If there is no
+   * such value, it returns the end of the last chunk.
    */
   #find(isReached: (value: Value) => boolean): [number, number] {
     const chunks = this.#chunks;
